@@ -1,4 +1,7 @@
-/** Benchmarks this clone against etcd, another clone, or the machine's ceiling. */
+/**
+ * Benchmarks this clone against etcd, another clone, or the machine's upper bound without Raft (the
+ * "ceiling").
+ */
 import "@quorate/testkit/private-environment";
 import "./terminal/closed-output.ts";
 import { execFileSync } from "node:child_process";
@@ -12,11 +15,11 @@ import { EtcdSystem } from "./bench/etcd-system.ts";
 import { formatFixedRates } from "./bench/fixed-rate-table.ts";
 import { compareFollowers, type FollowerPlan, isReplicated } from "./bench/followers.ts";
 import { QuorateSystem } from "./bench/quorate-system.ts";
-import { describe, judgeFollowers, lossesOf } from "./bench/report.ts";
+import { describe, summarizeFollowers, findRegressions } from "./bench/report.ts";
 import { type Measurement, runBench } from "./bench/run.ts";
-import { findUnsyncedAnswers } from "./bench/sync-check.ts";
+import { checkSyncBeforeReply } from "./bench/sync-check.ts";
 import type { System } from "./bench/system.ts";
-import { tablesOf } from "./bench/tables.ts";
+import { formatTables } from "./bench/tables.ts";
 import type { Workload } from "./bench/workloads.ts";
 import { WORKLOADS } from "./bench/workloads.ts";
 import {
@@ -70,13 +73,13 @@ fixed rate, for three minutes and half a minute. They report the tail latency, t
 CPU time and bytes written.
 `;
 
-const PORTS_EACH = 10;
+const PORTS_PER_SYSTEM = 10;
 
 interface BenchOptions {
   readonly systems: readonly System[];
   readonly workloads: readonly Workload[];
   readonly rounds: number;
-  readonly isLossFailure: boolean;
+  readonly failsIfSlower: boolean;
   readonly checksSyncs: boolean;
   readonly printsTables: boolean;
   readonly file: string | null;
@@ -134,7 +137,9 @@ function readArguments(): BenchOptions | FollowerOptions | ApplicationPlan | nul
   if (values.secure && values["etcd-api"]) throw new UsageError("choose --secure or --etcd-api");
   const systems = ownSystems(values, basePort);
   for (const name of values.against) {
-    systems.push(systemNamed(name, basePort + systems.length * PORTS_EACH, values["etcd-api"]));
+    systems.push(
+      createSystem(name, basePort + systems.length * PORTS_PER_SYSTEM, values["etcd-api"]),
+    );
   }
   const workloads = WORKLOADS.filter(
     ({ name }) => positionals.length === 0 || positionals.includes(name),
@@ -143,7 +148,7 @@ function readArguments(): BenchOptions | FollowerOptions | ApplicationPlan | nul
     systems,
     workloads,
     rounds: wholeNumber("rounds", values.rounds ?? "3", 1),
-    isLossFailure: values["no-loss"],
+    failsIfSlower: values["no-loss"],
     checksSyncs: !values["no-sync-check"],
     printsTables: values.tables,
     file: values.json ?? null,
@@ -158,19 +163,19 @@ function followerRounds(given = "4"): number {
 
 function followerOptions(
   name: string,
-  asked: readonly string[],
+  requestedNames: readonly string[],
 ): Pick<FollowerOptions, "theirs" | "theirName" | "workloads"> {
-  const names = asked.length === 0 ? ["put-256"] : asked;
+  const names = requestedNames.length === 0 ? ["put-256"] : requestedNames;
   const workloads = WORKLOADS.filter((one) => names.includes(one.name));
   if (!workloads.every(isReplicated)) {
     throw new UsageError("--follower measures writes; choose puts, txn or lock");
   }
-  const clone = cloneNamed(name);
+  const clone = resolveClone(name);
   if (clone !== null) return { theirs: clone.folder, theirName: clone.name, workloads };
   throw new UsageError(`--follower takes a commit or the folder of a built clone, not "${name}"`);
 }
 
-function cloneNamed(name: string): { name: string; folder: string } | null {
+function resolveClone(name: string): { name: string; folder: string } | null {
   const folder = resolve(name);
   if (existsSync(join(folder, "node_modules/.bin/quorate"))) {
     return { name: basename(folder), folder };
@@ -182,38 +187,42 @@ function cloneNamed(name: string): { name: string; folder: string } | null {
 function ownSystems(flags: Record<"secure" | "etcd-api", boolean>, basePort: number): System[] {
   if (flags["etcd-api"]) return [new EtcdApiSystem("quorate", ROOT, basePort)];
   const own = new QuorateSystem("quorate", ROOT, basePort, flags.secure);
-  return flags.secure ? [own, new QuorateSystem("plaintext", ROOT, basePort + PORTS_EACH)] : [own];
+  return flags.secure
+    ? [own, new QuorateSystem("plaintext", ROOT, basePort + PORTS_PER_SYSTEM)]
+    : [own];
 }
 
-function systemNamed(name: string, basePort: number, isEtcdApi: boolean): System {
+function createSystem(name: string, basePort: number, isEtcdApi: boolean): System {
   if (name === "etcd") return new EtcdSystem(basePort);
   if (name === "etcd-api") return new EtcdApiSystem(name, ROOT, basePort);
   if (name === "ceiling") return new CeilingSystem();
   const Clone = isEtcdApi ? EtcdApiSystem : QuorateSystem;
-  const clone = cloneNamed(name);
+  const clone = resolveClone(name);
   if (clone !== null) return new Clone(clone.name, clone.folder, basePort);
   throw new UsageError(
     `--against takes etcd, etcd-api, ceiling, a commit or the folder of a built clone, not "${name}"`,
   );
 }
 
-async function benchFollowers(asked: FollowerOptions): Promise<number> {
-  const losses: string[] = [];
-  for (const workload of asked.workloads) {
-    const { text, isLoss } = judgeFollowers(
-      await compareFollowers(asked, workload),
-      asked.theirName,
+async function benchFollowers(options: FollowerOptions): Promise<number> {
+  const regressions: string[] = [];
+  for (const workload of options.workloads) {
+    const { text, isLoss } = summarizeFollowers(
+      await compareFollowers(options, workload),
+      options.theirName,
     );
     process.stdout.write(`${workload.name}\n${text}\n`);
-    if (isLoss) losses.push(workload.name);
+    if (isLoss) regressions.push(workload.name);
   }
-  return reportLosses(losses);
+  return reportRegressions(regressions);
 }
 
 /** Returns the exit code. */
-function reportLosses(losses: readonly string[]): number {
-  if (losses.length > 0) process.stderr.write(`error: clearly slower in ${losses.join(", ")}\n`);
-  return losses.length === 0 ? 0 : 1;
+function reportRegressions(regressions: readonly string[]): number {
+  if (regressions.length > 0) {
+    process.stderr.write(`error: clearly slower in ${regressions.join(", ")}\n`);
+  }
+  return regressions.length === 0 ? 0 : 1;
 }
 
 function formatResults(
@@ -223,26 +232,26 @@ function formatResults(
 ): string {
   const rates = measured.filter(({ figures }) => figures.mixed === undefined);
   const parts = rates.length === 0 ? [] : [describe(rates, systems)];
-  if (rates.length > 0 && withTables) parts.push(tablesOf(rates, systems));
+  if (rates.length > 0 && withTables) parts.push(formatTables(rates, systems));
   return [...parts, ...formatFixedRates(measured)].join("\n\n");
 }
 
 async function main(): Promise<number> {
-  const asked = readArguments();
-  if (asked === null) return printHelp(HELP);
-  if ("theirs" in asked) return await benchFollowers(asked);
-  if ("clone" in asked) {
-    process.stdout.write(`${await benchApplication(asked)}\n`);
+  const options = readArguments();
+  if (options === null) return printHelp(HELP);
+  if ("theirs" in options) return await benchFollowers(options);
+  if ("clone" in options) {
+    process.stdout.write(`${await benchApplication(options)}\n`);
     return 0;
   }
-  const unsynced = asked.checksSyncs ? findUnsyncedAnswers(ROOT) : null;
+  const unsynced = options.checksSyncs ? checkSyncBeforeReply(ROOT) : null;
   if (unsynced !== null) {
     process.stderr.write(`${unsynced}error: could not confirm that replies wait for fsync\n`);
     return 1;
   }
-  const { workloads, rounds, file } = asked;
-  const systems = asked.systems.filter((system) => {
-    const why = system.whyMissing();
+  const { workloads, rounds, file } = options;
+  const systems = options.systems.filter((system) => {
+    const why = system.unavailableReason();
     if (why !== null) process.stderr.write(`skipped ${system.name}: ${why}\n`);
     return why === null;
   });
@@ -253,10 +262,12 @@ async function main(): Promise<number> {
     const [version] = execFileSync("etcd", ["--version"], { encoding: "utf8" }).split("\n");
     process.stdout.write(`${version}\n`);
   }
-  process.stdout.write(`${formatResults(measured, names, asked.printsTables)}\n`);
+  process.stdout.write(`${formatResults(measured, names, options.printsTables)}\n`);
   if (file !== null) writeFileSync(file, `${JSON.stringify(measured, null, 2)}\n`);
-  if (!asked.isLossFailure) return 0;
-  return reportLosses(names.slice(1).flatMap((other) => lossesOf(measured, "quorate", other)));
+  if (!options.failsIfSlower) return 0;
+  return reportRegressions(
+    names.slice(1).flatMap((other) => findRegressions(measured, "quorate", other)),
+  );
 }
 
 await runMain("npm run bench", main);

@@ -17,21 +17,21 @@ import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { InputOptions, OutputChunk, Plugin } from "rolldown";
 import { rolldown } from "rolldown";
-import { PROGRAM_BANNER, starterFiles } from "./bundle/compiled-whole.ts";
-import { withLateMessages } from "./bundle/late-messages.ts";
+import { PROGRAM_BANNER, starterFiles } from "./bundle/eager-compilation.ts";
+import { withLazyAssertMessages } from "./bundle/lazy-assert-messages.ts";
 import type { Library } from "./bundle/libraries.ts";
-import { bundleLibrary, NEEDS_ITS_FILES, needsNewNode } from "./bundle/libraries.ts";
+import { bundleLibrary, BUNDLING_GUARD, nodeVersionGuard } from "./bundle/libraries.ts";
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
 const OUTPUT = join(ROOT, "dist");
 
 /** Replaces the output once it is complete, because programs may start during a build. */
-const UNFINISHED = join(ROOT, ".quorate", "dist");
+const STAGING = join(ROOT, ".quorate", "dist");
 
 const CLIENT = "@quorate/client/lib";
 
 /** Released entry points that have left their package, and the modules that they are today. */
-const MOVED = {
+const MOVED_ENTRY_POINTS = {
   "wire/dist/client": "client/dist/index.js",
   "wire/dist/client/security": "client/dist/credentials.js",
   "wire/dist/history": "checker/dist/index.js",
@@ -71,11 +71,11 @@ const sqliteBesideBundle: Plugin = {
     id === SQLITE ? { id: `./${SQLITE}/lib/index.js`, external: "relative" } : null,
 };
 
-const lateMessages: Plugin = {
+const lazyAssertMessages: Plugin = {
   name: "late-messages",
   transform: (code, id) =>
     id.startsWith(join(ROOT, "packages")) && code.includes("assert(")
-      ? withLateMessages(id, code)
+      ? withLazyAssertMessages(id, code)
       : null,
 };
 
@@ -94,24 +94,24 @@ const NODE_LIBRARY: Library = {
   name: "node",
   source: "packages/node/src/embedding/index.ts",
   oldNodeSource: "packages/node/src/embedding/old-node.ts",
-  guard: NEEDS_ITS_FILES,
-  plugins: [sqliteBesideBundle, lateMessages, clientBesideBundle],
+  guard: BUNDLING_GUARD,
+  plugins: [sqliteBesideBundle, lazyAssertMessages, clientBesideBundle],
 };
 
 const REPLAY_LIBRARY: Library = {
   name: "replay",
   source: "packages/node/src/lab/replay/index.ts",
-  guard: needsNewNode("replay"),
+  guard: nodeVersionGuard("replay"),
 };
 
 /** The bundler's runtime imports it before any of our modules have loaded. */
-const RUNTIME_NEEDS = "node:module";
+const RUNTIME_IMPORT = "node:module";
 
 /** Modules shared by this many chunks go in one file: each extra file costs as much as 50 KB. */
 const SHARING_CHUNKS_MIN = 5;
 
 /** Modules that are slow to load, and that most commands import but never use. */
-const LOADED_LATE = new Set(["node:child_process", "node:crypto"]);
+const LAZY_BUILTINS = new Set(["node:child_process", "node:crypto"]);
 
 /**
  * Importing `node:fs` reads all of its exports, many of which load lazily. That takes a tenth of
@@ -120,24 +120,24 @@ const LOADED_LATE = new Set(["node:child_process", "node:crypto"]);
 const builtinsByName: Plugin = {
   name: "builtins-by-name",
   resolveId: (id, _importer, { kind }) =>
-    isBuiltin(id) && id !== RUNTIME_NEEDS && kind === "import-statement"
+    isBuiltin(id) && id !== RUNTIME_IMPORT && kind === "import-statement"
       ? { id: `\0${id}`, moduleSideEffects: false }
       : null,
   load: (id) => {
     const name = id.slice(1);
     if (!id.startsWith("\0") || !isBuiltin(name)) return null;
     const builtin = `/* @__PURE__ */ process.getBuiltinModule("${name}")`;
-    const isLate = LOADED_LATE.has(name);
+    const isLazy = LAZY_BUILTINS.has(name);
     const lines = Object.entries(process.getBuiltinModule(name) ?? {}).map(([key, value]) => {
-      const isLateFunction = isLate && typeof value === "function" && /^[a-z]/u.test(key);
-      const read = isLateFunction
+      const isLazyFunction = isLazy && typeof value === "function" && /^[a-z]/u.test(key);
+      const read = isLazyFunction
         ? `(...args) => (loaded ??= ${builtin}).${key}(...args)`
         : `${builtin}.${key}`;
       return `const _${key} = ${read}; export { _${key} as ${key} };`;
     });
     const traps = `get: (_, key) => ${builtin}[key], has: (_, key) => key in ${builtin}`;
-    const whole = isLate ? `new Proxy({}, { ${traps} })` : builtin;
-    return ["let loaded;", `export default ${whole};`, ...lines].join("\n");
+    const defaultExport = isLazy ? `new Proxy({}, { ${traps} })` : builtin;
+    return ["let loaded;", `export default ${defaultExport};`, ...lines].join("\n");
   },
 };
 
@@ -170,12 +170,12 @@ async function bundlePrograms(
   await using build = await rolldown({
     ...COMMON,
     input: { ...input },
-    plugins: [sqliteBesideBundle, builtinsByName, lateMessages, ...plugins],
+    plugins: [sqliteBesideBundle, builtinsByName, lazyAssertMessages, ...plugins],
     treeshake: { propertyReadSideEffects: false },
   });
   const groups = [{ name: "shared", minShareCount: SHARING_CHUNKS_MIN }];
   const { output } = await build.write({
-    dir: UNFINISHED,
+    dir: STAGING,
     codeSplitting: { groups },
     comments: ONLY_LICENSES,
     banner: ({ facadeModuleId }) =>
@@ -184,10 +184,10 @@ async function bundlePrograms(
   return output.filter((file) => file.type === "chunk");
 }
 
-async function bundleAlone(input: Record<string, string>): Promise<readonly OutputChunk[]> {
+async function bundleSingleFile(input: Record<string, string>): Promise<readonly OutputChunk[]> {
   await using build = await rolldown({ ...COMMON, input });
   const { output } = await build.write({
-    dir: UNFINISHED,
+    dir: STAGING,
     codeSplitting: false,
     comments: ONLY_LICENSES,
   });
@@ -216,27 +216,30 @@ function writeLicenses(chunks: readonly OutputChunk[]): void {
     const text = file === undefined ? (manifest.license ?? "") : readFileSync(file, "utf8").trim();
     return `${manifest.name} ${manifest.version}\n\n${text}\n`;
   });
-  writeFileSync(join(UNFINISHED, "LICENSES.txt"), texts.toSorted().join(`\n${"-".repeat(80)}\n\n`));
+  writeFileSync(join(STAGING, "LICENSES.txt"), texts.toSorted().join(`\n${"-".repeat(80)}\n\n`));
 }
 
 function copySqlite(): void {
-  const ofNode = createRequire(join(ROOT, "packages/node/package.json"));
-  const folder = dirname(ofNode.resolve(`${SQLITE}/package.json`));
-  cpSync(folder, join(UNFINISHED, SQLITE), {
+  const nodeRequire = createRequire(join(ROOT, "packages/node/package.json"));
+  const folder = dirname(nodeRequire.resolve(`${SQLITE}/package.json`));
+  cpSync(folder, join(STAGING, SQLITE), {
     recursive: true,
     filter: (path) => !SQLITE_UNUSED.test(relative(folder, path)),
   });
   // Its own manifest has `exports`, which tools treat inconsistently inside another package.
-  writeFileSync(join(UNFINISHED, SQLITE, "package.json"), '{ "type": "commonjs" }\n');
+  writeFileSync(join(STAGING, SQLITE, "package.json"), '{ "type": "commonjs" }\n');
 }
 
-/** The package `@quorate/client` is what `quorate` has of the client library, and nothing else. */
+/**
+ * The package `@quorate/client` contains the same client library files as `quorate`, and nothing
+ * else.
+ */
 async function bundleClient(): Promise<readonly OutputChunk[]> {
-  const chunks = await bundleLibrary(CLIENT_LIBRARY, COMMON, UNFINISHED);
+  const chunks = await bundleLibrary(CLIENT_LIBRARY, COMMON, STAGING);
   writeLicenses(chunks);
-  for (const name of readdirSync(UNFINISHED)) {
+  for (const name of readdirSync(STAGING)) {
     const file = join(ROOT, "packages/client/dist", name);
-    cpSync(join(UNFINISHED, name), `${file}.new`);
+    cpSync(join(STAGING, name), `${file}.new`);
     renameSync(`${file}.new`, file);
   }
   return chunks;
@@ -244,32 +247,32 @@ async function bundleClient(): Promise<readonly OutputChunk[]> {
 
 /** The compiler cannot write these, because a package must not import those above it. */
 function writeMovedEntryPoints(): void {
-  for (const [name, today] of Object.entries(MOVED)) {
+  for (const [name, target] of Object.entries(MOVED_ENTRY_POINTS)) {
     const folder = join(ROOT, "packages", name);
-    const text = `export * from "${relative(folder, join(ROOT, "packages", today))}";\n`;
+    const text = `export * from "${relative(folder, join(ROOT, "packages", target))}";\n`;
     mkdirSync(folder, { recursive: true });
     for (const file of ["index.js", "index.d.ts"]) writeFileSync(join(folder, file), text);
   }
 }
 
-rmSync(UNFINISHED, { recursive: true, force: true });
+rmSync(STAGING, { recursive: true, force: true });
 const clientChunks = await bundleClient();
 const bundles = [
   bundlePrograms(COMMAND),
   bundlePrograms(DAEMON),
   bundlePrograms(LAB),
   bundlePrograms(KEEPER),
-  bundleAlone(HISTORY_CHECK),
-  bundleAlone(CERTIFICATE_THREAD),
-  bundleLibrary(NODE_LIBRARY, COMMON, UNFINISHED),
-  bundleLibrary(REPLAY_LIBRARY, COMMON, UNFINISHED),
+  bundleSingleFile(HISTORY_CHECK),
+  bundleSingleFile(CERTIFICATE_THREAD),
+  bundleLibrary(NODE_LIBRARY, COMMON, STAGING),
+  bundleLibrary(REPLAY_LIBRARY, COMMON, STAGING),
 ];
 const chunks = [...clientChunks, ...(await Promise.all(bundles)).flat()];
 for (const [name, text] of Object.entries(starterFiles("quorated.js", "daemon.js"))) {
-  writeFileSync(join(UNFINISHED, name), text);
+  writeFileSync(join(STAGING, name), text);
 }
 writeLicenses(chunks);
 copySqlite();
 writeMovedEntryPoints();
 rmSync(OUTPUT, { recursive: true, force: true });
-renameSync(UNFINISHED, OUTPUT);
+renameSync(STAGING, OUTPUT);

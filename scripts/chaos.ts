@@ -5,54 +5,58 @@ import { rmSync } from "node:fs";
 import { FAULTS } from "./chaos/fault-kinds.ts";
 import {
   findIsolation,
-  isInside,
-  leaveOutside,
-  onOutsideStop,
-  runInside,
+  isIsolated,
+  disconnectFromParent,
+  onParentStop,
+  runIsolated,
 } from "./chaos/isolation.ts";
 import type { ChaosOptions } from "./chaos/options.ts";
 import { HELP, readOptions } from "./chaos/options.ts";
-import { formatReport, reportOf } from "./chaos/report.ts";
+import { formatReport, toJsonReport } from "./chaos/report.ts";
 import { keepRunDirectory, makeRunDirectory, sweepLeftovers } from "./chaos/run-directory.ts";
 import { runChaos } from "./chaos/run.ts";
-import { judge } from "./chaos/verdict.ts";
+import { findProblems } from "./chaos/verdict.ts";
 import { ProgressLine } from "./terminal/progress-line.ts";
 import { INTERRUPTED, printHelp, runMain } from "./terminal/read-options.ts";
 
 /** Passes the run's directory to the process inside the namespaces. */
-const DIRECTORY = "QUORATE_CHAOS_DIRECTORY";
+const DIRECTORY_VARIABLE = "QUORATE_CHAOS_DIRECTORY";
 
 async function main(): Promise<number> {
   const options = readOptions(process.argv.slice(2));
   if (options === null) return printHelp(HELP);
-  const given = process.env[DIRECTORY];
-  if (isInside() && given !== undefined) return await runHere(options, given, "");
+  const inheritedDirectory = process.env[DIRECTORY_VARIABLE];
+  if (isIsolated() && inheritedDirectory !== undefined) {
+    return await runInProcess(options, inheritedDirectory, "");
+  }
   for (const what of sweepLeftovers()) process.stderr.write(`removed a leftover: ${what}\n`);
   const directory = makeRunDirectory(options.keep ?? undefined);
   const { found, why } = await findIsolation();
-  if (found === null) return await settle(directory, options, runHere(options, directory, why));
-  process.env[DIRECTORY] = directory;
-  const run = runInside(found, import.meta.filename);
+  if (found === null) {
+    return await cleanUpAfter(directory, options, runInProcess(options, directory, why));
+  }
+  process.env[DIRECTORY_VARIABLE] = directory;
+  const run = runIsolated(found, import.meta.filename);
   // Ctrl-C also reaches the inner process, so wait for it to exit.
   process.on("SIGINT", run.stop);
   process.on("SIGTERM", run.stop);
-  onOutsideStop(run.stop);
-  return await settle(directory, options, run.exitCode);
+  onParentStop(run.stop);
+  return await cleanUpAfter(directory, options, run.exitCode);
 }
 
 /** Deletes the directory of a successful run, unless it is to be kept. Keeps that of any other. */
-async function settle(
+async function cleanUpAfter(
   directory: string,
   { keep }: ChaosOptions,
   running: Promise<number>,
 ): Promise<number> {
-  let isGood = false;
+  let shouldDelete = false;
   try {
     const code = await running;
-    isGood = code === 0 && keep === null;
+    shouldDelete = code === 0 && keep === null;
     return code;
   } finally {
-    if (isGood) {
+    if (shouldDelete) {
       rmSync(directory, { recursive: true, force: true });
     } else {
       keepRunDirectory(directory);
@@ -62,7 +66,7 @@ async function settle(
   }
 }
 
-async function runHere(
+async function runInProcess(
   options: ChaosOptions,
   directory: string,
   whyNotIsolated: string,
@@ -74,7 +78,7 @@ async function runHere(
   };
   process.on("SIGINT", stop);
   process.on("SIGTERM", stop);
-  onOutsideStop(stop);
+  onParentStop(stop);
   const line = new ProgressLine();
   const evidence = await runChaos({
     options,
@@ -85,11 +89,11 @@ async function runHere(
     onLoad: (describe) => line.show(describe),
   });
   line.clear();
-  const text = options.json ? JSON.stringify(reportOf(evidence)) : formatReport(evidence);
+  const text = options.json ? JSON.stringify(toJsonReport(evidence)) : formatReport(evidence);
   process.stdout.write(`${text}\n`);
   if (stopping.signal.aborted) return INTERRUPTED;
-  return judge(evidence).length === 0 ? 0 : 1;
+  return findProblems(evidence).length === 0 ? 0 : 1;
 }
 
 await runMain("npm run chaos", main);
-leaveOutside();
+disconnectFromParent();

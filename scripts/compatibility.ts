@@ -40,13 +40,13 @@ const RUNTIMES: Readonly<Record<string, Command>> = {
   Deno: [tool("deno"), "run", "--allow-all"],
 };
 
-async function succeeds(command: Command, machineNode?: string): Promise<string> {
+async function assertSucceeds(command: Command, machineNode?: string): Promise<string> {
   const { code, output } = await project.run(command, machineNode);
   assert.equal(code, 0, output);
   return output;
 }
 
-async function fails(command: Command, message: RegExp): Promise<void> {
+async function assertFails(command: Command, message: RegExp): Promise<void> {
   const { code, output } = await project.run(command);
   assert.equal(code, 1, output);
   assert.match(output, message);
@@ -54,14 +54,14 @@ async function fails(command: Command, message: RegExp): Promise<void> {
 
 async function bundle(file: string, format: string, ...flags: readonly string[]): Promise<string> {
   const output = `bundles/${file}.${format === "esm" ? "mjs" : "cjs"}`;
-  const how = ["--bundle", "--minify", "--platform=node", `--format=${format}`, ...flags];
-  await succeeds([tool("esbuild"), file, ...how, `--outfile=${output}`]);
+  const bundleFlags = ["--bundle", "--minify", "--platform=node", `--format=${format}`, ...flags];
+  await assertSucceeds([tool("esbuild"), file, ...bundleFlags, `--outfile=${output}`]);
   return output;
 }
 
 const main = programs.main(endpoint);
-const asModule = project.write("module.mjs", programs.importing("@quorate/client") + main);
-const asScript = project.write("script.cjs", programs.requiring("quorate/client") + main);
+const asModule = project.write("module.mjs", programs.esmPrelude("@quorate/client") + main);
+const asScript = project.write("script.cjs", programs.cjsPrelude("quorate/client") + main);
 await secure.client.auth.addUser("ann", { password: "correct horse", roles: ["root"] });
 const login = { user: "ann", password: "correct horse" };
 const foreignKey = serializeClusterKey(await createClusterKey("quorate"));
@@ -70,13 +70,13 @@ const secureMain = programs.secureMain(
   [{ credentials: secure.credentials }, { credentials: secure.credentials, ...login }],
   { credentials: foreignKey, ...login },
 );
-const overTls = project.write("tls.mjs", programs.importing("@quorate/client") + secureMain);
+const overTls = project.write("tls.mjs", programs.esmPrelude("@quorate/client") + secureMain);
 const embedding = project.write("embedding.mjs", programs.EMBEDDING);
 
 test("publint and attw find no fault in either package", async () => {
   for (const tarball of project.tarballs) {
-    await succeeds([tool("publint"), "run", tarball, "--strict"]);
-    await succeeds([tool("attw"), tarball]);
+    await assertSucceeds([tool("publint"), "run", tarball, "--strict"]);
+    await assertSucceeds([tool("attw"), tarball]);
   }
 });
 
@@ -88,14 +88,14 @@ test("on a machine with Node.js 20 the command downloads its own once, and leave
   const first = await project.run(version, node("oldest"), Object.fromEntries(settings));
   assert.equal(first.code, 0, first.output);
   assert.match(first.output, /Downloading Node\.js/u);
-  const again = await succeeds(version, node("oldest"));
+  const again = await assertSucceeds(version, node("oldest"));
   assert.doesNotMatch(again, /Downloading/u);
   assert.ok(again.includes(`Node.js ${process.version}`), again);
 });
 
 test("the command and the daemon run on the machine's Node.js 24", async () => {
-  const quorate = (...words: readonly string[]): Promise<string> =>
-    succeeds(["node_modules/.bin/quorate", ...words], node("least"));
+  const quorate = (...args: readonly string[]): Promise<string> =>
+    assertSucceeds(["node_modules/.bin/quorate", ...args], node("least"));
   assert.match(await quorate("version"), /Node\.js v24\.0\.0/u);
   try {
     await quorate("up", "--base-port", "20900");
@@ -111,56 +111,59 @@ test("the command and the daemon run on the machine's Node.js 24", async () => {
 for (const [name, runtime] of Object.entries(RUNTIMES)) {
   test(`the client works on ${name}, from import and require`, async () => {
     for (const file of [asModule, asScript]) {
-      assert.equal(await succeeds([...runtime, file]), "ok\n");
+      assert.equal(await assertSucceeds([...runtime, file]), "ok\n");
     }
   });
 
   test(`the client verifies nodes and logs in over TLS on ${name}`, async () => {
-    assert.equal(await succeeds([...runtime, overTls]), "ok\n");
+    assert.equal(await assertSucceeds([...runtime, overTls]), "ok\n");
   });
 }
 
 test("the client works in a minified bundle of either format", async () => {
   for (const format of ["esm", "cjs"]) {
-    assert.equal(await succeeds([node("old"), await bundle(asModule, format)]), "ok\n");
+    assert.equal(await assertSucceeds([node("old"), await bundle(asModule, format)]), "ok\n");
   }
 });
 
 test("quorate/node works on Node.js 24, and with daemons on an older one", async () => {
   for (const runtime of [node("least"), node("oldest"), node("old")]) {
-    assert.equal(await succeeds([runtime, embedding]), "ok\n");
+    assert.equal(await assertSucceeds([runtime, embedding]), "ok\n");
   }
 });
 
 test("a bundled service embeds a node if quorate/node is external, and says so otherwise", async () => {
   for (const format of ["esm", "cjs"]) {
-    await fails([process.execPath, await bundle(embedding, format)], /Mark it as external/u);
+    await assertFails([process.execPath, await bundle(embedding, format)], /Mark it as external/u);
     for (const external of ["quorate", "quorate/node"]) {
       const service = await bundle(embedding, format, `--external:${external}`);
-      assert.equal(await succeeds([process.execPath, service]), "ok\n");
+      assert.equal(await assertSucceeds([process.execPath, service]), "ok\n");
     }
   }
 });
 
 test("Jest runs the client on Node.js 20, also in jsdom", async () => {
-  const tests = programs.requiring("@quorate/client") + programs.clientTests(endpoint, "jest");
+  const tests = programs.cjsPrelude("@quorate/client") + programs.clientTests(endpoint, "jest");
   const file = project.write("client.test.js", tests);
-  await succeeds([tool("jest"), file], node("old"));
-  await succeeds([tool("jest"), file, "--env=jsdom"], node("old"));
+  await assertSucceeds([tool("jest"), file], node("old"));
+  await assertSucceeds([tool("jest"), file, "--env=jsdom"], node("old"));
 });
 
 test("Jest runs clusters, in two files of one process", async () => {
   const tests = `const { startCluster, startNode } = require("quorate/node");
-${programs.requiring("quorate/client")}${programs.clusterTests("jest")}`;
+${programs.cjsPrelude("quorate/client")}${programs.clusterTests("jest")}`;
   const files = ["one.test.js", "two.test.js"].map((name) => project.write(name, tests));
-  assert.doesNotMatch(await succeeds([tool("jest"), "--runInBand", ...files]), /did not exit/u);
+  assert.doesNotMatch(
+    await assertSucceeds([tool("jest"), "--runInBand", ...files]),
+    /did not exit/u,
+  );
 });
 
 test("Vitest runs the client and clusters, in processes and in threads", async () => {
   const tests = `import { startCluster, startNode } from "quorate/node";
-${programs.importing("quorate/client")}${programs.clientTests(endpoint, "vi")}${programs.clusterTests("vi")}`;
+${programs.esmPrelude("quorate/client")}${programs.clientTests(endpoint, "vi")}${programs.clusterTests("vi")}`;
   const file = project.write("all.spec.mjs", tests);
   for (const pool of ["forks", "threads"]) {
-    await succeeds([tool("vitest"), "run", file, "--globals", `--pool=${pool}`]);
+    await assertSucceeds([tool("vitest"), "run", file, "--globals", `--pool=${pool}`]);
   }
 });

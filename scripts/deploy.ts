@@ -7,7 +7,7 @@ import { makeDebianRoot, missingSystemdTool } from "./deploy/debian-root.ts";
 import { proveGuide } from "./deploy/guide-proof.ts";
 import { proveImage } from "./deploy/image-proof.ts";
 import { proveKubernetes } from "./deploy/kubernetes-proof.ts";
-import { whyNoPodman } from "./deploy/podman.ts";
+import { checkPodmanSupport } from "./deploy/podman.ts";
 import { proveSystemd } from "./deploy/systemd-proof.ts";
 import { proveTools } from "./deploy/tools-proof.ts";
 import { proveUpgrade } from "./deploy/upgrade-proof.ts";
@@ -39,7 +39,7 @@ process.exitCode = await proveParts({
   defaultBasePort: 7660,
   prepare: (names) => {
     const bootsHosts = ["guide", "systemd", "archiver"].some((name) => names.includes(name));
-    const runsPodman = names.includes("compose") && whyNoPodman() === null;
+    const runsPodman = names.includes("compose") && checkPodmanSupport() === null;
     if (runsPodman || (bootsHosts && missingSystemdTool() === null)) makeDebianRoot();
   },
   parts: {

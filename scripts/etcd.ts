@@ -3,12 +3,12 @@ import "@quorate/testkit/private-environment";
 import "./terminal/closed-output.ts";
 import { report } from "./deploy/terminal.ts";
 import { PARTS } from "./etcd/parts.ts";
-import { type Part, Stage } from "./etcd/stage.ts";
+import { type ProgramProof, Testbed } from "./etcd/testbed.ts";
 import { proveParts } from "./prove/parts.ts";
 
 const HELP = `Usage: node --conditions=@quorate/source scripts/etcd.ts [options] [part ...]
 
-${PARTS.map(({ name, what }) => `  ${name.padEnd(12)}${what}`).join("\n")}
+${PARTS.map(({ name, description }) => `  ${name.padEnd(12)}${description}`).join("\n")}
 
   --base-port <n>  first of 50 ports, if there are no network namespaces; default: 7900
   --help           show this help
@@ -17,14 +17,14 @@ It runs the built programs, so run npm run build first. A part is skipped if a p
 is not on the PATH.
 `;
 
-async function runPart(part: Part, folder: string, basePort: number): Promise<void> {
-  await using stage = new Stage(folder, basePort);
+async function runPart(part: ProgramProof, folder: string, basePort: number): Promise<void> {
+  await using testbed = new Testbed(folder, basePort);
   for (const program of part.needs) {
-    if (await stage.terminal.has(program)) continue;
+    if (await testbed.terminal.hasProgram(program)) continue;
     report("skipped", `${program} is not on the PATH (${part.install})`);
     return;
   }
-  await part.prove(stage);
+  await part.prove(testbed);
 }
 
 process.exitCode = await proveParts({

@@ -8,8 +8,8 @@ import { FuzzRun, tryInput } from "./fuzz/fuzz-run.ts";
 import { ProgressLine } from "./terminal/progress-line.ts";
 import { INTERRUPTED, printHelp, runMain } from "./terminal/read-options.ts";
 
-async function fuzz(given: Arguments): Promise<number> {
-  const { seed, workers, targets, minutes, json } = given;
+async function fuzz(options: Arguments): Promise<number> {
+  const { seed, workers, targets, minutes, json } = options;
   const progress = new ProgressLine();
   const run = new FuzzRun({
     seed,
@@ -32,7 +32,7 @@ async function fuzz(given: Arguments): Promise<number> {
     progress.clear();
   }
   const context = { seed, workers, isInterrupted };
-  const idle = isInterrupted ? [] : run.idle();
+  const idle = isInterrupted ? [] : run.untestedTargets();
   const print = json ? reportJson : reportText;
   process.stdout.write(`${print(run, { ...context, idle })}\n`);
   if (isInterrupted) return INTERRUPTED;
@@ -47,8 +47,8 @@ async function replay(target: string, input: Uint8Array): Promise<number> {
 }
 
 await runMain("npm run fuzz", async () => {
-  const given = parseArguments(process.argv.slice(2));
-  if (given.help) return printHelp(HELP);
-  const [target = ""] = given.targets ?? [];
-  return given.input === null ? await fuzz(given) : await replay(target, given.input);
+  const options = parseArguments(process.argv.slice(2));
+  if (options.help) return printHelp(HELP);
+  const [target = ""] = options.targets ?? [];
+  return options.input === null ? await fuzz(options) : await replay(target, options.input);
 });

@@ -16,7 +16,7 @@ disk is an injected fault. The alerts wait as long as they do in production, so 
 
 async function prometheus(folder: string, basePort: number): Promise<void> {
   const terminal = new Terminal(folder);
-  if ((await terminal.has("prometheus")) && (await terminal.has("promtool"))) {
+  if ((await terminal.hasProgram("prometheus")) && (await terminal.hasProgram("promtool"))) {
     await proveMonitoring(terminal, basePort);
   } else {
     report("skipped", "prometheus or promtool is not on the PATH");

@@ -5,7 +5,7 @@ import { randomInt } from "node:crypto";
 import { SeededRandom } from "@quorate/wire/random";
 import { MUTANTS } from "./mutants/catalogue/index.ts";
 import type { Mutant } from "./mutants/mutant.ts";
-import type { Attempt } from "./mutants/try-mutant.ts";
+import type { MutantResult } from "./mutants/try-mutant.ts";
 import { tryMutant } from "./mutants/try-mutant.ts";
 import type { TestRef } from "./rules/rule-tests.ts";
 import { readRuleTests } from "./rules/rule-tests.ts";
@@ -34,7 +34,7 @@ longer contains the text that a mutant replaces.
   npm run mutants -- --rule 17
 `;
 
-const AT_A_TIME = 2;
+const CONCURRENCY = 2;
 
 const OPTIONS = {
   list: { type: "boolean", default: false },
@@ -52,23 +52,23 @@ function select({ name, rule, random, seed }: Options): readonly Mutant[] {
     (mutant) => mutant.name.includes(name) && (rule === undefined || String(mutant.rule) === rule),
   );
   if (random === undefined) return chosen;
-  const drawnBy = seed ?? String(randomInt(2 ** 32));
-  process.stdout.write(`sampled with --seed ${drawnBy}\n`);
-  return new SeededRandom(`mutants ${drawnBy}`).shuffle(chosen).slice(0, Number(random));
+  const sampleSeed = seed ?? String(randomInt(2 ** 32));
+  process.stdout.write(`sampled with --seed ${sampleSeed}\n`);
+  return new SeededRandom(`mutants ${sampleSeed}`).shuffle(chosen).slice(0, Number(random));
 }
 
 function describe({ rule, name }: Mutant): string {
   return `rule ${String(rule).padStart(5)}  ${name.padEnd(42)}`;
 }
 
-function outcomeOf(attempt: Attempt): string {
-  switch (attempt.kind) {
+function formatResult(result: MutantResult): string {
+  switch (result.kind) {
     case "caught":
-      return attempt.by;
+      return result.by;
     case "missed":
       return "NOT CAUGHT";
     case "unfit":
-      return `UNUSABLE: ${attempt.why}`;
+      return `UNUSABLE: ${result.why}`;
   }
 }
 
@@ -82,13 +82,14 @@ async function tryAll(
   const work = async (): Promise<void> => {
     for (let mutant = waiting.shift(); mutant !== undefined; mutant = waiting.shift()) {
       const { test, rule } = mutant;
-      const own = test === undefined ? tests.get(String(rule)) : [{ file: test, title: null }];
-      const attempt = await tryMutant(mutant, own ?? []);
-      if (attempt.kind === "caught") caught += 1;
-      process.stdout.write(`${describe(mutant)} ${outcomeOf(attempt)}\n`);
+      const mutantTests =
+        test === undefined ? tests.get(String(rule)) : [{ file: test, title: null }];
+      const result = await tryMutant(mutant, mutantTests ?? []);
+      if (result.kind === "caught") caught += 1;
+      process.stdout.write(`${describe(mutant)} ${formatResult(result)}\n`);
     }
   };
-  await Promise.all(Array.from({ length: AT_A_TIME }, work));
+  await Promise.all(Array.from({ length: CONCURRENCY }, work));
   return caught;
 }
 

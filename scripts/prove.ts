@@ -32,14 +32,14 @@ Durations are for two cores. A failed proof does not stop the others. Exits 0 if
 any failed, 2 for invalid arguments, and 130 after Ctrl-C.
 `;
 
-function describe({ name, what, whole, part }: Proof): string {
+function describe({ name, description, whole, part }: Proof): string {
   const minutes = [whole.minutes, part?.("0").minutes ?? "-"].map((one) => String(one).padStart(4));
-  return `  ${name.padEnd(9)}${minutes.join(" /")} min  ${what}`;
+  return `  ${name.padEnd(9)}${minutes.join(" /")} min  ${description}`;
 }
 
 /**
- * How a proof shares the machine. The output of one in the `background` is printed when it ends, and
- * those that run `beside` it leave it the CPU time that it needs.
+ * How a proof shares the machine. The output of one in the `background` is printed when it ends.
+ * Those that run `beside` it have a lower CPU priority.
  */
 type Placement = "alone" | "background" | "beside";
 
@@ -91,9 +91,9 @@ function readArguments(): { proofs: readonly Proof[]; seed: string | null } | nu
 }
 
 async function main(): Promise<number> {
-  const given = readArguments();
-  if (given === null) return printHelp(HELP);
-  const { proofs, seed } = given;
+  const options = readArguments();
+  if (options === null) return printHelp(HELP);
+  const { proofs, seed } = options;
   let isInterrupted = false;
   // The running proof also receives the signal, and reports its results so far.
   for (const signal of ["SIGINT", "SIGTERM"]) {
@@ -127,8 +127,10 @@ async function main(): Promise<number> {
   }
   process.stdout.write(`\n${lines.join("\n")}\n`);
   if (isInterrupted) return INTERRUPTED;
-  const again = seed === null ? "" : `   to repeat: npm run prove -- --seed ${seed}`;
-  process.stdout.write(`prove: ${proofs.length - failed} of ${proofs.length} passed${again}\n`);
+  const repeatHint = seed === null ? "" : `   to repeat: npm run prove -- --seed ${seed}`;
+  process.stdout.write(
+    `prove: ${proofs.length - failed} of ${proofs.length} passed${repeatHint}\n`,
+  );
   return failed === 0 ? 0 : 1;
 }
 

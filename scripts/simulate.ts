@@ -23,23 +23,23 @@ import { INTERRUPTED, printHelp, runMain } from "./terminal/read-options.ts";
 
 /** The state of one invocation. */
 class Command {
-  readonly #given: Arguments;
+  readonly #args: Arguments;
   readonly #origin: FailureOrigin;
   readonly #pool: SeedPool;
   readonly #record = new FailureRecord("simulate");
   readonly #progress = new ProgressLine();
   readonly #interruption = Promise.withResolvers<void>();
   #isInterrupted = false;
-  #blind: readonly string[] = [];
+  #missedCanaries: readonly string[] = [];
   #shrunk: Shrunk | null = null;
   /** Tells where the failures are saved. Null if there are none. */
-  #saved: string | null = null;
+  #savedMessage: string | null = null;
 
-  constructor(given: Arguments) {
-    this.#given = given;
-    const { overrides, canary } = given;
+  constructor(args: Arguments) {
+    this.#args = args;
+    const { overrides, canary } = args;
     this.#origin = { commit: this.#record.commit, overrides, more: canary ? ["--canary"] : [] };
-    this.#pool = new SeedPool(given.workers);
+    this.#pool = new SeedPool(args.workers);
   }
 
   /** Resolves to the exit code. */
@@ -49,10 +49,10 @@ class Command {
       this.#interruption.resolve();
     });
     try {
-      const { seed } = this.#given;
-      const holds = await (seed === null ? this.#runCampaign() : this.#replay(seed));
+      const { seed } = this.#args;
+      const passed = await (seed === null ? this.#runCampaign() : this.#replay(seed));
       if (this.#isInterrupted) return INTERRUPTED;
-      return holds ? 0 : 1;
+      return passed ? 0 : 1;
     } finally {
       this.#progress.clear();
       await this.#pool.close();
@@ -61,18 +61,18 @@ class Command {
   }
 
   async #runCampaign(): Promise<boolean> {
-    const { seeds, minutes, json, canary } = this.#given;
+    const { seeds, minutes, json, canary } = this.#args;
     const onFailure = (failed: FailedSeed): void => {
       this.#progress.print(`seed ${failed.seed} broke "${failed.invariant}": ${failed.message}`);
       this.#save(describeFailure(failed.seed, failed, this.#origin));
     };
-    const onUnequal = (seed: number): void => {
+    const onNondeterminism = (seed: number): void => {
       this.#save(`seed ${seed} gave two different histories: ${replayCommand(seed, this.#origin)}`);
     };
-    this.#blind = canary ? [] : await blindSpots();
-    for (const blind of this.#blind) this.#progress.print(`blind: ${blind}`);
+    this.#missedCanaries = canary ? [] : await blindSpots();
+    for (const missed of this.#missedCanaries) this.#progress.print(`blind: ${missed}`);
     const run = new CampaignRun(
-      { ...this.#given, blind: this.#blind, onFailure, onUnequal },
+      { ...this.#args, blind: this.#missedCanaries, onFailure, onNondeterminism },
       this.#pool,
     );
     this.#progress.show(() => progressLine(run, minutes === null ? seeds : null));
@@ -81,16 +81,17 @@ class Command {
     const [first] = run.campaign.failures;
     if (first !== undefined) await this.#shrink(first.seed);
     this.#progress.clear();
-    // The summary has the failures that belong to no seed: blind canaries and missing coverage.
-    const again = ["npm run simulate --", ...process.argv.slice(2)].join(" ");
-    if (!run.holds) this.#save(`${again}\n${campaignText(run, this.#context())}`);
+    // The summary has the failures that belong to no seed: missed canaries (planted bugs) and
+    // missing coverage.
+    const rerunCommand = ["npm run simulate --", ...process.argv.slice(2)].join(" ");
+    if (!run.passed) this.#save(`${rerunCommand}\n${campaignText(run, this.#context())}`);
     const print = json ? campaignJson : campaignText;
     process.stdout.write(`${print(run, this.#context())}\n`);
-    return run.holds;
+    return run.passed;
   }
 
   async #replay(seed: number): Promise<boolean> {
-    const { verbose, json, overrides, canary } = this.#given;
+    const { verbose, json, overrides, canary } = this.#args;
     const job = { seed, overrides, canary };
     const outcome = await (verbose
       ? runVerbosely(seed, overrides, canary)
@@ -106,16 +107,19 @@ class Command {
     return outcome.failure === null;
   }
 
-  /** Prints the place at once, because a long campaign may be killed before its summary. */
+  /**
+   * Saves a failure and prints its location at once, because a long campaign may be killed before
+   * its summary.
+   */
   #save(description: string): void {
     const saved = this.#record.add(description);
-    if (saved !== this.#saved) this.#progress.print(saved);
-    this.#saved = saved;
+    if (saved !== this.#savedMessage) this.#progress.print(saved);
+    this.#savedMessage = saved;
   }
 
   /** Looks for a smaller run, if that was asked for. */
   async #shrink(seed: number): Promise<void> {
-    const { shrink, canary, overrides } = this.#given;
+    const { shrink, canary, overrides } = this.#args;
     if (!shrink || this.#isInterrupted) return;
     const rerun = (smaller: PlanOverrides): Promise<SeedOutcome> =>
       this.#pool.run({ seed, overrides: smaller, canary });
@@ -145,9 +149,9 @@ class Command {
   }
 
   #context(): ReportContext {
-    const { from, workers, canary } = this.#given;
+    const { from, workers, canary } = this.#args;
     const [isInterrupted, origin, shrunk] = [this.#isInterrupted, this.#origin, this.#shrunk];
-    const blind = canary ? null : this.#blind;
+    const blind = canary ? null : this.#missedCanaries;
     return { from, workers, isInterrupted, origin, shrunk, blind, savedIn: this.#record.folder };
   }
 }
@@ -170,6 +174,6 @@ async function runVerbosely(
 }
 
 await runMain("npm run simulate", async () => {
-  const given = parseArguments(process.argv.slice(2));
-  return given.help ? printHelp(HELP) : await new Command(given).run();
+  const args = parseArguments(process.argv.slice(2));
+  return args.help ? printHelp(HELP) : await new Command(args).run();
 });

@@ -10,7 +10,7 @@ import { FailureRecord } from "./failure-record.ts";
 import { filesChangedSince } from "./test/changes.ts";
 import { longestFirst, readDurations, saveDurations } from "./test/durations.ts";
 import { readOptions } from "./terminal/read-options.ts";
-import { Reach } from "./test/reach.ts";
+import { DependencyGraph } from "./test/dependency-graph.ts";
 import type { Tier } from "./test/test-files.ts";
 import { findTests, isSystemTest, needsOwnProcess, tierOf } from "./test/test-files.ts";
 import type { TestRunOptions } from "./test/test-run.ts";
@@ -40,25 +40,28 @@ are proofs: see npm run prove.
 `;
 
 /** Test files at a time. On two cores, more would starve the daemons and fewer would leave one idle. */
-const LANES = 4;
-/** With few system tests, which mostly wait. Each further process must load and optimize all code again. */
-const LANES_OF_UNIT_TESTS = 3;
+const CONCURRENCY = 4;
+/**
+ * Used if the run has few system tests, which mostly wait. Each extra process must load and
+ * optimize all code again.
+ */
+const UNIT_TEST_CONCURRENCY = 3;
 const ROOT = join(import.meta.dirname, "..");
 /** Compiled code shared by the test processes. Each run clears it, to drop stale sources. */
 const COMPILE_CACHE = join(ROOT, ".quorate", "compiled");
 const DURATIONS = join(ROOT, ".quorate", "test-durations.tsv");
 
 /** A file system in memory, where a sync returns at once. */
-const MEMORY = "/dev/shm";
-const MEMORY_MIN_BYTES = 2 * 1024 ** 3;
+const RAM_DISK = "/dev/shm";
+const RAM_DISK_MIN_BYTES = 2 * 1024 ** 3;
 
 /**
  * Unit tests keep their files in memory if there is enough, because many of them wait for hundreds
  * of consecutive syncs. System tests use the real disk.
  */
 function folderOfUnitTests(): string {
-  const { bavail, bsize } = existsSync(MEMORY) ? statfsSync(MEMORY) : { bavail: 0, bsize: 0 };
-  return bavail * bsize < MEMORY_MIN_BYTES ? temporaryRoot() : MEMORY;
+  const { bavail, bsize } = existsSync(RAM_DISK) ? statfsSync(RAM_DISK) : { bavail: 0, bsize: 0 };
+  return bavail * bsize < RAM_DISK_MIN_BYTES ? temporaryRoot() : RAM_DISK;
 }
 
 /**
@@ -96,7 +99,7 @@ const OPTIONS = {
   help: { type: "boolean", short: "h", default: false },
 } as const;
 
-interface Choice {
+interface TestSelection {
   readonly fast: boolean;
   readonly slow: boolean;
   readonly all: boolean;
@@ -107,31 +110,34 @@ interface Choice {
 }
 
 /** Whether the arguments ask for all tests of some kind, and not for a quick check. */
-function isThorough(choice: Choice, parts: readonly string[]): boolean {
-  const { all, slow, long, changed, since, name } = choice;
-  return all || slow || long || changed || (since ?? name ?? parts[0]) !== undefined;
+function isThorough(selection: TestSelection, pathFilters: readonly string[]): boolean {
+  const { all, slow, long, changed, since, name } = selection;
+  return all || slow || long || changed || (since ?? name ?? pathFilters[0]) !== undefined;
 }
 
-function tiersOf({ fast, slow, long }: Choice, withSlow: boolean): readonly Tier[] {
+function selectTiers({ fast, slow, long }: TestSelection, withSlow: boolean): readonly Tier[] {
   if (fast || slow) return [...(fast ? ["fast" as const] : []), ...(slow ? ["slow" as const] : [])];
   if (long) return ["fast", "main", "slow", "proof"];
   return withSlow ? ["fast", "main", "slow"] : ["fast", "main"];
 }
 
 /** The test files that the arguments select. */
-async function chooseFiles(choice: Choice, parts: readonly string[]): Promise<string[]> {
-  const byChanges = choice.changed || choice.since !== undefined;
-  const tiers = tiersOf(choice, isThorough(choice, parts));
+async function chooseFiles(
+  selection: TestSelection,
+  pathFilters: readonly string[],
+): Promise<string[]> {
+  const byChanges = selection.changed || selection.since !== undefined;
+  const tiers = selectTiers(selection, isThorough(selection, pathFilters));
   const files = (await findTests())
     .filter((file) => tiers.includes(tierOf(file)))
-    .filter((file) => parts.length === 0 || parts.some((part) => file.includes(part)));
+    .filter((file) => pathFilters.length === 0 || pathFilters.some((part) => file.includes(part)));
   if (!byChanges) return files;
-  const changed = await filesChangedSince(choice.since ?? null);
-  const reach = new Reach(ROOT);
-  return files.filter((file) => reach.isReached(file, changed));
+  const changed = await filesChangedSince(selection.since ?? null);
+  const graph = new DependencyGraph(ROOT);
+  return files.filter((file) => graph.isReached(file, changed));
 }
 
-/** Saves each failure, whose message names its seed, and prints the place when the run ends. */
+/** Saves each failure, whose message names its seed, and prints the location when the run ends. */
 function saveFailures(isLong: boolean): NonNullable<TestRunOptions["onFailure"]> {
   const record = new FailureRecord("test");
   let saved: string | null = null;
@@ -179,21 +185,25 @@ async function main(): Promise<number> {
   await rm(COMPILE_CACHE, { recursive: true, force: true, maxRetries: 10 });
   process.env["NODE_COMPILE_CACHE"] = COMPILE_CACHE;
   // node:test matches a pattern against a shared process's suites before it knows their tests.
-  const isApart = (file: string): boolean => name !== null || needsOwnProcess(file);
-  const alone = values.long ? files.filter((file) => isSystemTest(file)) : [];
-  const together = files.filter((file) => !alone.includes(file));
-  const oftenWaits = together.filter(isSystemTest).length >= LANES;
-  await run.run(together, oftenWaits ? LANES : LANES_OF_UNIT_TESTS, isApart);
+  const isIsolated = (file: string): boolean => name !== null || needsOwnProcess(file);
+  const serialFiles = values.long ? files.filter((file) => isSystemTest(file)) : [];
+  const parallelFiles = files.filter((file) => !serialFiles.includes(file));
+  const hasManySystemTests = parallelFiles.filter(isSystemTest).length >= CONCURRENCY;
+  await run.run(
+    parallelFiles,
+    hasManySystemTests ? CONCURRENCY : UNIT_TEST_CONCURRENCY,
+    isIsolated,
+  );
   // Published figures need daemons that start as a user's would, with nothing else running.
   delete process.env["NODE_COMPILE_CACHE"];
-  await run.run(alone, 1, () => true);
+  await run.run(serialFiles, 1, () => true);
   if (name === null && !values.long) saveDurations(DURATIONS, run.durations);
   return await run.close();
 }
 
 /** The tests run in child processes, which inherit these variables. */
 function passOptions(
-  values: Choice & { readonly update: boolean },
+  values: TestSelection & { readonly update: boolean },
   positionals: readonly string[],
 ): void {
   if (values.long) process.env["QUORATE_LONG_TESTS"] = "1";

@@ -1,11 +1,14 @@
-/** Films the start of the tour on real nodes, as the README's picture. Run `npm run build` first. */
+/**
+ * Records the start of `quorate tour` on real nodes, as the README's animated SVG. Run `npm run
+ * build` first.
+ */
 import "@quorate/testkit/private-environment";
 import { writeFileSync } from "node:fs";
-import { animatedSvgOf, type Frame } from "../packages/cli/src/dash/picture/animation.ts";
+import { renderAnimatedSvg, type Frame } from "../packages/cli/src/dash/picture/animation.ts";
 import { StoryPlayer } from "../packages/cli/src/dash/story/story-player.ts";
 import { Daemons } from "../packages/cli/src/lab/daemons.ts";
 import { FilmEditor } from "../packages/cli/src/lab/film/film-editor.ts";
-import { FilmedStage } from "../packages/cli/src/lab/film/filmed-stage.ts";
+import { RecordingStoryRunner } from "../packages/cli/src/lab/film/recording-story-runner.ts";
 import { slowTour } from "../packages/cli/src/lab/stories/slow-tour.ts";
 
 const PICTURE = new URL("../docs/pictures/tour.svg", import.meta.url);
@@ -14,10 +17,10 @@ const FRAME_MS = 200;
 const SPEED = 2;
 
 await using daemons = await Daemons.reserve();
-const film = new FilmEditor(slowTour.name, slowTour.question);
-await new FilmedStage(daemons, film, new AbortController().signal).perform(slowTour);
+const recording = new FilmEditor(slowTour.name, slowTour.question);
+await new RecordingStoryRunner(daemons, recording, new AbortController().signal).run(slowTour);
 
-const player = new StoryPlayer(film, { isStepped: false, endsByItself: false });
+const player = new StoryPlayer(recording, { isStepped: false, endsByItself: false });
 const frames: Frame[] = [];
 for (;;) {
   // A picture needs no key hints.
@@ -27,5 +30,7 @@ for (;;) {
   player.animate(SPEED * FRAME_MS);
 }
 
-const still = frames.findLastIndex(({ lines }) => lines.join("").includes("vote granted"));
-writeFileSync(PICTURE, animatedSvgOf(frames, still, SIZE.columns, "quorate tour"));
+const stillFrameIndex = frames.findLastIndex(({ lines }) =>
+  lines.join("").includes("vote granted"),
+);
+writeFileSync(PICTURE, renderAnimatedSvg(frames, stillFrameIndex, SIZE.columns, "quorate tour"));

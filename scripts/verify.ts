@@ -1,9 +1,9 @@
-/** The read-only gate: every static check of the sources. */
+/** Runs every static check of the sources. */
 import "./terminal/closed-output.ts";
 import { execFile } from "node:child_process";
 import { checkRules, writeRules } from "./rules/rules-document.ts";
 import { readOptions } from "./terminal/read-options.ts";
-import { checkCoreWall } from "./verify/core-wall.ts";
+import { checkCoreIsolation } from "./verify/core-wall.ts";
 import { checkDocuments } from "./verify/documents.ts";
 import { checkFigures } from "./verify/figures.ts";
 import { checkLayersPage } from "./verify/layers-page.ts";
@@ -46,11 +46,11 @@ const PROJECTS = [
 type Check = () => Promise<string>;
 
 const STEPS: Readonly<Record<string, Check>> = {
-  format: () => faultsOf(`${BIN}/oxfmt`, ["--check"]),
-  lint: () => faultsOf(`${BIN}/oxlint`, []),
-  types: () => faultsOf(`${BIN}/tsc`, ["-b", ...PROJECTS]),
-  "core-wall": checkCoreWall,
-  "dead-code": () => faultsOf(`${BIN}/knip`, ["--no-progress"]),
+  format: () => runTool(`${BIN}/oxfmt`, ["--check"]),
+  lint: () => runTool(`${BIN}/oxlint`, []),
+  types: () => runTool(`${BIN}/tsc`, ["-b", ...PROJECTS]),
+  "core-wall": checkCoreIsolation,
+  "dead-code": () => runTool(`${BIN}/knip`, ["--no-progress"]),
   documents: async () => {
     const { checkManualNames } = await import("./verify/manual-names.ts");
     const { checkPastedCommands } = await import("./verify/pasted-commands.ts");
@@ -69,8 +69,8 @@ const STEPS: Readonly<Record<string, Check>> = {
 };
 
 const FIXES: Readonly<Record<string, Check>> = {
-  lint: () => faultsOf(`${BIN}/oxlint`, ["--fix"]),
-  format: () => faultsOf(`${BIN}/oxfmt`, []),
+  lint: () => runTool(`${BIN}/oxlint`, ["--fix"]),
+  format: () => runTool(`${BIN}/oxfmt`, []),
   documents: async () => (await loadPages()).writeGeneratedPages(),
   rules: writeRules,
 };
@@ -82,7 +82,7 @@ function loadPages(): Promise<typeof import("./verify/generated-pages.ts")> {
   return import("./verify/generated-pages.ts");
 }
 
-function faultsOf(program: string, args: readonly string[]): Promise<string> {
+function runTool(program: string, args: readonly string[]): Promise<string> {
   return new Promise((resolve) => {
     execFile(program, args, { maxBuffer: 64 * 1024 * 1024 }, (error, stdout, stderr) => {
       const printed = `${stdout}${stderr}`.trim();

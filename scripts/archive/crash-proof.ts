@@ -5,13 +5,13 @@ import { setTimeout as pause } from "node:timers/promises";
 import { QuorateClient } from "@quorate/client/lib";
 import { report } from "../deploy/terminal.ts";
 import { WRITE_TIMEOUT_MS, Writer } from "../deploy/writer.ts";
-import { Stage, until } from "../etcd/stage.ts";
+import { Testbed, until } from "../etcd/testbed.ts";
 import { NO_SEAWEED, Seaweed } from "./seaweed.ts";
 
 const TARGET = "s3://backups/quorate";
 
-/** The keys of the live cluster at one revision. */
-interface Mark {
+/** A hash of the live cluster's keys at one revision. */
+interface Checkpoint {
   readonly revision: number;
   readonly hash: string;
 }
@@ -19,37 +19,42 @@ interface Mark {
 /** `quorate archive` with only the role `backup`. */
 class Archiver {
   readonly command = `quorate archive ${TARGET} --credentials archiver.creds`;
-  readonly #stage: Stage;
+  readonly #testbed: Testbed;
   readonly #server: Seaweed;
   readonly #port: number;
 
-  constructor(stage: Stage, server: Seaweed) {
-    this.#stage = stage;
+  constructor(testbed: Testbed, server: Seaweed) {
+    this.#testbed = testbed;
     this.#server = server;
-    this.#port = stage.takePorts();
+    this.#port = testbed.takePorts();
   }
 
   start(): Promise<void> {
     const variables = `${this.#server.assignments} TMPDIR=.`;
-    return this.#stage.servers.start(
+    return this.#testbed.servers.start(
       "archiver",
       `env ${variables} ${this.command} --http-listen ${this.#port}`,
     );
   }
 
   kill(): Promise<void> {
-    return this.#stage.servers.stop("archiver", "SIGKILL");
+    return this.#testbed.servers.stop("archiver", "SIGKILL");
   }
 
-  until(metric: string, least: number): Promise<void> {
-    return until(`quorate_archive_${metric} is at least ${least}`, async () => {
+  waitForMetric(metric: string, minimum: number): Promise<void> {
+    return until(`quorate_archive_${metric} is at least ${minimum}`, async () => {
       const text = await (await fetch(`http://127.0.0.1:${this.#port}/metrics`)).text();
-      return Number(new RegExp(`^quorate_archive_${metric} (.*)`, "mu").exec(text)?.[1]) >= least;
+      return Number(new RegExp(`^quorate_archive_${metric} (.*)`, "mu").exec(text)?.[1]) >= minimum;
     });
   }
 }
 
-function adminOf({ terminal }: Stage, name: string, port: number, nodes: number): QuorateClient {
+function createAdminClient(
+  { terminal }: Testbed,
+  name: string,
+  port: number,
+  nodes: number,
+): QuorateClient {
   return new QuorateClient({
     endpoints: Array.from({ length: nodes }, (_, at) => `127.0.0.1:${port + at}`),
     credentials: join(terminal.folder, `../.local/state/quorate/${name}/cluster.key`),
@@ -67,57 +72,59 @@ async function hashOfKeys(client: QuorateClient, revision: number): Promise<stri
 }
 
 export async function proveCrashes(folder: string, basePort: number): Promise<void> {
-  await using stage = new Stage(folder, basePort);
-  const { terminal } = stage;
-  if (!(await terminal.has("weed"))) return report("skipped", NO_SEAWEED);
-  const server = await Seaweed.create(stage);
-  const port = stage.takePorts(3);
-  stage.stopAtEnd("live");
+  await using testbed = new Testbed(folder, basePort);
+  const { terminal } = testbed;
+  if (!(await terminal.hasProgram("weed"))) return report("skipped", NO_SEAWEED);
+  const server = await Seaweed.create(testbed);
+  const port = testbed.takePorts(3);
+  testbed.stopAtEnd("live");
   await terminal.type(`export QUORATE_TIMEOUT=1m; quorate up --name live --secure --base-port ${port}
     quorate user add archiver --role backup --out archiver.creds --name live`);
-  const marks = await archiveThroughFaults(stage, server, () => adminOf(stage, "live", port, 3));
+  const checkpoints = await archiveThroughFaults(testbed, server, () =>
+    createAdminClient(testbed, "live", port, 3),
+  );
   await terminal.type(`quorate down --name live --purge -y; quorate snapshot status ${TARGET}`);
 
-  stage.stopAtEnd("drill");
-  const newest = marks.at(-1);
-  for (const mark of marks) {
-    const point = mark === newest ? "" : `--to-rev ${mark.revision}`;
+  testbed.stopAtEnd("drill");
+  const newest = checkpoints.at(-1);
+  for (const checkpoint of checkpoints) {
+    const point = checkpoint === newest ? "" : `--to-rev ${checkpoint.revision}`;
     await terminal.type(
       `quorate up --name drill -n 1 --secure --base-port ${port} --from ${TARGET} ${point}`,
     );
     {
-      await using client = adminOf(stage, "drill", port, 1);
-      assert.equal(await hashOfKeys(client, 0), mark.hash, `revision ${mark.revision}`);
+      await using client = createAdminClient(testbed, "drill", port, 1);
+      assert.equal(await hashOfKeys(client, 0), checkpoint.hash, `revision ${checkpoint.revision}`);
       assert.ok((await client.put("after", "")).revision > (newest?.revision ?? Infinity));
     }
     await terminal.type("quorate down --name drill --purge -y");
   }
   report(
     "ok",
-    `the archive is intact, and ${marks.length} restores have the keys of their revisions`,
+    `the archive is intact, and ${checkpoints.length} restores have the keys of their revisions`,
   );
 }
 
-/** Returns a mark from within each fault, and one of the final state. */
+/** Returns a checkpoint taken during each fault, and one of the final state. */
 async function archiveThroughFaults(
-  stage: Stage,
+  testbed: Testbed,
   server: Seaweed,
   connect: () => QuorateClient,
-): Promise<Mark[]> {
-  const { terminal } = stage;
-  const archiver = new Archiver(stage, server);
+): Promise<Checkpoint[]> {
+  const { terminal } = testbed;
+  const archiver = new Archiver(testbed, server);
   await using client = connect();
-  const marks: Mark[] = [];
-  const mark = async (): Promise<void> => {
-    const { revision } = await client.put("shop/mark", String(marks.length));
-    marks.push({ revision, hash: await hashOfKeys(client, revision) });
+  const checkpoints: Checkpoint[] = [];
+  const addCheckpoint = async (): Promise<void> => {
+    const { revision } = await client.put("shop/mark", String(checkpoints.length));
+    checkpoints.push({ revision, hash: await hashOfKeys(client, revision) });
   };
-  const caughtUp = async (): Promise<void> =>
-    archiver.until("revision", (await client.put("probe", "")).revision);
+  const waitForArchiver = async (): Promise<void> =>
+    archiver.waitForMetric("revision", (await client.put("probe", "")).revision);
   // With these, a full backup is uploaded in parts.
   for (let at = 0; at < 24; at += 1) await client.put(`shop/large/${at}`, randomBytes(500_000));
   await archiver.start();
-  await caughtUp();
+  await waitForArchiver();
   {
     await using writer = new Writer(connect());
     const fault = (
@@ -127,9 +134,9 @@ async function archiveThroughFaults(
     ): Promise<void> =>
       writer.during(what, async () => {
         await begin();
-        await mark();
+        await addCheckpoint();
         await end();
-        await caughtUp();
+        await waitForArchiver();
       });
     const killRepeatedly = async (): Promise<void> => {
       for (const upMs of [300, 900, 1700, 2900]) {
@@ -144,7 +151,7 @@ async function archiveThroughFaults(
       "the server is killed, and the lag grows",
       () => server.kill(),
       async () => {
-        await archiver.until("lag_seconds", 5);
+        await archiver.waitForMetric("lag_seconds", 5);
         await server.start();
       },
     );
@@ -158,15 +165,15 @@ async function archiveThroughFaults(
       () => Promise.all([server.kill(), archiver.kill()]),
       async () => {
         await archiver.start();
-        await archiver.until("failures_total", 1);
+        await archiver.waitForMetric("failures_total", 1);
         await server.start();
       },
     );
     assert.equal((await terminal.try(`timeout 100 ${archiver.command}`)).code, 9);
     report("ok", "a second archiver is refused");
   }
-  await mark();
-  await caughtUp();
+  await addCheckpoint();
+  await waitForArchiver();
   await archiver.kill();
-  return marks;
+  return checkpoints;
 }

@@ -2,22 +2,22 @@ import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { openTarget } from "../../packages/cli/src/archive/open-target.ts";
 import type { ArchiveTarget } from "../../packages/cli/src/archive/target.ts";
-import { type Stage, until } from "../etcd/stage.ts";
+import { type Testbed, until } from "../etcd/testbed.ts";
 
 export const NO_SEAWEED = "weed is not on the PATH: install seaweedfs from conda-forge";
 
 /** Each has a port for HTTP and one for gRPC. */
-const PARTS = ["master", "volume", "filer", "s3"];
+const COMPONENTS = ["master", "volume", "filer", "s3"];
 
 /** An S3 server on loopback with the bucket `backups`, and a key that may use only that bucket. */
 export class Seaweed {
   readonly variables: Readonly<Record<string, string>>;
-  readonly #stage: Stage;
+  readonly #testbed: Testbed;
   readonly #port: number;
 
-  private constructor(stage: Stage) {
-    this.#stage = stage;
-    this.#port = stage.takePorts(8);
+  private constructor(testbed: Testbed) {
+    this.#testbed = testbed;
+    this.#port = testbed.takePorts(8);
     this.variables = {
       AWS_ACCESS_KEY_ID: "archiver",
       AWS_SECRET_ACCESS_KEY: "only-for-this-proof",
@@ -25,10 +25,10 @@ export class Seaweed {
     };
   }
 
-  /** Also exports the `AWS_*` variables in the stage's terminal. */
-  static async create(stage: Stage): Promise<Seaweed> {
-    const server = new Seaweed(stage);
-    const { terminal } = stage;
+  /** Also exports the `AWS_*` variables in the test's terminal. */
+  static async create(testbed: Testbed): Promise<Seaweed> {
+    const server = new Seaweed(testbed);
+    const { terminal } = testbed;
     const { AWS_ACCESS_KEY_ID: accessKey, AWS_SECRET_ACCESS_KEY: secretKey } = server.variables;
     const actions = ["Read:backups", "Write:backups", "List:backups"];
     const identities = [{ name: "archiver", credentials: [{ accessKey, secretKey }], actions }];
@@ -37,7 +37,7 @@ export class Seaweed {
     await terminal.type(`export ${server.assignments}`);
     // SeaweedFS has no flag for these paths, and leaves them behind when it is killed.
     process.once("exit", () => {
-      for (const [at, part] of PARTS.entries()) {
+      for (const [at, part] of COMPONENTS.entries()) {
         rmSync(`/tmp/seaweedfs-${part}-grpc-${server.#port + 2 * at + 1}.sock`, { force: true });
       }
     });
@@ -58,11 +58,11 @@ export class Seaweed {
 
   /** Returns once it stores objects. */
   async start(): Promise<void> {
-    const ports = PARTS.map((part, at) => {
+    const ports = COMPONENTS.map((part, at) => {
       const port = this.#port + 2 * at;
       return `-${part}.port=${port} -${part}.port.grpc=${port + 1}`;
     });
-    await this.#stage.servers.start(
+    await this.#testbed.servers.start(
       "weed",
       `weed server -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.telemetry=false ${ports.join(" ")} \
         -dir=weed -volume.max=50 -master.volumeSizeLimitMB=1024 -filer.localSocket=weed/filer.sock \
@@ -76,7 +76,7 @@ export class Seaweed {
         return true;
       } catch (error) {
         if ((error as { failure?: string }).failure === "denied") {
-          await this.#stage.terminal.type(`echo s3.bucket.create -name backups | ${shell}`);
+          await this.#testbed.terminal.type(`echo s3.bucket.create -name backups | ${shell}`);
         }
         throw error;
       }
@@ -84,6 +84,6 @@ export class Seaweed {
   }
 
   kill(): Promise<void> {
-    return this.#stage.servers.stop("weed", "SIGKILL");
+    return this.#testbed.servers.stop("weed", "SIGKILL");
   }
 }

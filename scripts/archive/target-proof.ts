@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { openTarget } from "../../packages/cli/src/archive/open-target.ts";
 import { checkTargetContract, collect } from "../../packages/cli/test/archive/target-contract.ts";
 import { report } from "../deploy/terminal.ts";
-import { Stage } from "../etcd/stage.ts";
+import { Testbed } from "../etcd/testbed.ts";
 import { NO_SEAWEED, Seaweed } from "./seaweed.ts";
 
-/** What the archive assumes of S3, tried on a real server. */
+/** Checks the archive's assumptions about S3 against a real server. */
 export async function proveTarget(folder: string, basePort: number): Promise<void> {
-  await using stage = new Stage(folder, basePort);
-  if (!(await stage.terminal.has("weed"))) return report("skipped", NO_SEAWEED);
-  const server = await Seaweed.create(stage);
+  await using testbed = new Testbed(folder, basePort);
+  if (!(await testbed.terminal.hasProgram("weed"))) return report("skipped", NO_SEAWEED);
+  const server = await Seaweed.create(testbed);
   await checkTargetContract(await server.open("a b+é/c"), folder);
   report("ok", "conditional writes, odd names, and uploads and downloads in parts");
 

@@ -1,6 +1,6 @@
 import { fileURLToPath } from "node:url";
 import { LocalNodes } from "../measure/local-nodes.ts";
-import { loadCommandOf, pidsOf } from "./quorate-system.ts";
+import { nativeLoadCommand, fetchPids } from "./quorate-system.ts";
 import { describe } from "./report.ts";
 import { runBench } from "./run.ts";
 import type { RunningSystem } from "./system.ts";
@@ -22,16 +22,16 @@ export async function benchApplication({
 }: ApplicationPlan): Promise<string> {
   const nodes = new LocalNodes(clone, basePort, false, ["--app", MODULE]);
   const start = async (): Promise<RunningSystem> => {
-    const pids = await pidsOf(nodes);
+    const pids = await fetchPids(nodes);
     return {
       pids: () => pids,
-      loadCommand: (workload) => loadCommandOf(clone, nodes.endpoints, workload),
+      loadCommand: (workload) => nativeLoadCommand(clone, nodes.endpoints, workload),
       stop: () => Promise.resolve(),
     };
   };
   try {
     const measured = await runBench({
-      systems: [{ name: "quorate", whyMissing: () => null, start }],
+      systems: [{ name: "quorate", unavailableReason: () => null, start }],
       workloads: APPLICATION_WORKLOADS,
       rounds,
       onProgress: (text) => void process.stderr.write(`${text}\n`),

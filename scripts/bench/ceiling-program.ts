@@ -14,10 +14,10 @@ import type { LoadFigures } from "./system.ts";
 import type { Workload } from "./workloads.ts";
 
 const packr = new Packr({ useRecords: false });
-/** A client has its workload in the place of a folder, and the leader's port. */
+/** For the client role, the arguments are the workload (instead of a folder) and the leader's port. */
 const [role = "", folder = "", ...ports] = process.argv.slice(2);
 
-function frameOf(message: unknown): Buffer {
+function encodeFrame(message: unknown): Buffer {
   const body = packr.pack(message);
   const frame = Buffer.allocUnsafe(4 + body.length);
   frame.writeUInt32BE(body.length);
@@ -25,7 +25,7 @@ function frameOf(message: unknown): Buffer {
   return frame;
 }
 
-/** Calls `onBody` for each frame, and `onEnd` behind those that came together. */
+/** Calls `onBody` for each frame, and `onEnd` after the last frame of each received chunk. */
 function readFrames(
   socket: Socket,
   onBody: (body: Buffer) => void,
@@ -45,7 +45,7 @@ function readFrames(
   });
 }
 
-/** Makes a run of entries durable. */
+/** Returns a function that appends entries durably. */
 function openLog(): (first: number, entries: readonly Uint8Array[]) => void {
   const database = new SqliteDatabase(join(folder, `${role}-${process.pid}.db`));
   database.pragma("journal_mode = WAL");
@@ -62,43 +62,43 @@ function listen(onSocket: (socket: Socket) => void): void {
   server.listen(0, "127.0.0.1", () => process.send?.((server.address() as AddressInfo).port));
 }
 
-function follow(): void {
+function runFollower(): void {
   const append = openLog();
   listen((socket) =>
     readFrames(socket, (body) => {
       const [first, entries] = packr.unpack(body) as [number, Uint8Array[]];
       append(first, entries);
-      socket.write(frameOf([first + entries.length - 1]));
+      socket.write(encodeFrame([first + entries.length - 1]));
     }),
   );
 }
 
-interface Waiting {
+interface PendingRequest {
   readonly socket: Socket;
   readonly requestId: number;
 }
 
-function lead(): void {
+function runLeader(): void {
   const append = openLog();
-  const waiting: Waiting[] = [];
+  const pending: PendingRequest[] = [];
   const durable = [0, ...ports.map(() => 0)];
   let batch: Uint8Array[] = [];
   let last = 0;
   let committed = 0;
-  const advance = (): void => {
+  const advanceCommit = (): void => {
     const majority = durable.toSorted((a, b) => b - a)[Math.floor(durable.length / 2)] ?? 0;
-    const answered = waiting.splice(0, majority - committed);
+    const answered = pending.splice(0, majority - committed);
     committed += answered.length;
     const sockets = new Set(answered.map(({ socket }) => socket));
     for (const socket of sockets) socket.cork();
-    for (const { socket, requestId } of answered) socket.write(frameOf([requestId, committed]));
+    for (const { socket, requestId } of answered) socket.write(encodeFrame([requestId, committed]));
     for (const socket of sockets) socket.uncork();
   };
   const peers = ports.map((port, at) => {
     const socket = connect({ port: Number(port), host: "127.0.0.1", noDelay: true });
     readFrames(socket, (body) => {
       [durable[at + 1]] = packr.unpack(body) as [number];
-      advance();
+      advanceCommit();
     });
     return socket;
   });
@@ -106,50 +106,50 @@ function lead(): void {
     const [first, entries] = [last + 1, batch];
     batch = [];
     last += entries.length;
-    const frame = frameOf([first, entries]);
+    const frame = encodeFrame([first, entries]);
     for (const peer of peers) peer.write(frame);
     append(first, entries);
     durable[0] = last;
-    advance();
+    advanceCommit();
   };
   listen((socket) =>
     readFrames(socket, (body) => {
       if (batch.length === 0) setImmediate(flush);
       const [requestId, entry] = packr.unpack(body) as [number, Uint8Array];
-      waiting.push({ socket, requestId });
+      pending.push({ socket, requestId });
       batch.push(entry);
     }),
   );
 }
 
-async function load(workload: Workload): Promise<LoadFigures> {
+async function runLoad(workload: Workload): Promise<LoadFigures> {
   const { connections, clients, total, valueBytes } = workload;
   const entry = Buffer.alloc(valueBytes + 16, "v");
   const beganMs = new Map<number, number>();
-  const tookUs = createHistogram({ highest: 3_600e6, figures: 3 });
+  const latenciesUs = createHistogram({ highest: 3_600e6, figures: 3 });
   const { promise: done, resolve } = Promise.withResolvers<void>();
   let sent = 0;
   const send = (socket: Socket): void => {
     if (sent >= total) return;
     sent += 1;
     beganMs.set(sent, performance.now());
-    socket.write(frameOf([sent, entry]));
+    socket.write(encodeFrame([sent, entry]));
   };
   const sockets = Array.from({ length: connections }, () => {
     const socket = connect({ port: Number(ports[0]), host: "127.0.0.1", noDelay: true });
-    let answers = 0;
-    const onAnswer = (body: Buffer): void => {
+    let replies = 0;
+    const onReply = (body: Buffer): void => {
       const [requestId] = packr.unpack(body) as [number];
       const tookMs = performance.now() - (beganMs.get(requestId) ?? Number.NaN);
-      tookUs.record(Math.max(1, Math.round(tookMs * 1000)));
+      latenciesUs.record(Math.max(1, Math.round(tookMs * 1000)));
       beganMs.delete(requestId);
-      answers += 1;
+      replies += 1;
     };
-    readFrames(socket, onAnswer, () => {
+    readFrames(socket, onReply, () => {
       socket.cork();
-      for (; answers > 0; answers -= 1) send(socket);
+      for (; replies > 0; replies -= 1) send(socket);
       socket.uncork();
-      if (tookUs.count === total) resolve();
+      if (latenciesUs.count === total) resolve();
     });
     return socket;
   });
@@ -166,19 +166,19 @@ async function load(workload: Workload): Promise<LoadFigures> {
   for (const socket of sockets) socket.destroy();
   return {
     perSecond: total / seconds,
-    p50Ms: tookUs.percentile(50) / 1000,
-    p99Ms: tookUs.percentile(99) / 1000,
-    maxMs: tookUs.max / 1000,
+    p50Ms: latenciesUs.percentile(50) / 1000,
+    p99Ms: latenciesUs.percentile(99) / 1000,
+    maxMs: latenciesUs.max / 1000,
     failed: 0,
     clientUs: (user + system) / total,
   };
 }
 
-if (role === "leader") lead();
-else if (role === "follower") follow();
+if (role === "leader") runLeader();
+else if (role === "follower") runFollower();
 else {
   const workload = JSON.parse(folder) as Workload;
   for (const total of [workload.warmUp, workload.total]) {
-    process.stdout.write(`${JSON.stringify(await load({ ...workload, total }))}\n`);
+    process.stdout.write(`${JSON.stringify(await runLoad({ ...workload, total }))}\n`);
   }
 }

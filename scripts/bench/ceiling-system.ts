@@ -8,37 +8,40 @@ import type { RunningSystem, System } from "./system.ts";
 import type { Workload } from "./workloads.ts";
 
 const PROGRAM = join(import.meta.dirname, "ceiling-program.ts");
-/** It has entries in memory only once, and no flow control: large ones say nothing. */
+/**
+ * The program keeps only one copy of an entry in memory and has no flow control, so results for
+ * larger values are meaningless.
+ */
 const VALUE_MAX_BYTES = 4096;
 
-/** The same sockets and disk writes without any Raft: what is left to gain. */
+/** An upper bound on performance: the same sockets and disk writes, without Raft. */
 export class CeilingSystem implements System {
   readonly name = "ceiling";
 
-  whyMissing(): string | null {
+  unavailableReason(): string | null {
     return null;
   }
 
-  takes({ operation, valueBytes, rate }: Workload): boolean {
+  supports({ operation, valueBytes, rate }: Workload): boolean {
     return operation === "put" && valueBytes <= VALUE_MAX_BYTES && rate === undefined;
   }
 
   async start(): Promise<RunningSystem> {
     const folder = mkdtempSync(join(tmpdir(), "quorate-bench-ceiling-"));
     const processes: ChildProcess[] = [];
-    const begin = async (role: string, ports: readonly string[]): Promise<string> => {
+    const startProcess = async (role: string, ports: readonly string[]): Promise<string> => {
       const child = fork(PROGRAM, [role, folder, ...ports]);
       processes.push(child);
       const [port] = (await once(child, "message")) as [number];
       return String(port);
     };
-    const endAll = (): void => {
-      process.off("exit", endAll);
+    const killAll = (): void => {
+      process.off("exit", killAll);
       for (const child of processes) child.kill("SIGKILL");
     };
-    process.once("exit", endAll);
-    const followers = [await begin("follower", []), await begin("follower", [])];
-    const port = await begin("leader", followers);
+    process.once("exit", killAll);
+    const followers = [await startProcess("follower", []), await startProcess("follower", [])];
+    const port = await startProcess("leader", followers);
     const [one, other, leader] = processes.map(({ pid }) => pid ?? 0) as [number, number, number];
     return {
       pids: () => [leader, one, other],
@@ -51,7 +54,7 @@ export class CeilingSystem implements System {
       ],
       stop: async () => {
         const ended = processes.map((child) => once(child, "exit"));
-        endAll();
+        killAll();
         await Promise.all(ended);
         rmSync(folder, { recursive: true, force: true });
       },

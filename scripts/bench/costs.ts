@@ -7,43 +7,43 @@ const TICK_US = 10_000;
 const SECTOR_BYTES = 512;
 
 /**
- * What a disk has done. Not what /proc says of a process: it counts a whole large page where one block of it
- * changed.
+ * A disk's I/O counters. The per-process counters in /proc are not used, because they count a whole
+ * large page when only one block of it changed.
  */
-interface DiskCount {
+interface DiskCounters {
   readonly writtenBytes: number;
   readonly flushes: number;
 }
 
-/** What processes and their disk had done at one moment. */
-export interface CostCount {
+/** A sample of the processes' CPU counters and their disk's I/O counters. */
+export interface CostCounters {
   readonly processorUs: readonly number[];
   readonly leaderLoopUs: number;
-  readonly disk: DiskCount;
+  readonly disk: DiskCounters;
 }
 
 /** Costs of one request (Linux). What other programs write meanwhile counts, too. */
 export interface Costs {
   readonly leaderUs: number;
-  /** The part of it that its first thread takes: a node's loop. */
+  /** The part of `leaderUs` that is spent on the main thread, which runs the event loop. */
   readonly leaderLoopUs: number;
   readonly followerUs: number;
   readonly writtenBytes: number;
   readonly flushes: number;
-  /** Of the node that has most, in bytes. */
+  /** The largest resident memory of any node, in bytes. */
   readonly residentBytes: number;
 }
 
-export function countCosts(pids: readonly number[]): CostCount {
+export function readCostCounters(pids: readonly number[]): CostCounters {
   return {
     processorUs: pids.map((pid) => processorUs(pid)),
     leaderLoopUs: processorUs(`${pids[0]}/task/${pids[0]}`),
-    disk: countDisk(),
+    disk: readDiskCounters(),
   };
 }
 
-export function costsSince(before: CostCount, pids: readonly number[], requests: number): Costs {
-  const { processorUs: now, leaderLoopUs, disk } = countCosts(pids);
+export function costsSince(before: CostCounters, pids: readonly number[], requests: number): Costs {
+  const { processorUs: now, leaderLoopUs, disk } = readCostCounters(pids);
   const spent = now.map((us, at) => (us - (before.processorUs[at] ?? 0)) / requests);
   const [leaderUs = Number.NaN, ...followers] = spent;
   return {
@@ -68,17 +68,20 @@ export function memoryBytes(pid: number, field: "VmRSS" | "VmHWM"): number {
   return 1024 * Number(new RegExp(`^${field}:\\s+(\\d+)`, "mu").exec(status)?.[1]);
 }
 
-/** Of the disk that temporary folders are on; where they are in memory, there is nothing to count. */
-function countDisk(): DiskCount {
+/**
+ * Reads the counters of the disk that holds temporary folders. They are NaN if those folders are in
+ * memory.
+ */
+function readDiskCounters(): DiskCounters {
   const { dev } = statSync(tmpdir());
   const [major, minor] = [(dev >> 8) & 0xfff, (dev & 0xff) | ((dev >> 12) & 0xfff00)];
   const lines = readFileSync("/proc/diskstats", "utf8").split("\n");
-  const found = lines
+  const fields = lines
     .map((line) => line.trim().split(/\s+/u))
     .find(([first, second]) => Number(first) === major && Number(second) === minor);
   // The names of the fields are in the kernel's admin-guide/iostats: the tenth counts sectors written.
   return {
-    writtenBytes: Number(found?.[9] ?? Number.NaN) * SECTOR_BYTES,
-    flushes: Number(found?.[18] ?? Number.NaN),
+    writtenBytes: Number(fields?.[9] ?? Number.NaN) * SECTOR_BYTES,
+    flushes: Number(fields?.[18] ?? Number.NaN),
   };
 }

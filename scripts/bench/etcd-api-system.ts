@@ -1,10 +1,10 @@
 import { LocalNodes } from "../measure/local-nodes.ts";
-import { buildGoLoad, goLoadCommand, whyNoGoLoad } from "./go-load.ts";
-import { pidsOf } from "./quorate-system.ts";
+import { buildGoLoad, goLoadCommand, checkGoLoadTools } from "./go-load.ts";
+import { fetchPids } from "./quorate-system.ts";
 import type { RunningSystem, System } from "./system.ts";
 import type { Workload } from "./workloads.ts";
 
-/** From a node's own port to that of its etcd API. */
+/** The offset from a node's native port to the port of its etcd API. */
 const PORT_OFFSET = 5;
 
 /** Three nodes of a built clone, under the same load as etcd: from its Go client. */
@@ -19,11 +19,11 @@ export class EtcdApiSystem implements System {
     this.#basePort = basePort;
   }
 
-  whyMissing(): string | null {
-    return whyNoGoLoad();
+  unavailableReason(): string | null {
+    return checkGoLoadTools();
   }
 
-  takes({ operation }: Workload): boolean {
+  supports({ operation }: Workload): boolean {
     return operation !== "failover";
   }
 
@@ -32,7 +32,7 @@ export class EtcdApiSystem implements System {
     const first = this.#basePort + PORT_OFFSET;
     const nodes = new LocalNodes(this.#clone, this.#basePort, false, [`--etcd-base-port=${first}`]);
     const endpoints = nodes.endpoints.map((_, at) => `127.0.0.1:${first + at}`).join(",");
-    const pids = await pidsOf(nodes);
+    const pids = await fetchPids(nodes);
     return {
       pids: () => pids,
       loadCommand: (workload) => goLoadCommand(endpoints, workload),

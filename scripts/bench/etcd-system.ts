@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { startRealEtcd } from "../etcd/real-etcd.ts";
-import { Stage } from "../etcd/stage.ts";
-import { buildGoLoad, goLoadCommand, whyNoGoLoad } from "./go-load.ts";
+import { Testbed } from "../etcd/testbed.ts";
+import { buildGoLoad, goLoadCommand, checkGoLoadTools } from "./go-load.ts";
 import type { RunningSystem, System } from "./system.ts";
 import type { Workload } from "./workloads.ts";
 import { requireFreePorts } from "../terminal/own-ports.ts";
@@ -22,11 +22,11 @@ export class EtcdSystem implements System {
     this.#basePort = basePort;
   }
 
-  whyMissing(): string | null {
-    return whyNoGoLoad("etcd", "etcdctl");
+  unavailableReason(): string | null {
+    return checkGoLoadTools("etcd", "etcdctl");
   }
 
-  takes({ operation }: Workload): boolean {
+  supports({ operation }: Workload): boolean {
     return operation !== "failover";
   }
 
@@ -34,24 +34,24 @@ export class EtcdSystem implements System {
     buildGoLoad();
     const folder = mkdtempSync(join(tmpdir(), "quorate-bench-etcd-"));
     await requireFreePorts(this.#basePort, 6);
-    const stage = new Stage(folder, this.#basePort);
-    const urls = await startRealEtcd(stage, { size: 3, flags: "--log-level error" });
+    const testbed = new Testbed(folder, this.#basePort);
+    const urls = await startRealEtcd(testbed, { size: 3, flags: "--log-level error" });
     const endpoints = urls.map((url) => new URL(url).host).join(",");
     return {
       pids: () => {
-        const pids = urls.map((_, at) => stage.servers.pid(`etcd${at + 1}`));
-        return [...pids.splice(leaderIndex(stage, endpoints), 1), ...pids];
+        const pids = urls.map((_, at) => testbed.servers.pid(`etcd${at + 1}`));
+        return [...pids.splice(leaderIndex(testbed, endpoints), 1), ...pids];
       },
       loadCommand: (workload) => goLoadCommand(endpoints, workload),
       stop: async () => {
-        await stage[Symbol.asyncDispose]();
+        await testbed[Symbol.asyncDispose]();
         rmSync(folder, { recursive: true, force: true });
       },
     };
   }
 }
 
-function leaderIndex({ terminal }: Stage, endpoints: string): number {
+function leaderIndex({ terminal }: Testbed, endpoints: string): number {
   const args = ["--endpoints", endpoints, "endpoint", "status", "-w", "json"];
   const printed = execFileSync("etcdctl", args, { env: terminal.environment, encoding: "utf8" });
   const statuses = JSON.parse(printed) as readonly EtcdStatus[];

@@ -1,4 +1,4 @@
-import { median, spreadOf } from "./report.ts";
+import { median, computeSpread } from "./report.ts";
 import type { Measurement } from "./run.ts";
 
 type Read = (measurement: Measurement) => number | undefined;
@@ -63,8 +63,8 @@ function formatRow(
   const values = systems.map((rounds) => rounds.map((round) => read(round) ?? Number.NaN));
   const [ours = [], ...others] = values;
   const ratios = others.map((theirs) => {
-    const spread = spreadOf(theirs.map((value, round) => value / (ours[round] ?? Number.NaN)));
-    return `${spread.median.toFixed(2)} (${spread.least.toFixed(2)} to ${spread.most.toFixed(2)})`;
+    const spread = computeSpread(theirs.map((value, round) => value / (ours[round] ?? Number.NaN)));
+    return `${spread.median.toFixed(2)} (${spread.min.toFixed(2)} to ${spread.max.toFixed(2)})`;
   });
   return [title, ...values.map((rounds) => median(rounds).toFixed(2)), ...ratios];
 }

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { QuorateClient } from "@quorate/client/lib";
 import { eventually } from "@quorate/testkit/eventually";
 import { processorUs } from "./costs.ts";
-import { loadCommandOf } from "./quorate-system.ts";
+import { nativeLoadCommand } from "./quorate-system.ts";
 import type { FollowerRound } from "./report.ts";
 import { runLoad } from "./run.ts";
 import type { Workload } from "./workloads.ts";
@@ -45,11 +45,13 @@ export async function compareFollowers(
 ): Promise<FollowerRound[]> {
   const measured: FollowerRound[] = [];
   for (let round = 1; round <= rounds; round += 1) {
-    const placed = <T>(pair: T[]): T[] => (round % 2 === 0 ? pair.toReversed() : pair);
-    const spent = await withNodes([ours, ...placed([ours, theirs])], basePort, (endpoints) =>
-      measureFollowers(ours, endpoints, workload),
+    const swapOnEvenRound = <T>(pair: T[]): T[] => (round % 2 === 0 ? pair.toReversed() : pair);
+    const spent = await withNodes(
+      [ours, ...swapOnEvenRound([ours, theirs])],
+      basePort,
+      (endpoints) => measureFollowers(ours, endpoints, workload),
     );
-    const [oursUs = Number.NaN, theirsUs = Number.NaN] = placed(spent);
+    const [oursUs = Number.NaN, theirsUs = Number.NaN] = swapOnEvenRound(spent);
     measured.push({ oursUs, theirsUs });
     process.stderr.write(
       `round ${round} of ${rounds}: ${workload.name}, ${(theirsUs / oursUs).toFixed(2)}\n`,
@@ -69,8 +71,8 @@ async function withNodes<T>(
   const endpoints = clones.map((_, at) => `127.0.0.1:${basePort + at}`);
   const members = endpoints.map((endpoint, at) => `n${at + 1}=${endpoint}`).join(",");
   const nodes = clones.map((clone, at) => {
-    const own = [`--name=n${at + 1}`, `--data-dir=${join(folder, String(at))}`];
-    const flags = [...own, `--initial-cluster=${members}`, ...FLAGS, "--log-level=error"];
+    const nodeFlags = [`--name=n${at + 1}`, `--data-dir=${join(folder, String(at))}`];
+    const flags = [...nodeFlags, `--initial-cluster=${members}`, ...FLAGS, "--log-level=error"];
     // As under `quorate up`, each has its own session, which Linux schedules as a group.
     return spawn(join(clone, "node_modules/.bin/quorated"), flags, {
       detached: true,
@@ -108,7 +110,7 @@ async function measureFollowers(
     await client.moveLeader("n1");
     return undefined;
   });
-  const { figures, spent } = await runLoad(loadCommandOf(clone, endpoints, workload), () => {
+  const { figures, spent } = await runLoad(nativeLoadCommand(clone, endpoints, workload), () => {
     const started = before.slice(1).map(({ pid }) => ({ pid, us: processorUs(pid) }));
     return () => started.map(({ pid, us }) => (processorUs(pid) - us) / workload.total);
   });

@@ -1,4 +1,4 @@
-/* The load of etcd's official Go client, for any cluster that serves etcd's API. */
+/* A load generator that uses etcd's official Go client, for any cluster that serves etcd's API. */
 import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -15,7 +15,7 @@ const INSTALL =
 let isBuilt = false;
 
 /** Why the load or one of `programs` cannot run here, or null. */
-export function whyNoGoLoad(...programs: readonly string[]): string | null {
+export function checkGoLoadTools(...programs: readonly string[]): string | null {
   const missing = [...programs, "go"].filter((name) => spawnSync(name, ["-h"]).error !== undefined);
   if (missing.length > 0) return `there is no ${missing.join(", ")}: ${INSTALL}`;
   return existsSync(join(GO_PATH, "src/go.etcd.io/etcd/clientv3"))

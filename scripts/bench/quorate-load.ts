@@ -2,30 +2,30 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { Latencies } from "../../packages/cli/src/bench/load.ts";
-import type { Line } from "./quorate-operations.ts";
+import type { BenchConnection } from "./quorate-operations.ts";
 import { Operations } from "./quorate-operations.ts";
 import type { LoadFigures } from "./system.ts";
 import type { Workload } from "./workloads.ts";
 
-const [library = "", addresses = "", asked = "", credentials] = process.argv.slice(2);
-const exported = (await import(
+const [library = "", addresses = "", workloadJson = "", credentials] = process.argv.slice(2);
+const clientModule = (await import(
   pathToFileURL(library).href
 )) as typeof import("@quorate/client/lib");
-const workload = JSON.parse(asked) as Workload;
+const workload = JSON.parse(workloadJson) as Workload;
 const { connections, clients, rate } = workload;
 const endpoints = addresses.split(",");
 const access = credentials === undefined ? {} : { credentials };
-const operations = new Operations(exported, workload);
+const operations = new Operations(clientModule, workload);
 
 /** As with etcd's client, a connection reads from one node. */
-const lines = Array.from({ length: connections }, (_, at): Line => ({
-  client: new exported.QuorateClient({ endpoints, timeoutMs: 30_000, ...access }),
+const pool = Array.from({ length: connections }, (_, at): BenchConnection => ({
+  client: new clientModule.QuorateClient({ endpoints, timeoutMs: 30_000, ...access }),
   endpoint: endpoints[at % endpoints.length] ?? "",
 }));
 
 /** One for each member. They connect only if the workload uses them. */
 const watchers = endpoints.map(
-  (endpoint) => new exported.QuorateClient({ endpoints: [endpoint], ...access }),
+  (endpoint) => new clientModule.QuorateClient({ endpoints: [endpoint], ...access }),
 );
 
 let next = 0;
@@ -38,7 +38,11 @@ interface Run {
   readonly untilMs: number;
 }
 
-async function repeat(line: Line, run: Run, latencies: Latencies): Promise<void> {
+async function runClient(
+  connection: BenchConnection,
+  run: Run,
+  latencies: Latencies,
+): Promise<void> {
   let lastMs = performance.now();
   while (next < run.end && lastMs < run.untilMs) {
     next += 1;
@@ -48,7 +52,7 @@ async function repeat(line: Line, run: Run, latencies: Latencies): Promise<void>
       while (performance.now() < lastMs) await sleep(Math.max(1, lastMs - performance.now()));
     }
     try {
-      await operations.request(line, number);
+      await operations.request(connection, number);
     } catch (error) {
       if (failed === 0) process.stderr.write(`a request failed: ${String(error)}\n`);
       failed += 1;
@@ -61,12 +65,14 @@ async function repeat(line: Line, run: Run, latencies: Latencies): Promise<void>
 
 async function load(total: number, limitMs: number): Promise<LoadFigures> {
   const latencies = new Latencies();
-  const users = Array.from({ length: clients }).flatMap((_, at) => lines[at % connections] ?? []);
+  const clientConnections = Array.from({ length: clients }).flatMap(
+    (_, at) => pool[at % connections] ?? [],
+  );
   const before = process.cpuUsage();
   const beganMs = performance.now();
   const run = { first: next, end: next + total, beganMs, untilMs: beganMs + limitMs };
-  await Promise.all(users.map((line) => repeat(line, run, latencies)));
-  await operations.settle();
+  await Promise.all(clientConnections.map((connection) => runClient(connection, run, latencies)));
+  await operations.waitForWatchers();
   const seconds = (performance.now() - beganMs) / 1000;
   const { user, system } = process.cpuUsage(before);
   return {
@@ -80,10 +86,10 @@ async function load(total: number, limitMs: number): Promise<LoadFigures> {
   };
 }
 
-await operations.prepare(lines, watchers);
+await operations.prepare(pool, watchers);
 await load(workload.warmUp, workload.warmUpMaxMs);
 process.stdout.write("warm\n");
 process.stdout.write(`${JSON.stringify(await load(workload.total, Infinity))}\n`);
 await operations.close();
-await Promise.all(lines.map(({ client }) => client.close()));
+await Promise.all(pool.map(({ client }) => client.close()));
 await Promise.all(watchers.map((client) => client.close()));

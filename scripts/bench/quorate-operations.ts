@@ -9,7 +9,7 @@ import { MixedRequests } from "./mixed-requests.ts";
 const READ_KEY = keyOf(0);
 
 /** A connection, and the node that serves its stale reads and its lists. */
-export interface Line {
+export interface BenchConnection {
   readonly client: Library.QuorateClient;
   readonly endpoint: string;
 }
@@ -32,12 +32,15 @@ export class Operations {
   }
 
   /** Opens the connections and the watches, and writes the keys that the workload reads. */
-  async prepare(lines: readonly Line[], watchers: readonly Library.QuorateClient[]): Promise<void> {
-    for (const { client } of lines) await client.put(READ_KEY, this.#value);
+  async prepare(
+    connections: readonly BenchConnection[],
+    watchers: readonly Library.QuorateClient[],
+  ): Promise<void> {
+    for (const { client } of connections) await client.put(READ_KEY, this.#value);
     await Promise.all(
-      lines.map(async ({ client }, at) => {
+      connections.map(async ({ client }, at) => {
         if (this.#operation === "list" && at === 0) await this.#fill(client);
-        if (this.#operation === "watch") await this.#watch(client, WATCHERS / lines.length);
+        if (this.#operation === "watch") await this.#watch(client, WATCHERS / connections.length);
         if (this.#operation !== "mixed") return;
         await this.mixed.fill(client);
         for (const watcher of watchers) {
@@ -47,7 +50,7 @@ export class Operations {
     );
   }
 
-  request({ client, endpoint }: Line, number: number): Promise<unknown> {
+  request({ client, endpoint }: BenchConnection, number: number): Promise<unknown> {
     switch (this.#operation) {
       case "put":
         return client.put(keyOf(number), this.#value);
@@ -79,7 +82,7 @@ export class Operations {
   }
 
   /** Waits until every watcher has seen every put. */
-  async settle(): Promise<void> {
+  async waitForWatchers(): Promise<void> {
     while (this.#unseenBytes > 0 || this.mixed.unseenEvents > 0) await sleep(1);
   }
 
@@ -99,10 +102,10 @@ export class Operations {
     const watches = Array.from({ length: count }, () => client.watch({ prefix: PREFIX }));
     this.#watches.push(...watches);
     await Promise.all(watches.map(({ opened }) => opened));
-    for (const watch of watches) void this.#follow(watch);
+    for (const watch of watches) void this.#consumeEvents(watch);
   }
 
-  async #follow(watch: Library.Watch): Promise<void> {
+  async #consumeEvents(watch: Library.Watch): Promise<void> {
     for await (const { events } of watch) {
       for (const { kv } of events) this.#unseenBytes -= kv.value.length;
     }

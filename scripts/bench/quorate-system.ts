@@ -21,22 +21,22 @@ export class QuorateSystem implements System {
     this.#basePort = basePort;
   }
 
-  whyMissing(): string | null {
+  unavailableReason(): string | null {
     return null;
   }
 
-  takes({ operation }: Workload): boolean {
+  supports({ operation }: Workload): boolean {
     return operation !== "create";
   }
 
   async start(): Promise<RunningSystem> {
     const nodes = new LocalNodes(this.#clone, this.#basePort, this.#isSecure);
     const credentials = this.#isSecure ? [nodes.addUser("bench", PREFIX)] : [];
-    const pids = await pidsOf(nodes);
+    const pids = await fetchPids(nodes);
     return {
       pids: () => pids,
       loadCommand: (workload) => [
-        ...loadCommandOf(this.#clone, nodes.endpoints, workload),
+        ...nativeLoadCommand(this.#clone, nodes.endpoints, workload),
         ...credentials,
       ],
       failOver: (times) => failOver(nodes, times),
@@ -45,16 +45,22 @@ export class QuorateSystem implements System {
   }
 }
 
-export function loadCommandOf(
+export function nativeLoadCommand(
   clone: string,
   endpoints: readonly string[],
   workload: Workload,
 ): [string, ...string[]] {
-  return [process.execPath, LOAD, libraryOf(clone), endpoints.join(","), JSON.stringify(workload)];
+  return [
+    process.execPath,
+    LOAD,
+    clientLibraryPath(clone),
+    endpoints.join(","),
+    JSON.stringify(workload),
+  ];
 }
 
 /** The leader comes first. */
-export async function pidsOf(nodes: LocalNodes): Promise<number[]> {
+export async function fetchPids(nodes: LocalNodes): Promise<number[]> {
   return (await nodes.statuses())
     .toSorted((a, b) => Number(b.role === "leader") - Number(a.role === "leader"))
     .map(({ pid }) => pid);
@@ -71,7 +77,7 @@ function failOver(nodes: LocalNodes, times: number): LoadFigures {
 }
 
 /** Release 787ceaa has no bundle. */
-function libraryOf(clone: string): string {
+function clientLibraryPath(clone: string): string {
   const bundle = join(clone, "dist/client.js");
   return existsSync(bundle) ? bundle : join(clone, "packages/wire/dist/client/index.js");
 }

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { describe, judgeFollowers, lossesOf } from "./report.ts";
+import { describe, summarizeFollowers, findRegressions } from "./report.ts";
 import type { Measurement } from "./run.ts";
-import { tablesOf } from "./tables.ts";
+import { formatTables } from "./tables.ts";
 import { formatFixedRates } from "./fixed-rate-table.ts";
 
 function measured(system: string, round: number, perSecond: number): Measurement {
@@ -29,8 +29,8 @@ test("bench: a ratio is the median of the per-round ratios, not the ratio of two
 
 test("bench: a workload counts as a loss only if it is clearly slower in every round", () => {
   const others = [measured("b", 1, 100), measured("b", 2, 100), measured("a", 1, 50)];
-  assert.deepEqual(lossesOf([...others, measured("a", 2, 80)], "a", "b"), ["put-1"]);
-  assert.deepEqual(lossesOf([...others, measured("a", 2, 95)], "a", "b"), []);
+  assert.deepEqual(findRegressions([...others, measured("a", 2, 80)], "a", "b"), ["put-1"]);
+  assert.deepEqual(findRegressions([...others, measured("a", 2, 95)], "a", "b"), []);
 });
 
 test("bench: less is better for an idle cluster's CPU and for failover", () => {
@@ -48,10 +48,10 @@ test("bench: less is better for an idle cluster's CPU and for failover", () => {
     return { ...one, workload: "failover", figures: { ...one.figures, p50Ms }, costs: null };
   };
   const all = [idle("a", 10_000), idle("b", 20_000), failover("a", 40), failover("b", 30)];
-  assert.deepEqual(lossesOf(all, "a", "b"), ["failover"]);
+  assert.deepEqual(findRegressions(all, "a", "b"), ["failover"]);
   const puts = [measured("a", 1, 12_345), measured("b", 1, 1000)];
   assert.deepEqual(
-    tablesOf([...all, ...puts], ["a", "b"])
+    formatTables([...all, ...puts], ["a", "b"])
       .split("\n")
       .slice(2),
     [
@@ -69,7 +69,7 @@ test("bench: one table compares both of Quorate's APIs with etcd", () => {
   const all = Object.entries(rates).flatMap(([system, rounds]) =>
     rounds.map((rate, at) => measured(system, at + 1, rate)),
   );
-  assert.deepEqual(tablesOf(all, Object.keys(rates)).split("\n").slice(0, -2), [
+  assert.deepEqual(formatTables(all, Object.keys(rates)).split("\n").slice(0, -2), [
     "| workload | Quorate | p99 | etcd | p99 | ratio | ratio through the etcd API |",
     "| --- | --: | --: | --: | --: | --: | --: |",
     "| put, 1 client | 300/s | 2 ms | 100/s | 2 ms | 3.00 (2.00 to 4.00) | 0.60 (0.50 to 0.70) |",
@@ -79,7 +79,7 @@ test("bench: one table compares both of Quorate's APIs with etcd", () => {
 test("bench: the cost ratio of two followers cancels out their position and the machine's speed", () => {
   // The second place costs a fifth more, and the machine is half as fast in the second round.
   const judged = (ourCost: number) =>
-    judgeFollowers(
+    summarizeFollowers(
       [
         { oursUs: 10 * ourCost, theirsUs: 12 },
         { oursUs: 24 * ourCost, theirsUs: 20 },
@@ -106,5 +106,8 @@ test("bench: at a fixed rate, a longer tail is a loss, and costs are per second"
   assert.match(table, /^put: p99\.9, ms +40\.00 +10\.00 +0\.25 /mu);
   assert.match(table, /^CPU of three members, % of a core +57\.00 /mu);
   assert.match(table, /^disk writes of a member, MB\/s +7\.00 /mu);
-  assert.deepEqual([lossesOf(both, "a", "b"), lossesOf(both, "b", "a")], [["steady"], []]);
+  assert.deepEqual(
+    [findRegressions(both, "a", "b"), findRegressions(both, "b", "a")],
+    [["steady"], []],
+  );
 });

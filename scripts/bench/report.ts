@@ -5,51 +5,61 @@ import type { LoadFigures } from "./system.ts";
 /** The median of all rounds, with the smallest and the largest. */
 export interface Spread {
   readonly median: number;
-  readonly least: number;
-  readonly most: number;
+  readonly min: number;
+  readonly max: number;
 }
 
-export function spreadOf(values: readonly number[]): Spread {
+export function computeSpread(values: readonly number[]): Spread {
   const sorted = values.toSorted((a, b) => a - b);
-  const at = (part: number): number => sorted[Math.floor((sorted.length - 1) * part)] ?? Number.NaN;
-  return { median: at(0.5), least: at(0), most: at(1) };
+  const quantile = (part: number): number =>
+    sorted[Math.floor((sorted.length - 1) * part)] ?? Number.NaN;
+  return { median: quantile(0.5), min: quantile(0), max: quantile(1) };
 }
 
 export function median(values: readonly number[]): number {
-  return spreadOf(values).median;
+  return computeSpread(values).median;
 }
 
-/** A line for each workload and system, and how the first system stands to each other one. */
+/** A line for each workload and system, and the ratio of the first system to each other one. */
 export function describe(measured: readonly Measurement[], systems: readonly string[]): string {
   const workloads = [...new Set(measured.map(({ workload }) => workload))];
   return workloads
     .flatMap((workload) => {
-      const of = (system: string): Measurement[] =>
+      const resultsFor = (system: string): Measurement[] =>
         measured.filter((one) => one.workload === workload && one.system === system);
       const [first = "", ...others] = systems;
-      const present = systems.filter((system) => of(system).length > 0);
+      const present = systems.filter((system) => resultsFor(system).length > 0);
       return [
         workload,
-        ...present.map((system) => `  ${system.padEnd(12)}${describeOne(of(system))}`),
+        ...present.map(
+          (system) => `  ${system.padEnd(12)}${formatSystemResults(resultsFor(system))}`,
+        ),
         ...others
           .filter((other) => present.includes(other) && present.includes(first))
           .map(
-            (other) => `  ${first} to ${other}: ${ratioOf(of(first), of(other)).median.toFixed(2)}`,
+            (other) =>
+              `  ${first} to ${other}: ${computeRatio(resultsFor(first), resultsFor(other)).median.toFixed(2)}`,
           ),
       ];
     })
     .join("\n");
 }
 
-/** Two runs of one version differ by less than this, in one round at least. */
-const CLEAR_LOSS = 0.85;
+/** A lower ratio is a regression: two runs of the same version reach this in at least one round. */
+const REGRESSION_RATIO = 0.85;
 
 /** The workloads in which requests to `ours` failed, or it was clearly behind `theirs` in every round. */
-export function lossesOf(measured: readonly Measurement[], ours: string, theirs: string): string[] {
+export function findRegressions(
+  measured: readonly Measurement[],
+  ours: string,
+  theirs: string,
+): string[] {
   return [...Map.groupBy(measured, ({ workload }) => workload)].flatMap(([workload, all]) => {
-    const of = (name: string): Measurement[] => all.filter(({ system }) => system === name);
-    const hasFailed = of(ours).some(({ figures }) => figures.failed > 0);
-    return hasFailed || ratioOf(of(ours), of(theirs)).most < CLEAR_LOSS ? [workload] : [];
+    const resultsFor = (name: string): Measurement[] => all.filter(({ system }) => system === name);
+    const hasFailed = resultsFor(ours).some(({ figures }) => figures.failed > 0);
+    return hasFailed || computeRatio(resultsFor(ours), resultsFor(theirs)).max < REGRESSION_RATIO
+      ? [workload]
+      : [];
   });
 }
 
@@ -59,16 +69,17 @@ export interface FollowerRound {
   readonly theirsUs: number;
 }
 
-/** Two followers of the same build differ by less than this. */
-const FOLLOWER_LOSS = 0.95;
+/** A lower ratio is a regression: two followers of the same build stay above it. */
+const FOLLOWER_REGRESSION_RATIO = 0.95;
 
 /** As everywhere, a ratio above 1 means that ours is better. */
-export function judgeFollowers(
+export function summarizeFollowers(
   rounds: readonly FollowerRound[],
   theirs: string,
 ): { text: string; isLoss: boolean } {
   const ratios = rounds.map(({ oursUs, theirsUs }) => theirsUs / oursUs);
-  // Unlike a median, the geometric mean cancels the advantage of a place that the builds take in turns.
+  // The builds swap follower positions each round. Unlike a median, the geometric mean cancels the
+  // advantage of one position.
   const ratio = ratios.reduce((product, one) => product * one) ** (1 / ratios.length);
   const cost = (name: keyof FollowerRound): string =>
     median(rounds.map((one) => one[name])).toFixed(1);
@@ -76,16 +87,16 @@ export function judgeFollowers(
     `  a follower's CPU time per request: quorate ${cost("oursUs")} µs, ${theirs} ${cost("theirsUs")} µs`,
     `  quorate to ${theirs}: ${ratio.toFixed(2)} (rounds: ${ratios.map((one) => one.toFixed(2)).join(" ")})`,
   ];
-  return { text: lines.join("\n"), isLoss: ratio < FOLLOWER_LOSS };
+  return { text: lines.join("\n"), isLoss: ratio < FOLLOWER_REGRESSION_RATIO };
 }
 
-/** What a workload is judged by. */
+/** The metric by which systems are compared on a workload. */
 export interface Score {
   readonly value: number;
   readonly unit: "/s" | " ms" | " %";
 }
 
-export function scoreOf({ workload, figures, costs }: Measurement): Score {
+export function computeScore({ workload, figures, costs }: Measurement): Score {
   if (costs === null) return { value: figures.p50Ms, unit: " ms" };
   if (figures.mixed !== undefined) {
     const { put, watch } = figures.mixed;
@@ -96,46 +107,47 @@ export function scoreOf({ workload, figures, costs }: Measurement): Score {
   return { value: busyUs / 10_000, unit: " %" };
 }
 
-/** Above 1 if `ours` is better. Taken round by round: in a round both saw the same machine. */
-export function ratioOf(ours: readonly Measurement[], theirs: readonly Measurement[]): Spread {
+/**
+ * Above 1 if `ours` is better. Computed per round, because within a round both ran under the same
+ * machine conditions.
+ */
+export function computeRatio(ours: readonly Measurement[], theirs: readonly Measurement[]): Spread {
   const ratios = ours.flatMap((one) => {
     const other = theirs.find(({ round }) => round === one.round);
     if (other === undefined) return [];
-    const { value, unit } = scoreOf(one);
-    const ratio = value / scoreOf(other).value;
+    const { value, unit } = computeScore(one);
+    const ratio = value / computeScore(other).value;
     return [unit === "/s" ? ratio : 1 / ratio];
   });
-  return spreadOf(ratios);
+  return computeSpread(ratios);
 }
 
-function describeOne(measured: readonly Measurement[]): string {
-  const scores = measured.map((one) => scoreOf(one));
-  const { median: middle, least, most } = spreadOf(scores.map(({ value }) => value));
+function formatSystemResults(measured: readonly Measurement[]): string {
+  const scores = measured.map((one) => computeScore(one));
+  const { median: middle, min, max } = computeSpread(scores.map(({ value }) => value));
   const unit = scores[0]?.unit;
-  if (unit !== "/s") {
-    return `${middle.toFixed(1)}${unit} (${least.toFixed(1)} to ${most.toFixed(1)})`;
-  }
+  if (unit !== "/s") return `${middle.toFixed(1)}${unit} (${min.toFixed(1)} to ${max.toFixed(1)})`;
   const figure = (name: Exclude<keyof LoadFigures, "mixed">): number =>
     median(measured.map(({ figures }) => figures[name]));
   const cost = (name: keyof Costs): number =>
     median(measured.flatMap(({ costs }) => costs?.[name] ?? []));
   const failed = measured.reduce((sum, { figures }) => sum + figures.failed, 0);
   const parts = [
-    `${whole(middle)}/s (${whole(least)} to ${whole(most)})`,
+    `${formatInteger(middle)}/s (${formatInteger(min)} to ${formatInteger(max)})`,
     `p50 ${figure("p50Ms").toFixed(1)} ms`,
     `p99 ${figure("p99Ms").toFixed(1)} ms`,
-    `leader ${whole(cost("leaderUs"))} µs`,
-    `(first thread ${whole(cost("leaderLoopUs"))})`,
-    `follower ${whole(cost("followerUs"))} µs`,
-    `clients ${whole(figure("clientUs"))} µs`,
-    `writes ${whole(cost("writtenBytes"))} B`,
+    `leader ${formatInteger(cost("leaderUs"))} µs`,
+    `(first thread ${formatInteger(cost("leaderLoopUs"))})`,
+    `follower ${formatInteger(cost("followerUs"))} µs`,
+    `clients ${formatInteger(figure("clientUs"))} µs`,
+    `writes ${formatInteger(cost("writtenBytes"))} B`,
     `flushes ${cost("flushes").toFixed(2)}`,
-    `${whole(cost("residentBytes") / 1e6)} MB`,
+    `${formatInteger(cost("residentBytes") / 1e6)} MB`,
     ...(failed > 0 ? [`${failed} FAILED`] : []),
   ];
   return parts.join("  ");
 }
 
-function whole(value: number): string {
+function formatInteger(value: number): string {
   return Math.round(value).toString();
 }

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { freemem } from "node:os";
 import { createInterface } from "node:readline";
 import type { Costs } from "./costs.ts";
-import { costsSince, countCosts } from "./costs.ts";
+import { costsSince, readCostCounters } from "./costs.ts";
 import type { LoadFigures, RunningSystem, System } from "./system.ts";
 import type { Workload } from "./workloads.ts";
 
@@ -25,16 +25,16 @@ export interface BenchPlan {
 }
 
 /**
- * Measures each workload on one system after the other, never two at once: so all of them see the same
- * machine. Every measurement has a fresh cluster, and pays for nothing that an earlier one wrote.
+ * Measures each workload on one system at a time, so that all run under the same machine
+ * conditions. Every measurement has a fresh cluster, so earlier writes do not affect it.
  */
 export async function runBench(plan: BenchPlan): Promise<Measurement[]> {
   const measured: Measurement[] = [];
   for (let round = 1; round <= plan.rounds; round += 1) {
     for (const workload of plan.workloads) {
-      const takers = plan.systems.filter((one) => one.takes?.(workload) ?? true);
+      const eligible = plan.systems.filter((one) => one.supports?.(workload) ?? true);
       // The others are measured only for comparison with the first.
-      for (const system of takers[0] === plan.systems[0] ? takers : []) {
+      for (const system of eligible[0] === plan.systems[0] ? eligible : []) {
         plan.onProgress(`round ${round} of ${plan.rounds}: ${workload.name}, ${system.name}`);
         const running = await system.start();
         try {
@@ -50,12 +50,13 @@ export async function runBench(plan: BenchPlan): Promise<Measurement[]> {
   return measured;
 }
 
-/** Of a value in the memory and the cached files of three nodes, about. */
+/** The approximate number of copies of a value in the memory and page cache of three nodes. */
 const COPIES = 9;
 
 /**
- * A virtual machine gives idle memory back to its host, and pays for it again at the next use. A system that
- * ran right after another was a third faster with large values for that. So each finds memory that was just used.
+ * A virtual machine returns idle memory to its host, and is slow to get it back. That made a system
+ * that ran right after another a third faster with large values. So the memory is touched before
+ * each measurement.
  */
 function warmMemory({ operation, warmUp, total, valueBytes }: Workload): void {
   if (operation !== "put") return;
@@ -71,7 +72,7 @@ async function measure(running: RunningSystem, workload: Workload): Promise<Resu
   }
   const pids = running.pids();
   const { figures, spent } = await runLoad(running.loadCommand(workload), () => {
-    const before = countCosts(pids);
+    const before = readCostCounters(pids);
     return () => costsSince(before, pids, workload.total);
   });
   return { figures, costs: spent };

@@ -3,24 +3,24 @@ import { existsSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 /**
- * A node that answers before its disk has synced would win every benchmark. Traces the system calls of
- * real nodes, once for each build. Returns what the check printed where it failed, or else null.
+ * A node that replies before its disk has synced would win every benchmark. Traces the system calls
+ * of real nodes, once for each build. Returns the check's output if it failed, or else null.
  */
-export function findUnsyncedAnswers(root: string): string | null {
-  const passed = join(root, ".quorate", "syncs-checked");
+export function checkSyncBeforeReply(root: string): string | null {
+  const markerFile = join(root, ".quorate", "syncs-checked");
   const builtMs = statSync(join(root, "dist", "quorated.js")).mtimeMs;
-  if (existsSync(passed) && statSync(passed).mtimeMs > builtMs) return null;
+  if (existsSync(markerFile) && statSync(markerFile).mtimeMs > builtMs) return null;
   if (spawnSync("strace", ["-V"]).error !== undefined) {
     process.stderr.write("not checked that answers wait for the disk: apt-get install strace\n");
     return null;
   }
   process.stderr.write("checking that answers wait for the disk\n");
-  const words = ["scripts/test.ts", "system/durability"];
-  const { status, stdout, stderr } = spawnSync(process.execPath, words, {
+  const args = ["scripts/test.ts", "system/durability"];
+  const { status, stdout, stderr } = spawnSync(process.execPath, args, {
     cwd: root,
     encoding: "utf8",
   });
   if (status !== 0) return stdout + stderr;
-  writeFileSync(passed, "");
+  writeFileSync(markerFile, "");
   return null;
 }

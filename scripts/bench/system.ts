@@ -1,6 +1,6 @@
 import type { Workload } from "./workloads.ts";
 
-/** What one run of a workload came to, as its clients saw it. */
+/** The results of one run of a workload, as measured by its clients. */
 export interface LoadFigures {
   readonly perSecond: number;
   readonly p50Ms: number;
@@ -18,11 +18,14 @@ export type Quantiles = Readonly<Record<"p50Ms" | "p99Ms" | "p999Ms" | "maxMs", 
 /** Counted from the call. `watch` is the time from the call of a put to its event at a watcher. */
 export type MixedLatencies = Readonly<Record<"get" | "put" | "txn" | "watch", Quantiles>>;
 
-/** A fresh cluster that runs. */
+/** A fresh, running cluster. */
 export interface RunningSystem {
-  /** Its nodes: the leader comes first. */
+  /** The process ids of its nodes, with the leader first. */
   pids(): readonly number[];
-  /** The program that makes the load. It prints a line after the warm-up, then {@link LoadFigures} as one. */
+  /**
+   * The command of the load generator. It prints a line after the warm-up, then {@link LoadFigures}
+   * as one line of JSON.
+   */
   loadCommand(workload: Workload): readonly [string, ...string[]];
   /** Kills the leader repeatedly. The latencies are those of the first write after each kill. */
   failOver?(times: number): LoadFigures;
@@ -31,9 +34,9 @@ export interface RunningSystem {
 
 export interface System {
   readonly name: string;
-  /** Why it cannot run here, and what helps; null: it can. */
-  whyMissing(): string | null;
-  /** Absent: it has something that corresponds to every workload. */
-  takes?(workload: Workload): boolean;
+  /** Why the system cannot run on this machine and how to fix that, or null if it can. */
+  unavailableReason(): string | null;
+  /** Whether it can run this workload. If absent, it supports all of them. */
+  supports?(workload: Workload): boolean;
   start(): Promise<RunningSystem>;
 }

@@ -1,4 +1,4 @@
-/** What is asked of each system, in the same way. */
+/** A load that every system is measured with, in the same way. */
 export interface Workload {
   readonly name: string;
   /** Its row in docs/reference/performance.md. */
@@ -19,17 +19,20 @@ export interface Workload {
     | "idle"
     | "failover";
   readonly connections: number;
-  /** Requests that are under way at a time. */
+  /** The number of requests in flight at a time. */
   readonly clients: number;
-  /** Requests before those that count: meanwhile nodes and clients compile their code. */
+  /**
+   * The number of unmeasured requests at the start, during which nodes and clients JIT-compile
+   * their code.
+   */
   readonly warmUp: number;
-  /** The warm-up ends after so long in any case. */
+  /** The maximum duration of the warm-up. */
   readonly warmUpMaxMs: number;
   readonly total: number;
   readonly valueBytes: number;
   /**
-   * Requests that are due each second, whether or not earlier ones were answered; their time counts from
-   * then. Absent: a client asks again when it has its answer.
+   * Open-loop rate in requests per second; latency counts from when a request was due. If absent,
+   * the loop is closed: a client sends its next request when it gets a reply.
    */
   readonly rate?: number;
   /** For `mixed`: the keys that are written before the warm-up. */
@@ -49,60 +52,68 @@ export const WATCHERS = 200;
 export const LISTED_KEYS = 500;
 export const STORED_KEYS = 20_000;
 
-function clientsOf(count: number): string {
+function formatClients(count: number): string {
   return count === 1 ? "1 client" : `${count.toLocaleString("en-US")} clients`;
 }
 
 /** With one client it takes longest until each function was called often enough to be optimised. */
-function warmUpMaxMsOf(clients: number): number {
+function warmUpLimitMs(clients: number): number {
   return clients === 1 ? 12_000 : 4000;
 }
 
-function put(name: string, load: readonly [number, number, number], valueBytes = 256): Workload {
+function putWorkload(
+  name: string,
+  load: readonly [number, number, number],
+  valueBytes = 256,
+): Workload {
   const [connections, clients, total] = load;
   return {
     name,
-    title: `put${valueBytes === 256 ? "" : ` of ${valueBytes} bytes`}, ${clientsOf(clients)}`,
+    title: `put${valueBytes === 256 ? "" : ` of ${valueBytes} bytes`}, ${formatClients(clients)}`,
     operation: "put",
     connections,
     clients,
     warmUp: total / 2,
-    warmUpMaxMs: warmUpMaxMsOf(clients),
+    warmUpMaxMs: warmUpLimitMs(clients),
     total,
     valueBytes,
   };
 }
 
 /** Both kinds of reads, of one key. */
-function gets(suffix: string, load: readonly [number, number, number]): readonly Workload[] {
+function getWorkloads(
+  suffix: string,
+  load: readonly [number, number, number],
+): readonly Workload[] {
   const [connections, clients, total] = load;
-  const given = {
+  const common = {
     connections,
     clients,
     warmUp: 3 * total,
-    warmUpMaxMs: warmUpMaxMsOf(clients),
+    warmUpMaxMs: warmUpLimitMs(clients),
     total,
     valueBytes: 256,
   };
   return [
-    { name: `get-${suffix}`, title: `get, ${clientsOf(clients)}`, operation: "get", ...given },
+    { name: `get-${suffix}`, title: `get, ${formatClients(clients)}`, operation: "get", ...common },
     {
       name: `stale-${suffix}`,
-      title: `stale get, ${clientsOf(clients)}`,
+      title: `stale get, ${formatClients(clients)}`,
       operation: "getStale",
-      ...given,
+      ...common,
     },
   ];
 }
 
-function row(
+function createWorkload(
   name: string,
   title: string,
   operation: Workload["operation"],
   load: readonly [number, number, number],
 ): Workload {
   const [connections, clients, total] = load;
-  // V8 compiles an idle node's code at a trickle, so that takes far longer than under load.
+  // V8 optimizes an idle node's code only gradually, so its warm-up takes far longer than under
+  // load.
   const warmUp =
     operation === "idle"
       ? { warmUp: 45, warmUpMaxMs: 45_000 }
@@ -133,7 +144,7 @@ export const APPLICATION_WORKLOADS: readonly Workload[] = (
   ["put", "command", "get", "query"] as const
 ).map((operation) => {
   const total = operation === "put" || operation === "command" ? 40_000 : 120_000;
-  const workload = row(`${operation}-256`, `${operation}, 256 clients`, operation, [
+  const workload = createWorkload(`${operation}-256`, `${operation}, 256 clients`, operation, [
     16,
     256,
     total,
@@ -142,38 +153,38 @@ export const APPLICATION_WORKLOADS: readonly Workload[] = (
 });
 
 export const WORKLOADS: readonly Workload[] = [
-  // V8 compiles the path of a put anew after about 16,000 of them, which takes a processor for seconds.
-  { ...put("put-1", [1, 1, 6000]), warmUp: 20_000, warmUpMaxMs: 30_000 },
-  { ...put("put-16", [1, 16, 24_000]), warmUp: 48_000 },
-  put("put-256", [16, 256, 60_000]),
-  put("put-1000", [64, 1000, 60_000]),
-  // The same compilation holds up 500 of these.
+  // V8 recompiles the put path after about 16,000 puts, which occupies a CPU for seconds.
+  { ...putWorkload("put-1", [1, 1, 6000]), warmUp: 20_000, warmUpMaxMs: 30_000 },
+  { ...putWorkload("put-16", [1, 16, 24_000]), warmUp: 48_000 },
+  putWorkload("put-256", [16, 256, 60_000]),
+  putWorkload("put-1000", [64, 1000, 60_000]),
+  // The same recompilation would delay 500 of these puts.
   {
-    ...put("put-open", [16, 1000, 20_000]),
+    ...putWorkload("put-open", [16, 1000, 20_000]),
     title: "put, fixed rate of 5,000/s",
     rate: 5000,
     warmUp: 25_000,
     warmUpMaxMs: 6000,
   },
-  put("put-4k", [4, 16, 8000], 4096),
-  put("put-64k", [4, 16, 1500], 65_536),
-  put("put-1m", [4, 16, 160], 1_000_000),
-  ...gets("1", [1, 1, 20_000]),
-  ...gets("256", [16, 256, 160_000]),
-  ...gets("1000", [64, 1000, 160_000]),
-  row("watch", `puts seen by ${WATCHERS} watchers`, "watch", [4, 16, 4000]),
-  row("lock", "one lock, 16 contenders", "lock", [4, 16, 600]),
-  row("txn", "compare-and-put transactions, 256 clients", "txn", [16, 256, 20_000]),
+  putWorkload("put-4k", [4, 16, 8000], 4096),
+  putWorkload("put-64k", [4, 16, 1500], 65_536),
+  putWorkload("put-1m", [4, 16, 160], 1_000_000),
+  ...getWorkloads("1", [1, 1, 20_000]),
+  ...getWorkloads("256", [16, 256, 160_000]),
+  ...getWorkloads("1000", [64, 1000, 160_000]),
+  createWorkload("watch", `puts seen by ${WATCHERS} watchers`, "watch", [4, 16, 4000]),
+  createWorkload("lock", "one lock, 16 contenders", "lock", [4, 16, 600]),
+  createWorkload("txn", "compare-and-put transactions, 256 clients", "txn", [16, 256, 20_000]),
   // Only through etcd's API. A small ConfigMap takes about this many bytes.
   {
-    ...row("create", "Kubernetes' creates, 256 clients", "create", [3, 256, 20_000]),
+    ...createWorkload("create", "Kubernetes' creates, 256 clients", "create", [3, 256, 20_000]),
     valueBytes: 600,
   },
-  row("list", `lists of ${LISTED_KEYS} keys`, "list", [4, 16, 500]),
+  createWorkload("list", `lists of ${LISTED_KEYS} keys`, "list", [4, 16, 500]),
   // Long enough for each member to take a snapshot.
   fixedRate("steady", 1000, 300_000, 130),
   // The rate is no divisor of the tick's, so requests arrive at every phase of it.
   fixedRate("quiet", 37, 2000, 20),
-  row("idle", "CPU of an idle cluster, share of a core", "idle", [1, 1, 5]),
-  row("failover", "writes stop after the leader is killed", "failover", [1, 1, 7]),
+  createWorkload("idle", "CPU of an idle cluster, share of a core", "idle", [1, 1, 5]),
+  createWorkload("failover", "writes stop after the leader is killed", "failover", [1, 1, 7]),
 ];

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runInNewContext } from "node:vm";
-import { withLateMessages } from "./late-messages.ts";
+import { withLazyAssertMessages } from "./lazy-assert-messages.ts";
 
 test("bundle: a rewritten assertion builds its message only when it fails", () => {
-  const code = withLateMessages(
+  const code = withLazyAssertMessages(
     "one.ts",
     "// §5.3 ≪\nif (n > 0) assert(n > 1 ? false : true, `entry ${print(n)}`); else print(0);",
   );

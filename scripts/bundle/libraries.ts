@@ -25,7 +25,7 @@ export interface Library {
 const IS_OLD_NODE = "Number.parseInt(process.versions.node, 10) < 24";
 
 /** An older Node.js would fail later without an explanation, or crash when it loads SQLite. */
-export function needsNewNode(name: string): string {
+export function nodeVersionGuard(name: string): string {
   const needs = `quorate/${name} needs Node.js 24 or newer, this is `;
   return `if (${IS_OLD_NODE}) {
   throw new Error(${JSON.stringify(needs)} + process.version);
@@ -33,7 +33,7 @@ export function needsNewNode(name: string): string {
 }
 
 /** A bundler takes the code, but leaves the storage thread and SQLite's binary behind. */
-export const NEEDS_ITS_FILES: string = `if (typeof __dirname !== "string" || !process.getBuiltinModule("node:fs").existsSync(__dirname + "/storage-thread.js")) {
+export const BUNDLING_GUARD: string = `if (typeof __dirname !== "string" || !process.getBuiltinModule("node:fs").existsSync(__dirname + "/storage-thread.js")) {
   throw new Error("quorate/node cannot be bundled, because it loads a thread and SQLite from its package. Mark it as external (esbuild: --external:quorate), and install quorate beside the bundle.");
 }\n`;
 

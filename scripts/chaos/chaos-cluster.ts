@@ -3,10 +3,10 @@ import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type { MembersChange, NodeStatus } from "@quorate/wire";
 import { DaemonCluster, isSettled } from "@quorate/testkit/daemon-cluster";
-import type { DaemonEnd } from "@quorate/testkit/daemon";
+import type { DaemonExit } from "@quorate/testkit/daemon";
 import { ChaosNode } from "./chaos-node.ts";
 import type { ChaosNetwork } from "./network.ts";
-import { ChaosProblem, eventually, DEADLINE_MS } from "./patience.ts";
+import { ChaosProblem, eventually, DEADLINE_MS } from "./polling.ts";
 import { mustRun } from "./run-command.ts";
 import type { Tools } from "./tools.ts";
 import { WallClock } from "./wall-clock.ts";
@@ -22,13 +22,13 @@ export interface ChaosClusterOptions {
   /** A minority gets small disks of their own. */
   readonly hasSmallDisks: boolean;
   /** Called once for each process that exits unexpectedly. */
-  readonly onUnexpectedEnd: (id: string, end: DaemonEnd, lastLine: string) => void;
+  readonly onUnexpectedEnd: (id: string, end: DaemonExit, lastLine: string) => void;
 }
 
 const SMALL_DISK_MIB = 48;
 const STATUS_TIMEOUT_MS = 1000;
-const ASK_TIMEOUT_MS = 3000;
-const ASK_AGAIN_MS = 2000;
+const CHANGE_TIMEOUT_MS = 3000;
+const CHANGE_RETRY_MS = 2000;
 
 /** The cluster under test. It tracks which nodes faults hold, so that faults can overlap safely. */
 export class ChaosCluster extends DaemonCluster<ChaosNode> {
@@ -58,12 +58,12 @@ export class ChaosCluster extends DaemonCluster<ChaosNode> {
   }
 
   /** The node stays claimed until it is a member. */
-  protected async make(id: string): Promise<ChaosNode> {
+  protected async createNode(id: string): Promise<ChaosNode> {
     const { tools, movesClocks, hasSmallDisks, onUnexpectedEnd } = this.#options;
-    const plug = await this.network.plug(id);
+    const attachment = await this.network.attach(id);
     const directory = join(this.#options.directory, id);
     const smallDisks = this.nodes.filter(({ hasSmallDisk }) => hasSmallDisk).length;
-    const isSmall = hasSmallDisks && smallDisks < minorityOf(this.size);
+    const isSmall = hasSmallDisks && smallDisks < minoritySize(this.size);
     const disk = isSmall ? join(directory, "disk") : directory;
     mkdirSync(disk, { recursive: true });
     if (isSmall) {
@@ -73,7 +73,7 @@ export class ChaosCluster extends DaemonCluster<ChaosNode> {
       ? new WallClock(join(directory, "clock"), tools.faketimePreload)
       : null;
     const node: ChaosNode = new ChaosNode({
-      ...plug,
+      ...attachment,
       id,
       directory,
       disk,
@@ -87,9 +87,9 @@ export class ChaosCluster extends DaemonCluster<ChaosNode> {
   /** Waits longer than a test would, and reports a timeout as a {@link ChaosProblem}. */
   protected override eventually<T>(
     what: string,
-    ask: () => Promise<T | null> | T | null,
+    poll: () => Promise<T | null> | T | null,
   ): Promise<T> {
-    return eventually(what, ask);
+    return eventually(what, poll);
   }
 
   /** The initial number of members. */
@@ -102,7 +102,7 @@ export class ChaosCluster extends DaemonCluster<ChaosNode> {
     return this.#isChanging;
   }
 
-  async changing<T>(change: () => Promise<T>): Promise<T> {
+  async runMemberChange<T>(change: () => Promise<T>): Promise<T> {
     this.#isChanging = true;
     try {
       return await change();
@@ -113,16 +113,16 @@ export class ChaosCluster extends DaemonCluster<ChaosNode> {
 
   /** The most nodes that can be down while the cluster still serves. */
   get minority(): number {
-    return minorityOf(this.nodes.length);
+    return minoritySize(this.nodes.length);
   }
 
   /** The running nodes that no fault holds. */
-  free(): ChaosNode[] {
+  unclaimedNodes(): ChaosNode[] {
     return this.nodes.filter((node) => !this.#claimed.has(node.id) && node.isRunning);
   }
 
   /** How many more nodes faults may hold without losing the majority. */
-  get sparable(): number {
+  get faultBudget(): number {
     return Math.max(0, this.minority - this.#claimed.size);
   }
 
@@ -137,17 +137,17 @@ export class ChaosCluster extends DaemonCluster<ChaosNode> {
 
   /** Whether another node can lose data while a majority still has it. */
   get mayDamage(): boolean {
-    return this.#damaged.size < minorityOf(Math.min(this.nodes.length, this.#options.size));
+    return this.#damaged.size < minoritySize(Math.min(this.nodes.length, this.#options.size));
   }
 
-  /** Notes that a node may have forgotten what it had acknowledged. */
-  noteDamaged({ id }: ChaosNode): void {
+  /** Records that a node may have lost entries that it had acknowledged. */
+  markDamaged({ id }: ChaosNode): void {
     this.#damaged.add(id);
   }
 
   /** Waits until a damaged node has everything that is committed now. */
-  async repaired(node: ChaosNode): Promise<void> {
-    await this.caughtUp(node);
+  async waitForRepair(node: ChaosNode): Promise<void> {
+    await this.waitForCatchUp(node);
     this.#damaged.delete(node.id);
   }
 
@@ -156,18 +156,18 @@ export class ChaosCluster extends DaemonCluster<ChaosNode> {
   }
 
   /** For a node that may refuse to start. Returns how it exited, or null once it replies. */
-  async answersOrEnds(node: ChaosNode): Promise<DaemonEnd | null> {
+  async waitForReplyOrExit(node: ChaosNode): Promise<DaemonExit | null> {
     const end = await eventually(`${node.id} to answer or to end`, async () => {
       if (!node.isRunning) return { how: node.lastEnd };
       const status = await this.status(node).catch(() => null);
       return status === null ? null : { how: null };
     });
-    if (end.how === null) node.expectNoEnd();
+    if (end.how === null) node.expectNoExit();
     return end.how;
   }
 
   /** Waits until the node has applied everything that is committed now. */
-  async caughtUp(node: ChaosNode): Promise<void> {
+  async waitForCatchUp(node: ChaosNode): Promise<void> {
     const { commitIndex } = await eventually("a leader", () => this.leaderNow());
     await eventually(`${node.id} to catch up to entry ${commitIndex}`, async () => {
       const status = await this.status(node).catch(() => null);
@@ -177,8 +177,8 @@ export class ChaosCluster extends DaemonCluster<ChaosNode> {
 
   /** Shuts a node down cleanly. */
   async stop(node: ChaosNode): Promise<void> {
-    const late = pause(DEADLINE_MS, "late", { ref: false });
-    const end = await Promise.race([node.end("SIGTERM"), late]);
+    const timeout = pause(DEADLINE_MS, "late", { ref: false });
+    const end = await Promise.race([node.end("SIGTERM"), timeout]);
     if (end !== 0 && end !== null) {
       throw new ChaosProblem(`${node.id} was asked to stop, and ended with ${end}`);
     }
@@ -197,20 +197,22 @@ export class ChaosCluster extends DaemonCluster<ChaosNode> {
    * Requests a membership change until it is committed. A new leader may not continue the old one's
    * change, so the request is repeated.
    *
-   * @param isMade whether the voters are the expected ones.
+   * @param isDone whether the voters are the expected ones.
    */
   changeMembers(
     change: MembersChange,
-    isMade: (voters: readonly string[]) => boolean,
+    isDone: (voters: readonly string[]) => boolean,
   ): Promise<NodeStatus> {
-    let askAgainMs = 0;
+    let retryAtMs = 0;
     return eventually(`to ${change.kind} ${change.id}`, async () => {
       const leader = await this.leaderNow();
-      if (leader !== null && isSettled(leader) && isMade(votersOf(leader))) return leader;
-      if (performance.now() < askAgainMs) return null;
+      if (leader !== null && isSettled(leader) && isDone(votersOf(leader))) return leader;
+      if (performance.now() < retryAtMs) return null;
       // The next status shows whether a failed request took effect.
-      await this.client.changeMembers(change, { timeoutMs: ASK_TIMEOUT_MS }).catch(() => undefined);
-      askAgainMs = performance.now() + ASK_AGAIN_MS;
+      await this.client
+        .changeMembers(change, { timeoutMs: CHANGE_TIMEOUT_MS })
+        .catch(() => undefined);
+      retryAtMs = performance.now() + CHANGE_RETRY_MS;
       return null;
     });
   }
@@ -220,6 +222,6 @@ function votersOf({ members }: NodeStatus): string[] {
   return members.filter(({ voter }) => voter).map(({ id }) => id);
 }
 
-function minorityOf(size: number): number {
+function minoritySize(size: number): number {
   return Math.floor((size - 1) / 2);
 }

@@ -1,7 +1,7 @@
 import { join } from "node:path";
-import type { DaemonEnd } from "@quorate/testkit/daemon";
+import type { DaemonExit } from "@quorate/testkit/daemon";
 import { Daemon } from "@quorate/testkit/daemon";
-import type { Plug } from "./network.ts";
+import type { NetworkAttachment } from "./network.ts";
 import type { WallClock } from "./wall-clock.ts";
 
 /** The log levels from warnings up. */
@@ -22,7 +22,7 @@ const FLAGS = [
   "--allow-faults",
 ];
 
-export interface ChaosNodeOptions extends Plug {
+export interface ChaosNodeOptions extends NetworkAttachment {
   readonly id: string;
   /** Holds the node's data and log. */
   readonly directory: string;
@@ -30,7 +30,7 @@ export interface ChaosNodeOptions extends Plug {
   readonly disk: string;
   readonly clock: WallClock | null;
   /** Called if the process exits unexpectedly. */
-  readonly onUnexpectedEnd: (end: DaemonEnd) => void;
+  readonly onUnexpectedEnd: (end: DaemonExit) => void;
 }
 
 /** A daemon with its own disk and wall clock, which faults can manipulate. */
@@ -59,9 +59,9 @@ export class ChaosNode extends Daemon {
   }
 
   /** The first matching warning or error since the log had this length. */
-  warningSince(length: number, about: RegExp): string | null {
+  warningSince(length: number, pattern: RegExp): string | null {
     const line = this.loggedSince(length).find(
-      (one) => WARNING_LEVELS.includes(String(one["level"])) && about.test(JSON.stringify(one)),
+      (one) => WARNING_LEVELS.includes(String(one["level"])) && pattern.test(JSON.stringify(one)),
     );
     return line === undefined ? null : String(line["msg"]);
   }

@@ -10,7 +10,7 @@ import type {
 } from "@quorate/wire/etcd";
 import { CompareTarget, EtcdClient, EtcdError, NotSentError } from "@quorate/wire/etcd";
 
-/** A write with one of these errors must have no effect, and the checker holds the node to that. */
+/** A write that fails with one of these errors must have no effect, which the checker verifies. */
 const NOT_APPLIED: ReadonlySet<string> = new Set([
   "etcdserver: no leader",
   "etcdserver: leader changed",
@@ -34,12 +34,12 @@ type Condition = Parameters<WorkloadClient["delete"]>[1];
 export class EtcdWorkloadClient implements WorkloadClient {
   readonly #options: EtcdWorkloadOptions;
   readonly #clients = new Map<string, EtcdClient>();
-  /** Moves on after each failure. */
-  #position: number;
+  /** The index of the current endpoint. It advances after each failure. */
+  #endpointIndex: number;
 
   constructor(options: EtcdWorkloadOptions) {
     this.#options = options;
-    this.#position = options.number;
+    this.#endpointIndex = options.number;
   }
 
   get endpoints(): readonly string[] {
@@ -91,7 +91,7 @@ export class EtcdWorkloadClient implements WorkloadClient {
   ): Promise<ResponseOf<Name>> {
     const { endpoints } = this;
     const { timeoutMs, onCall } = this.#options;
-    const endpoint = pinnedTo ?? endpoints[this.#position % endpoints.length] ?? "";
+    const endpoint = pinnedTo ?? endpoints[this.#endpointIndex % endpoints.length] ?? "";
     const client = this.#clients.get(endpoint) ?? new EtcdClient(endpoint);
     this.#clients.set(endpoint, client);
     try {
@@ -101,10 +101,13 @@ export class EtcdWorkloadClient implements WorkloadClient {
     } catch (cause) {
       if (!(cause instanceof EtcdError)) throw cause;
       onCall(false);
-      if (pinnedTo === undefined) this.#position += 1;
+      if (pinnedTo === undefined) this.#endpointIndex += 1;
       const { message } = cause;
-      const isKnown = cause instanceof NotSentError || NOT_APPLIED.has(message);
-      throw new RequestError("timeout", isKnown ? "notApplied" : "unknown", { message, cause });
+      const isNotApplied = cause instanceof NotSentError || NOT_APPLIED.has(message);
+      throw new RequestError("timeout", isNotApplied ? "notApplied" : "unknown", {
+        message,
+        cause,
+      });
     }
   }
 }

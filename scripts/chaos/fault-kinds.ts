@@ -1,4 +1,4 @@
-import { CLOCKS } from "./faults/clock.ts";
+import { CLOCK_JUMPS } from "./faults/clock.ts";
 import { CORRUPTIONS } from "./faults/corrupt.ts";
 import { DISK_ERRORS, SLOW_DISKS } from "./faults/disk.ts";
 import { DISKS_FULL } from "./faults/disk-full.ts";
@@ -19,6 +19,6 @@ export const FAULTS: readonly Fault[] = [
   ...DISK_ERRORS,
   ...DISKS_FULL,
   ...CORRUPTIONS,
-  ...CLOCKS,
+  ...CLOCK_JUMPS,
   ...MEMBER_CHANGES,
 ];

@@ -39,9 +39,9 @@ export class FaultLog {
   }
 
   /** Appends a line to the file. */
-  note(what: string, facts: Readonly<Record<string, unknown>> = {}): void {
+  note(what: string, fields: Readonly<Record<string, unknown>> = {}): void {
     const wall = new Date().toISOString();
-    const line = { atMs: Math.round(performance.now() - this.#startMs), wall, what, ...facts };
+    const line = { atMs: Math.round(performance.now() - this.#startMs), wall, what, ...fields };
     appendFileSync(this.#path, `${JSON.stringify(line)}\n`);
   }
 

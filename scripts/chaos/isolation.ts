@@ -6,20 +6,24 @@ import { runCommand, mustRun } from "./run-command.ts";
  * them. When their last process exits, for any reason, the kernel removes their interfaces,
  * firewall rules, mounts and nodes.
  */
-const INSIDE = "QUORATE_CHAOS_INSIDE";
+const ISOLATION_VARIABLE = "QUORATE_CHAOS_INSIDE";
 
-const PROCESSES = ["--mount", "--pid", "--fork", "--kill-child", "--mount-proc"];
+const MOUNT_PID_FLAGS = ["--mount", "--pid", "--fork", "--kill-child", "--mount-proc"];
 /** Makes an ordinary user the root of a user namespace. */
-const AS_USER = ["--user", "--map-root-user"];
-const OWN_RUN = "mount -t tmpfs tmpfs /run && mkdir /run/netns";
-const OWN_LOOPBACK = "ip link set lo up";
+const USER_NAMESPACE_FLAGS = ["--user", "--map-root-user"];
+const MOUNT_RUN_COMMAND = "mount -t tmpfs tmpfs /run && mkdir /run/netns";
+const LOOPBACK_UP_COMMAND = "ip link set lo up";
 
 /** `mounts` isolates mounts and processes. `network` also isolates the network. */
 type Isolation = "network" | "mounts";
 
 const ISOLATIONS = [
-  { isolation: "network", flags: ["--net", ...PROCESSES], needs: `${OWN_RUN} && ${OWN_LOOPBACK}` },
-  { isolation: "mounts", flags: PROCESSES, needs: OWN_RUN },
+  {
+    isolation: "network",
+    flags: ["--net", ...MOUNT_PID_FLAGS],
+    needs: `${MOUNT_RUN_COMMAND} && ${LOOPBACK_UP_COMMAND}`,
+  },
+  { isolation: "mounts", flags: MOUNT_PID_FLAGS, needs: MOUNT_RUN_COMMAND },
 ] as const;
 
 export interface IsolatedRun {
@@ -29,16 +33,16 @@ export interface IsolatedRun {
 }
 
 /** Arguments of `unshare` that work here, or null and the reason. */
-interface FoundIsolation {
+interface IsolationSupport {
   readonly found: { readonly args: readonly string[]; readonly isolation: Isolation } | null;
   readonly why: string;
 }
 
 /** Finds the strongest isolation that this system permits. */
-export async function findIsolation(): Promise<FoundIsolation> {
+export async function findIsolation(): Promise<IsolationSupport> {
   let why = "";
   for (const { isolation, flags, needs } of ISOLATIONS) {
-    for (const args of [flags, [...AS_USER, ...flags]]) {
+    for (const args of [flags, [...USER_NAMESPACE_FLAGS, ...flags]]) {
       const { code, output } = await runCommand("unshare", [...args, "sh", "-c", needs]);
       if (code === 0) return { found: { args, isolation }, why: "" };
       why = output.split("\n")[0] ?? "";
@@ -48,14 +52,14 @@ export async function findIsolation(): Promise<FoundIsolation> {
 }
 
 /** Runs this program again inside new namespaces, with the same arguments. */
-export function runInside(
-  { args, isolation }: NonNullable<FoundIsolation["found"]>,
+export function runIsolated(
+  { args, isolation }: NonNullable<IsolationSupport["found"]>,
   script: string,
 ): IsolatedRun {
   const command = [process.execPath, ...process.execArgv, script, ...process.argv.slice(2)];
   const child = spawn("unshare", [...args, ...command], {
     stdio: ["inherit", "inherit", "inherit", "ipc"],
-    env: { ...process.env, [INSIDE]: isolation },
+    env: { ...process.env, [ISOLATION_VARIABLE]: isolation },
   });
   const exitCode = new Promise<number>((resolve, reject) => {
     child.once("error", reject);
@@ -70,30 +74,30 @@ export function runInside(
 }
 
 /** Whether this process runs in namespaces of its own. */
-export function isInside(): boolean {
-  return process.env[INSIDE] !== undefined;
+export function isIsolated(): boolean {
+  return process.env[ISOLATION_VARIABLE] !== undefined;
 }
 
 /** Whether it also has its own network, so that firewall rules affect nothing else. */
 export function hasOwnNetwork(): boolean {
-  return process.env[INSIDE] === "network";
+  return process.env[ISOLATION_VARIABLE] === "network";
 }
 
 /** Calls `stop` when the parent process requests it over IPC, or exits. */
-export function onOutsideStop(stop: () => void): void {
+export function onParentStop(stop: () => void): void {
   if (!process.connected) return;
   process.once("message", stop);
   process.once("disconnect", stop);
 }
 
 /** Closes the IPC channel to the parent, which would keep this process alive. */
-export function leaveOutside(): void {
+export function disconnectFromParent(): void {
   process.removeAllListeners("disconnect");
   if (process.connected) process.disconnect?.();
 }
 
 /** Prepares the new namespaces: `/run`, which lists named namespaces, and the loopback. */
-export async function settleInside(): Promise<void> {
-  await mustRun("sh", ["-c", OWN_RUN]);
-  if (hasOwnNetwork()) await mustRun("sh", ["-c", OWN_LOOPBACK]);
+export async function setUpNamespaces(): Promise<void> {
+  await mustRun("sh", ["-c", MOUNT_RUN_COMMAND]);
+  if (hasOwnNetwork()) await mustRun("sh", ["-c", LOOPBACK_UP_COMMAND]);
 }

@@ -1,31 +1,37 @@
 import { freePorts } from "@quorate/testkit/free-ports";
-import { DaemonLinkFaults } from "./line-faults.ts";
-import type { ChaosNetwork, ImpairedLinks, Impairment, Link, Plug } from "./network.ts";
+import { DaemonLinkFaults } from "./daemon-link-faults.ts";
+import type {
+  ChaosNetwork,
+  ImpairedLinks,
+  Impairment,
+  Link,
+  NetworkAttachment,
+} from "./network.ts";
 
 const HOST = "127.0.0.1";
 
 /** All nodes listen on free loopback ports, and apply link faults themselves. */
 export class LoopbackNetwork implements ChaosNetwork {
   readonly mechanism = "fault requests to the daemons";
-  readonly #why: string;
+  readonly #noNamespacesReason: string;
   readonly #daemonFaults = new DaemonLinkFaults();
 
-  /** @param why there are no network namespaces. */
-  constructor(why: string) {
-    this.#why = why;
+  /** @param noNamespacesReason why network namespaces are unavailable. */
+  constructor(noNamespacesReason: string) {
+    this.#noNamespacesReason = noNamespacesReason;
   }
 
   impossible(kind: Impairment["kind"]): string | null {
-    return kind === "reset" ? this.#why : null;
+    return kind === "reset" ? this.#noNamespacesReason : null;
   }
 
-  async plug(id: string): Promise<Plug> {
+  async attach(id: string): Promise<NetworkAttachment> {
     const [address = "", etcdAddress = ""] = (await freePorts(2)).map((port) => `${HOST}:${port}`);
     this.#daemonFaults.add(id, address);
     return { address, etcdAddress, commandPrefix: [] };
   }
 
-  impair(links: readonly Link[], how: Impairment): Promise<ImpairedLinks> {
-    return this.#daemonFaults.impair(links, how);
+  impair(links: readonly Link[], impairment: Impairment): Promise<ImpairedLinks> {
+    return this.#daemonFaults.impair(links, impairment);
   }
 }

@@ -1,5 +1,11 @@
-import { DaemonLinkFaults } from "./line-faults.ts";
-import type { ChaosNetwork, ImpairedLinks, Impairment, Link, Plug } from "./network.ts";
+import { DaemonLinkFaults } from "./daemon-link-faults.ts";
+import type {
+  ChaosNetwork,
+  ImpairedLinks,
+  Impairment,
+  Link,
+  NetworkAttachment,
+} from "./network.ts";
 import { mustRun, runCommand } from "./run-command.ts";
 
 type FirewallRule = Exclude<Impairment, { readonly kind: "delay" }>;
@@ -21,7 +27,7 @@ export class NamespaceNetwork implements ChaosNetwork {
   readonly #daemonFaults = new DaemonLinkFaults();
   readonly #subnet: string;
   #chains = 0;
-  #plugs = 0;
+  #attachedCount = 0;
 
   private constructor(subnet: string) {
     this.#subnet = subnet;
@@ -58,15 +64,18 @@ export class NamespaceNetwork implements ChaosNetwork {
     return null;
   }
 
-  async plug(id: string): Promise<Plug> {
-    this.#plugs += 1;
-    const number = this.#plugs;
+  async attach(id: string): Promise<NetworkAttachment> {
+    this.#attachedCount += 1;
+    const number = this.#attachedCount;
     if (number > HOST_PART_MAX) throw new Error("the subnet has no address left");
     const host = `${this.#subnet}.${number}`;
-    const outer = `q${number}`;
+    const hostInterface = `q${number}`;
     await mustRun("ip", ["netns", "add", id]);
-    await mustRun("ip", `link add ${outer} type veth peer name eth0 netns ${id}`.split(" "));
-    await mustRun("ip", ["link", "set", outer, "master", BRIDGE, "up"]);
+    await mustRun(
+      "ip",
+      `link add ${hostInterface} type veth peer name eth0 netns ${id}`.split(" "),
+    );
+    await mustRun("ip", ["link", "set", hostInterface, "master", BRIDGE, "up"]);
     await mustRun("ip", ["-n", id, "addr", "add", `${host}/24`, "dev", "eth0"]);
     await mustRun("ip", ["-n", id, "link", "set", "eth0", "up"]);
     await mustRun("ip", ["-n", id, "link", "set", "lo", "up"]);
@@ -75,46 +84,50 @@ export class NamespaceNetwork implements ChaosNetwork {
     return {
       address: `${host}:${PORT}`,
       etcdAddress: `${host}:${ETCD_PORT}`,
-      commandPrefix: ["nsenter", inside(id)],
+      commandPrefix: ["nsenter", netnsFlag(id)],
     };
   }
 
   /** Each impairment has its own chain at each receiver, so that they can overlap. */
-  async impair(links: readonly Link[], how: Impairment): Promise<ImpairedLinks> {
-    if (how.kind === "delay") return await this.#daemonFaults.impair(links, how);
+  async impair(links: readonly Link[], impairment: Impairment): Promise<ImpairedLinks> {
+    if (impairment.kind === "delay") return await this.#daemonFaults.impair(links, impairment);
     this.#chains += 1;
     const chain = `CHAOS${this.#chains}`;
     const receivers = [...new Set(links.map(({ to }) => to))];
     await Promise.all(
       receivers.map((receiver) => {
         const senders = links.filter(({ to }) => to === receiver).map((link) => link.from);
-        const rules = senders.flatMap((sender) => this.#rules(chain, sender, how));
-        return restore(receiver, [`:${chain} - [0:0]`, ...rules, `-I INPUT -j ${chain}`]);
+        const rules = senders.flatMap((sender) => this.#rules(chain, sender, impairment));
+        return applyRules(receiver, [`:${chain} - [0:0]`, ...rules, `-I INPUT -j ${chain}`]);
       }),
     );
     return {
       heal: async () => {
-        const counts = await Promise.all(receivers.map((receiver) => packetsHit(receiver, chain)));
+        const counts = await Promise.all(
+          receivers.map((receiver) => countMatchedPackets(receiver, chain)),
+        );
         const remove = [`-D INPUT -j ${chain}`, `-F ${chain}`, `-X ${chain}`];
-        await Promise.all(receivers.map((receiver) => restore(receiver, remove)));
+        await Promise.all(receivers.map((receiver) => applyRules(receiver, remove)));
         const packets = counts.reduce((sum, count) => sum + count, 0);
-        const verb = { drop: "dropped", reset: "answered by a reset", loss: "lost" }[how.kind];
+        const verb = { drop: "dropped", reset: "answered by a reset", loss: "lost" }[
+          impairment.kind
+        ];
         return packets === 0 ? null : `${packets} packets ${verb}`;
       },
     };
   }
 
-  #rules(chain: string, sender: string, how: FirewallRule): string[] {
+  #rules(chain: string, sender: string, impairment: FirewallRule): string[] {
     const host = this.#hosts.get(sender);
     if (host === undefined) throw new Error(`${sender} is not on the network`);
     const from = `-A ${chain} -s ${host}`;
-    switch (how.kind) {
+    switch (impairment.kind) {
       case "drop":
         return [`${from} -j DROP`];
       case "reset":
         return [`${from} -p tcp -j REJECT --reject-with tcp-reset`];
       case "loss": {
-        const probability = (how.percent / 100).toFixed(3);
+        const probability = (impairment.percent / 100).toFixed(3);
         return [`${from} -m statistic --mode random --probability ${probability} -j DROP`];
       }
     }
@@ -122,17 +135,17 @@ export class NamespaceNetwork implements ChaosNetwork {
 }
 
 /** `nsenter`'s argument for the network of a node. */
-function inside(id: string): string {
+function netnsFlag(id: string): string {
   return `--net=/run/netns/${id}`;
 }
 
-async function restore(id: string, lines: readonly string[]): Promise<void> {
+async function applyRules(id: string, lines: readonly string[]): Promise<void> {
   const input = ["*filter", ...lines, "COMMIT", ""].join("\n");
-  await mustRun("nsenter", [inside(id), "iptables-restore", "--noflush", "--wait"], { input });
+  await mustRun("nsenter", [netnsFlag(id), "iptables-restore", "--noflush", "--wait"], { input });
 }
 
-async function packetsHit(id: string, chain: string): Promise<number> {
-  const args = [inside(id), "iptables", "-w", "-nvxL", chain];
+async function countMatchedPackets(id: string, chain: string): Promise<number> {
+  const args = [netnsFlag(id), "iptables", "-w", "-nvxL", chain];
   const listing = await mustRun("nsenter", args);
   return listing
     .split("\n")

@@ -19,7 +19,7 @@ export interface ImpairedLinks {
 }
 
 /** A node's addresses, and the command prefix that runs it in its network. */
-export interface Plug {
+export interface NetworkAttachment {
   readonly address: string;
   /** For etcd's API. */
   readonly etcdAddress: string;
@@ -33,6 +33,6 @@ export interface ChaosNetwork {
   /** Why links cannot be impaired in this way, or null if they can. */
   impossible(kind: Impairment["kind"]): string | null;
   /** Connects one more node. */
-  plug(id: string): Promise<Plug>;
-  impair(links: readonly Link[], how: Impairment): Promise<ImpairedLinks>;
+  attach(id: string): Promise<NetworkAttachment>;
+  impair(links: readonly Link[], impairment: Impairment): Promise<ImpairedLinks>;
 }

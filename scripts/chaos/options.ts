@@ -1,4 +1,4 @@
-import { minutesOf, parseOptions, UsageError, wholeNumber } from "../terminal/read-options.ts";
+import { parseMinutes, parseOptions, UsageError, wholeNumber } from "../terminal/read-options.ts";
 import { FAULT_KINDS, type FaultKindName } from "./faults/fault.ts";
 
 export interface ChaosOptions {
@@ -61,7 +61,7 @@ export function readOptions(args: readonly string[]): ChaosOptions | null {
   });
   if (values.help) return null;
   return {
-    durationMs: minutesOf(values.minutes) * 60_000,
+    durationMs: parseMinutes(values.minutes) * 60_000,
     nodes: wholeNumber("nodes", values.nodes, NODES.min, NODES.max),
     seed: wholeNumber("seed", values.seed ?? String(Date.now() % SEED_MAX), 0, SEED_MAX),
     faults: readKinds(values.faults),

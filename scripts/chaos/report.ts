@@ -1,5 +1,5 @@
 import type { ChaosEvidence } from "./verdict.ts";
-import { checkedOperations, judge } from "./verdict.ts";
+import { checkedOperations, findProblems } from "./verdict.ts";
 
 /** One row of the table of faults. */
 interface FaultRow {
@@ -18,12 +18,12 @@ interface FaultRow {
 
 /** The result as text. */
 export function formatReport(evidence: ChaosEvidence): string {
-  const problems = judge(evidence);
+  const problems = findProblems(evidence);
   const rows = faultRows(evidence);
   const { counts, etcdCounts, workedMs, final } = evidence;
   const checked = checkedOperations(evidence);
   const lines = [
-    `chaos: seed ${evidence.seed}, ${evidence.nodes} nodes, ${seconds(workedMs)} of load, ` +
+    `chaos: seed ${evidence.seed}, ${evidence.nodes} nodes, ${formatDuration(workedMs)} of load, ` +
       `links cut by ${evidence.network}`,
     "",
     ...formatTable(rows),
@@ -33,13 +33,13 @@ export function formatReport(evidence: ChaosEvidence): string {
       `${counts.unknown} unknown`,
     `etcd's API  ${etcdCounts.operations} of those tried, ${etcdCounts.ok} ok`,
     `throughput  ${((counts.ok * 1000) / Math.max(1, workedMs)).toFixed(0)} a second; the longest ` +
-      `time without an acknowledged write: ${seconds(evidence.longestGapMs)}`,
+      `time without an acknowledged write: ${formatDuration(evidence.longestGapMs)}`,
     `in the end  ${formatFinal(final)}`,
   ];
   for (const problem of problems) lines.push(`PROBLEM     ${problem}`);
   lines.push(
     problems.length === 0
-      ? `all is well: ${fired(evidence)} faults took effect, every history is linearizable, ` +
+      ? `all is well: ${countFired(evidence)} faults took effect, every history is linearizable, ` +
           "nothing acknowledged was lost"
       : "FAILED",
   );
@@ -47,8 +47,8 @@ export function formatReport(evidence: ChaosEvidence): string {
 }
 
 /** The result as JSON. */
-export function reportOf(evidence: ChaosEvidence): Record<string, unknown> {
-  const problems = judge(evidence);
+export function toJsonReport(evidence: ChaosEvidence): Record<string, unknown> {
+  const problems = findProblems(evidence);
   const verdicts = evidence.segments.map(({ verdict, checkMs, path }) => ({
     kind: verdict.kind,
     completed: verdict.counts.completed,
@@ -68,7 +68,7 @@ export function reportOf(evidence: ChaosEvidence): Record<string, unknown> {
     etcdCounts: evidence.etcdCounts,
     operationsPerSecond: Math.round((evidence.counts.ok * 1000) / Math.max(1, evidence.workedMs)),
     longestGapMs: Math.round(evidence.longestGapMs),
-    faultsFired: fired(evidence),
+    faultsFired: countFired(evidence),
     faults: faultRows(evidence),
     histories: verdicts,
     comparison: evidence.final?.comparison ?? null,
@@ -77,29 +77,31 @@ export function reportOf(evidence: ChaosEvidence): Record<string, unknown> {
 }
 
 /** How many faults took effect. */
-function fired({ records }: Pick<ChaosEvidence, "records">): number {
+function countFired({ records }: Pick<ChaosEvidence, "records">): number {
   return records.filter(({ outcome }) => outcome.kind === "fired").length;
 }
 
 function faultRows({ wanted, records }: ChaosEvidence): FaultRow[] {
   return wanted.map(({ fault: { kind, shape }, impossible }) => {
-    const own = records.filter(({ fault }) => fault.kind === kind && fault.shape === shape);
-    const effective = own.filter(({ outcome }) => outcome.kind === "fired");
+    const matching = records.filter(({ fault }) => fault.kind === kind && fault.shape === shape);
+    const effective = matching.filter(({ outcome }) => outcome.kind === "fired");
     const served = effective.flatMap(({ recovery }) => recovery.servedAfterMs ?? []);
     return {
       kind,
       shape,
       fired: effective.length,
-      idle: own.length - effective.length,
-      servedAfterMs: spread(served),
+      idle: matching.length - effective.length,
+      servedAfterMs: medianAndMax(served),
       lastedMaxMs:
-        spread(effective.map(({ onsetMs, endMs }) => Math.round(endMs - onsetMs)))?.max ?? null,
-      note: impossible === null ? noteOf(own) : `not possible here: ${impossible}`,
+        medianAndMax(effective.map(({ onsetMs, endMs }) => Math.round(endMs - onsetMs)))?.max ??
+        null,
+      note:
+        impossible === null ? describeLastOutcome(matching) : `not possible here: ${impossible}`,
     };
   });
 }
 
-function noteOf(records: ChaosEvidence["records"]): string {
+function describeLastOutcome(records: ChaosEvidence["records"]): string {
   const last = records.findLast(({ outcome }) => outcome.kind === "fired") ?? records.at(-1);
   if (last === undefined) return "never scheduled";
   switch (last.outcome.kind) {
@@ -112,7 +114,7 @@ function noteOf(records: ChaosEvidence["records"]): string {
   }
 }
 
-function spread(values: readonly number[]): { median: number; max: number } | null {
+function medianAndMax(values: readonly number[]): { median: number; max: number } | null {
   const sorted = values.toSorted((a, b) => a - b);
   const median = sorted[Math.floor(sorted.length / 2)];
   const max = sorted.at(-1);
@@ -127,9 +129,9 @@ function formatTable(rows: readonly FaultRow[]): string[] {
     `${row.kind} ${row.shape}`,
     String(row.fired),
     String(row.idle),
-    row.servedAfterMs === null ? "-" : seconds(row.servedAfterMs.median),
-    row.servedAfterMs === null ? "-" : seconds(row.servedAfterMs.max),
-    row.lastedMaxMs === null ? "-" : seconds(row.lastedMaxMs),
+    row.servedAfterMs === null ? "-" : formatDuration(row.servedAfterMs.median),
+    row.servedAfterMs === null ? "-" : formatDuration(row.servedAfterMs.max),
+    row.lastedMaxMs === null ? "-" : formatDuration(row.lastedMaxMs),
     row.note.length > NOTE_MAX && row.fired > 0 ? `${row.note.slice(0, NOTE_MAX - 1)}…` : row.note,
   ]);
   const widths = head.map((title, at) =>
@@ -157,6 +159,6 @@ function formatFinal(final: ChaosEvidence["final"]): string {
   return `${losses.length} acknowledged writes lost, ${unread} keys not readable; ${nodes}`;
 }
 
-function seconds(ms: number): string {
+function formatDuration(ms: number): string {
   return ms < 1000 ? `${ms.toFixed(0)} ms` : `${(ms / 1000).toFixed(1)} s`;
 }

@@ -3,20 +3,20 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 const PREFIX = "quorate-chaos-";
-const OWNER = "owner.json";
+const OWNER_FILE = "owner.json";
 
 /** A new folder for one run, in `parent`. This process owns it for as long as it lives. */
 export function makeRunDirectory(parent: string = tmpdir()): string {
   mkdirSync(parent, { recursive: true });
   const directory = mkdtempSync(join(parent, PREFIX));
   const startTime = startTimeOf(process.pid);
-  writeFileSync(join(directory, OWNER), JSON.stringify({ pid: process.pid, startTime }));
+  writeFileSync(join(directory, OWNER_FILE), JSON.stringify({ pid: process.pid, startTime }));
   return directory;
 }
 
 /** Protects the folder from {@link sweepLeftovers}. */
 export function keepRunDirectory(directory: string): void {
-  rmSync(join(directory, OWNER), { force: true });
+  rmSync(join(directory, OWNER_FILE), { force: true });
 }
 
 /**
@@ -41,7 +41,7 @@ export function sweepLeftovers(parent: string = tmpdir()): string[] {
 /** A folder without an owner was kept on purpose. */
 function isOwned(directory: string): boolean {
   try {
-    const owner = JSON.parse(readFileSync(join(directory, OWNER), "utf8")) as {
+    const owner = JSON.parse(readFileSync(join(directory, OWNER_FILE), "utf8")) as {
       pid: number;
       startTime: string;
     };

@@ -2,10 +2,10 @@ import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { Availability, compareNodes } from "@quorate/cli/verify";
 import { ChaosCluster } from "./chaos-cluster.ts";
-import { Director } from "./director.ts";
+import { FaultScheduler } from "./fault-scheduler.ts";
 import { FaultLog } from "./fault-log.ts";
 import type { Fault } from "./faults/fault.ts";
-import { hasOwnNetwork, isInside, settleInside } from "./isolation.ts";
+import { hasOwnNetwork, isIsolated, setUpNamespaces } from "./isolation.ts";
 import { LoopbackNetwork } from "./loopback-network.ts";
 import { NamespaceNetwork } from "./namespace-network.ts";
 import type { ChaosNetwork } from "./network.ts";
@@ -31,7 +31,7 @@ export interface ChaosRun {
 const COMPARE_TIMEOUT_MS = 120_000;
 
 /** A running cluster, and the faults planned for it. */
-interface Rig {
+interface ChaosSetup {
   readonly cluster: ChaosCluster;
   readonly log: FaultLog;
   readonly wanted: ChaosEvidence["wanted"];
@@ -42,16 +42,21 @@ interface Rig {
 
 /** Starts a cluster, injects faults under load, heals it, and returns the evidence. */
 export async function runChaos(run: ChaosRun): Promise<ChaosEvidence> {
-  const rig = await makeRig(run);
+  const setup = await createSetup(run);
   try {
-    return await runFaults(run, rig);
+    return await runFaults(run, setup);
   } finally {
-    await rig.cluster.end();
-    keepSmallDisks(rig.cluster);
+    await setup.cluster.end();
+    keepSmallDisks(setup.cluster);
   }
 }
 
-async function makeRig({ options, directory, faults, whyNotIsolated }: ChaosRun): Promise<Rig> {
+async function createSetup({
+  options,
+  directory,
+  faults,
+  whyNotIsolated,
+}: ChaosRun): Promise<ChaosSetup> {
   const log = new FaultLog(join(directory, "faults.ndjson"));
   const network = await makeNetwork(whyNotIsolated);
   const tools = await probeTools(directory);
@@ -59,7 +64,7 @@ async function makeRig({ options, directory, faults, whyNotIsolated }: ChaosRun)
     .filter(({ kind }) => options.faults.includes(kind))
     .map((fault) => ({ fault, impossible: fault.impossible?.({ network, tools }) ?? null }));
   const possible = wanted.flatMap(({ fault, impossible }) => (impossible === null ? fault : []));
-  const does = (kind: string): boolean => possible.some((fault) => fault.kind === kind);
+  const includesKind = (kind: string): boolean => possible.some((fault) => fault.kind === kind);
   const unexpected: string[] = [];
   log.note("starts", { options, network: network.mechanism, tools });
   const cluster = await ChaosCluster.start({
@@ -67,8 +72,8 @@ async function makeRig({ options, directory, faults, whyNotIsolated }: ChaosRun)
     directory,
     network,
     tools,
-    movesClocks: does("clock"),
-    hasSmallDisks: does("disk-full"),
+    movesClocks: includesKind("clock"),
+    hasSmallDisks: includesKind("disk-full"),
     onUnexpectedEnd: (id, end, lastLine) => {
       unexpected.push(`${id} exited unexpectedly with ${end}; its last log line: ${lastLine}`);
       log.note("UNEXPECTED END", { id, end, lastLine });
@@ -77,15 +82,15 @@ async function makeRig({ options, directory, faults, whyNotIsolated }: ChaosRun)
   return { cluster, log, wanted, possible, unexpected };
 }
 
-async function runFaults(run: ChaosRun, rig: Rig): Promise<ChaosEvidence> {
+async function runFaults(run: ChaosRun, setup: ChaosSetup): Promise<ChaosEvidence> {
   const { options } = run;
-  const { cluster, log, unexpected } = rig;
+  const { cluster, log, unexpected } = setup;
   const startMs = performance.now();
   const availability = new Availability(startMs);
-  const load = startLoad(run, rig, availability);
-  const director = new Director({
+  const load = startLoad(run, setup, availability);
+  const scheduler = new FaultScheduler({
     cluster,
-    faults: rig.possible,
+    faults: setup.possible,
     seed: options.seed,
     log,
     availability,
@@ -93,15 +98,15 @@ async function runFaults(run: ChaosRun, rig: Rig): Promise<ChaosEvidence> {
   });
   run.onLoad?.(() => {
     const elapsedS = ((performance.now() - startMs) / 1000).toFixed(0);
-    const problems = director.problems.length + unexpected.length;
+    const problems = scheduler.problems.length + unexpected.length;
     return (
       `${elapsedS} of ${(options.durationMs / 1000).toFixed(0)} s: ${load.counts.ok} operations, ` +
-      `${log.firedCount} faults, ${director.activeCount} active` +
+      `${log.firedCount} faults, ${scheduler.activeCount} active` +
       (problems === 0 ? "" : `, ${problems} PROBLEMS`)
     );
   });
   try {
-    await director.run(options.durationMs, run.stopping);
+    await scheduler.run(options.durationMs, run.stopping);
     const workedMs = performance.now() - startMs;
     const longestGapMs = availability.longestGapMs(performance.now());
     await load.stop();
@@ -110,9 +115,9 @@ async function runFaults(run: ChaosRun, rig: Rig): Promise<ChaosEvidence> {
       seed: options.seed,
       nodes: options.nodes,
       network: cluster.network.mechanism,
-      wanted: rig.wanted,
+      wanted: setup.wanted,
       records: log.records,
-      problems: [...director.problems, ...unexpected],
+      problems: [...scheduler.problems, ...unexpected],
       segments: load.checked,
       counts: load.counts,
       etcdCounts: load.etcdCounts,
@@ -127,7 +132,7 @@ async function runFaults(run: ChaosRun, rig: Rig): Promise<ChaosEvidence> {
 
 function startLoad(
   { options, directory }: ChaosRun,
-  { cluster, log }: Rig,
+  { cluster, log }: ChaosSetup,
   availability: Availability,
 ): SegmentedLoad {
   return new SegmentedLoad({
@@ -145,9 +150,9 @@ function startLoad(
 }
 
 async function makeNetwork(whyNotIsolated: string): Promise<ChaosNetwork> {
-  if (isInside()) await settleInside();
+  if (isIsolated()) await setUpNamespaces();
   if (!hasOwnNetwork()) {
-    const why = isInside() ? "no network namespace of its own" : whyNotIsolated;
+    const why = isIsolated() ? "no network namespace of its own" : whyNotIsolated;
     return new LoopbackNetwork(why);
   }
   const why = await NamespaceNetwork.impossible();

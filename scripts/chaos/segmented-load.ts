@@ -55,7 +55,7 @@ export class SegmentedLoad {
   readonly #client: QuorateClient;
   #current: Segment;
   #timer: NodeJS.Timeout;
-  #turning: Promise<void> = Promise.resolve();
+  #rotation: Promise<void> = Promise.resolve();
 
   /** Begins at once. */
   constructor(options: SegmentedLoadOptions) {
@@ -65,11 +65,12 @@ export class SegmentedLoad {
       clientName: "chaos-reader",
       timeoutMs: OPERATION_TIMEOUT_MS,
     });
-    // A client follows the members from its first request on, and all may be replaced within a minute.
+    // A client tracks membership changes only after its first request, and all members may be
+    // replaced within a minute. So send one now.
     this.#client.get("first", { timeoutMs: Infinity }).catch(() => undefined);
-    this.#current = this.#begin(1);
+    this.#current = this.#startSegment(1);
     this.#timer = setInterval(() => {
-      this.#turning = this.#turning.then(() => this.#turn());
+      this.#rotation = this.#rotation.then(() => this.#rotateSegment());
     }, SEGMENT_MS);
   }
 
@@ -92,8 +93,8 @@ export class SegmentedLoad {
   /** Ends the last segment too, and checks it. */
   async stop(): Promise<void> {
     clearInterval(this.#timer);
-    await this.#turning;
-    await this.#end(this.#current);
+    await this.#rotation;
+    await this.#finishSegment(this.#current);
   }
 
   /** Reads the keys of all segments again. Returns the lost writes and the number of unreadable keys. */
@@ -119,13 +120,13 @@ export class SegmentedLoad {
     await this.#client.close();
   }
 
-  async #turn(): Promise<void> {
+  async #rotateSegment(): Promise<void> {
     const before = this.#current;
-    this.#current = this.#begin(before.number + 1);
-    await this.#end(before);
+    this.#current = this.#startSegment(before.number + 1);
+    await this.#finishSegment(before);
   }
 
-  #begin(number: number): Segment {
+  #startSegment(number: number): Segment {
     const { endpoints, clients, ratePerSecond, seed, directory, availability } = this.#options;
     const path = join(directory, `history-${number}.ndjson`);
     const history = new HistoryFile(path, `chaos, seed ${seed}, minute ${number}`);
@@ -163,7 +164,7 @@ export class SegmentedLoad {
   }
 
   /** Reads the segment's keys back into its history, and then checks the file. */
-  async #end({ number, workload, history }: Segment): Promise<void> {
+  async #finishSegment({ number, workload, history }: Segment): Promise<void> {
     await workload.stop();
     await readBack({
       client: this.#client,

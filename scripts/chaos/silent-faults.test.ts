@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FAULTS } from "./fault-kinds.ts";
-import { silentFaults } from "./silent-faults.ts";
+import { findUnfiredFaults } from "./unfired-faults.ts";
 
 const PAUSES = FAULTS.filter(({ kind }) => kind === "pause");
 const [one, leader] = PAUSES;
@@ -11,18 +11,18 @@ const fired = { kind: "fired", effect: "" } as const;
 const idle = { kind: "idle", why: "" } as const;
 
 test("chaos: a fault kind is reported as ineffective until one of its variants takes effect", () => {
-  assert.deepEqual(silentFaults(PAUSES, []).ofSilentKinds, PAUSES);
+  assert.deepEqual(findUnfiredFaults(PAUSES, []).ofSilentKinds, PAUSES);
   const records = [{ fault: leader, outcome: idle }];
-  assert.deepEqual(silentFaults(PAUSES, records).ofSilentKinds, PAUSES);
-  const seen = silentFaults(PAUSES, [...records, { fault: one, outcome: fired }]);
+  assert.deepEqual(findUnfiredFaults(PAUSES, records).ofSilentKinds, PAUSES);
+  const seen = findUnfiredFaults(PAUSES, [...records, { fault: one, outcome: fired }]);
   assert.deepEqual(seen, { ofSilentKinds: [], shapes: [] });
 });
 
 test("chaos: a fault variant is reported as ineffective after three injections without effect", () => {
   const miss = { fault: leader, outcome: idle };
   const hit = { fault: one, outcome: fired };
-  assert.deepEqual(silentFaults(PAUSES, [hit, miss, miss]).shapes, []);
-  assert.deepEqual(silentFaults(PAUSES, [miss, hit, miss, miss]).shapes, [leader]);
+  assert.deepEqual(findUnfiredFaults(PAUSES, [hit, miss, miss]).shapes, []);
+  assert.deepEqual(findUnfiredFaults(PAUSES, [miss, hit, miss, miss]).shapes, [leader]);
   const late = { fault: leader, outcome: fired };
-  assert.deepEqual(silentFaults(PAUSES, [hit, miss, miss, miss, late]).shapes, []);
+  assert.deepEqual(findUnfiredFaults(PAUSES, [hit, miss, miss, miss, late]).shapes, []);
 });

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { isInside } from "./isolation.ts";
+import { isIsolated } from "./isolation.ts";
 import { runCommand } from "./run-command.ts";
 
 /** For each tool, why it does not work on this machine, or null if a trial succeeded. */
@@ -52,12 +52,12 @@ async function probeStrace(): Promise<string | null> {
 }
 
 async function probeTmpfs(directory: string): Promise<string | null> {
-  if (!isInside()) return "no mount namespace of its own";
-  const place = join(directory, "tmpfs-probe");
-  mkdirSync(place);
-  const mounted = await runCommand("mount", ["-t", "tmpfs", "-o", "size=64k", "tmpfs", place]);
-  if (mounted.code === 0) await runCommand("umount", [place]);
-  rmSync(place, { recursive: true });
+  if (!isIsolated()) return "no mount namespace of its own";
+  const mountPoint = join(directory, "tmpfs-probe");
+  mkdirSync(mountPoint);
+  const mounted = await runCommand("mount", ["-t", "tmpfs", "-o", "size=64k", "tmpfs", mountPoint]);
+  if (mounted.code === 0) await runCommand("umount", [mountPoint]);
+  rmSync(mountPoint, { recursive: true });
   return mounted.code === 0 ? null : `no tmpfs: ${mounted.output}`;
 }
 
@@ -65,9 +65,9 @@ const PROBE_OFFSET_MS = 100_000_000;
 
 /** Gets the library's path from the `faketime` command, and tries it on this Node.js. */
 async function probeFaketime(): Promise<Pick<Tools, "faketime" | "faketimePreload">> {
-  const asked = await runCommand("faketime", ["-f", "+0", "printenv", "LD_PRELOAD"]);
-  if (asked.code !== 0) return { faketime: "faketime is not installed", faketimePreload: "" };
-  const faketimePreload = asked.output.split("\n").at(-1) ?? "";
+  const preload = await runCommand("faketime", ["-f", "+0", "printenv", "LD_PRELOAD"]);
+  if (preload.code !== 0) return { faketime: "faketime is not installed", faketimePreload: "" };
+  const faketimePreload = preload.output.split("\n").at(-1) ?? "";
   const { output } = await runCommand(process.execPath, ["-p", "Date.now()"], {
     environment: { LD_PRELOAD: faketimePreload, FAKETIME: `+${PROBE_OFFSET_MS / 1000}` },
   });

@@ -2,10 +2,10 @@ import type { Comparison, Loss, WorkloadCounts } from "@quorate/cli/verify";
 import type { FaultRecord } from "./fault-log.ts";
 import type { Fault } from "./faults/fault.ts";
 import type { CheckedSegment } from "./segmented-load.ts";
-import { silentFaults } from "./silent-faults.ts";
+import { findUnfiredFaults } from "./unfired-faults.ts";
 
 /** A requested fault, and why it is impossible here, or null. */
-export interface WantedFault {
+export interface RequestedFault {
   readonly fault: Pick<Fault, "kind" | "shape">;
   readonly impossible: string | null;
 }
@@ -15,7 +15,7 @@ export interface ChaosEvidence {
   readonly seed: number;
   readonly nodes: number;
   readonly network: string;
-  readonly wanted: readonly WantedFault[];
+  readonly wanted: readonly RequestedFault[];
   readonly records: readonly FaultRecord[];
   /** Failures of the cluster, and unexpected exits. */
   readonly problems: readonly string[];
@@ -38,16 +38,16 @@ export interface ChaosEvidence {
 /** A run with fewer checked operations per second proves too little. */
 const OPERATIONS_PER_SECOND_MIN = 10;
 /** A node that is down fails calls far faster than the others serve them. */
-const ETCD_OK_PART_MIN = 0.1;
+const ETCD_OK_FRACTION_MIN = 0.1;
 const LOSSES_SHOWN = 5;
 
 /** The reasons why the run failed. Empty if it passed. */
-export function judge(evidence: ChaosEvidence): string[] {
+export function findProblems(evidence: ChaosEvidence): string[] {
   return [
     ...evidence.problems,
     ...historyProblems(evidence),
     ...finalProblems(evidence),
-    ...vacuity(evidence),
+    ...coverageProblems(evidence),
   ];
 }
 
@@ -81,14 +81,14 @@ function finalProblems({ final }: ChaosEvidence): string[] {
 }
 
 /** A run that tested too little fails. */
-function vacuity(evidence: ChaosEvidence): string[] {
+function coverageProblems(evidence: ChaosEvidence): string[] {
   const possible = evidence.wanted.flatMap(({ fault, impossible }) =>
     impossible === null ? fault : [],
   );
-  const { ofSilentKinds, shapes } = silentFaults(possible, evidence.records);
-  const silent = new Set(ofSilentKinds.map(({ kind }): string => kind));
-  for (const { kind, shape } of shapes) silent.add(`${kind} ${shape}`);
-  const vacuous = [...silent].map((name) => `vacuous: ${name} never took effect`);
+  const { ofSilentKinds, shapes } = findUnfiredFaults(possible, evidence.records);
+  const unfired = new Set(ofSilentKinds.map(({ kind }): string => kind));
+  for (const { kind, shape } of shapes) unfired.add(`${kind} ${shape}`);
+  const vacuous = [...unfired].map((name) => `vacuous: ${name} never took effect`);
   if (evidence.records.every(({ outcome }) => outcome.kind !== "fired")) {
     vacuous.push("vacuous: no fault took effect");
   }
@@ -97,7 +97,7 @@ function vacuity(evidence: ChaosEvidence): string[] {
     vacuous.push(`vacuous: only ${perSecond.toFixed(1)} checked operations a second`);
   }
   const { operations, ok } = evidence.etcdCounts;
-  if (ok < operations * ETCD_OK_PART_MIN) {
+  if (ok < operations * ETCD_OK_FRACTION_MIN) {
     vacuous.push(`vacuous: only ${ok} of ${operations} operations through etcd's API succeeded`);
   }
   return vacuous;

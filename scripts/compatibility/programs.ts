@@ -1,4 +1,7 @@
-/** The texts of what a user writes. Each needs `library`, the client's exports, in its scope. */
+/**
+ * The source code of sample user programs. Each needs `library`, the client's exports, in its
+ * scope.
+ */
 
 /** Defines `exercise(endpoints)`, which uses every kind of call and throws if one misbehaves. */
 const EXERCISE = `
@@ -55,11 +58,11 @@ async function exercise(endpoints, security) {
 }
 `;
 
-export function importing(from: string): string {
+export function esmPrelude(from: string): string {
   return `import * as library from "${from}";${EXERCISE}`;
 }
 
-export function requiring(from: string): string {
+export function cjsPrelude(from: string): string {
   return `const library = require("${from}");${EXERCISE}`;
 }
 
@@ -115,7 +118,7 @@ test.each([false, true])("a cluster; fake timers: %s", async (isFaked) => {
 
 /** A service that embeds a node, and prints "ok". */
 export const EMBEDDING: string = `import { startCluster } from "quorate/node";
-${importing("quorate/client")}
+${esmPrelude("quorate/client")}
 startCluster({ size: 1 }).then(async (cluster) => {
   await exercise(cluster.endpoints);
   await cluster.client.txn({ success: [library.op.put("a", "1")] });

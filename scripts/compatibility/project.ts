@@ -1,4 +1,7 @@
-/** A user's project with both packages installed by npm, and the outside programs that try it. */
+/**
+ * A user's project with both packages installed by npm, and the third-party tools that it is tested
+ * with.
+ */
 import { execFile, execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -9,7 +12,7 @@ import { USER_ENVIRONMENT } from "@quorate/testkit/user-environment";
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 
 /** Kept between runs: they are about a gigabyte. */
-const KEPT = join(ROOT, ".quorate", "compatibility");
+const TOOLS_CACHE = join(ROOT, ".quorate", "compatibility");
 
 const TOOLS = {
   "@arethetypeswrong/cli": "0.18.5",
@@ -22,18 +25,21 @@ const TOOLS = {
   vitest: "5.1.2",
 };
 
-/** The first releases of the versions that the manual names, and the last of Node.js 20. */
+/**
+ * `oldest` and `old` are the first and last releases of Node.js 20, the client's minimum. `least`
+ * is the first of Node.js 24, the daemon's minimum.
+ */
 const NODES = { oldest: "20.0.0", old: "20.20.2", least: "24.0.0" };
 
 /** A program, and the arguments that precede a test's own. */
 export type Command = readonly [program: string, ...args: string[]];
 
 export function tool(name: string): string {
-  return join(KEPT, "tools/node_modules/.bin", name);
+  return join(TOOLS_CACHE, "tools/node_modules/.bin", name);
 }
 
 export function node(which: keyof typeof NODES): string {
-  return join(KEPT, "nodes/node_modules", which, "bin/node");
+  return join(TOOLS_CACHE, "nodes/node_modules", which, "bin/node");
 }
 
 /** @throws If npm cannot install them. */
@@ -41,8 +47,8 @@ export function installTools(): void {
   const platform = `${process.platform}-${process.arch}`;
   const name = platform === "darwin-arm64" ? `node-bin-${platform}` : `node-${platform}`;
   const aliases = Object.entries(NODES).map(([as, version]) => [as, `npm:${name}@${version}`]);
-  install(join(KEPT, "tools"), TOOLS);
-  install(join(KEPT, "nodes"), Object.fromEntries(aliases) as object, "--no-bin-links");
+  install(join(TOOLS_CACHE, "tools"), TOOLS);
+  install(join(TOOLS_CACHE, "nodes"), Object.fromEntries(aliases) as object, "--no-bin-links");
 }
 
 function install(folder: string, dependencies: object, ...flags: readonly string[]): void {

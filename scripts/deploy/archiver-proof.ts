@@ -4,8 +4,8 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { NO_SEAWEED, Seaweed } from "../archive/seaweed.ts";
 import { hasOwnNetwork } from "../chaos/isolation.ts";
-import { Stage, until } from "../etcd/stage.ts";
-import { whyNoSystemd } from "./debian-root.ts";
+import { Testbed, until } from "../etcd/testbed.ts";
+import { checkSystemdSupport } from "./debian-root.ts";
 import { guideBlocks } from "./guide.ts";
 import { Hosts } from "./hosts.ts";
 import { Kubelet } from "./kubelet.ts";
@@ -36,7 +36,7 @@ async function archiveKey(
 
 /** Host 1 has the only node, and host 2 the archiver. */
 async function underSystemd(folder: string): Promise<void> {
-  const hosts = whyNoSystemd() ?? (await Hosts.create(join(folder, "hosts"), 2, true));
+  const hosts = checkSystemdSupport() ?? (await Hosts.create(join(folder, "hosts"), 2, true));
   if (typeof hosts === "string") return report("skipped", hosts);
   await using _ = hosts;
   const terminal = new Terminal(folder, { ...hosts.variables, QUORATE_TIMEOUT: "1m" });
@@ -58,9 +58,12 @@ async function underSystemd(folder: string): Promise<void> {
     await terminal.type(`${host} test ! -e /etc/quorate/cluster.key`);
     report("ok", "systemd runs the archiver without the cluster key, and restarts it after a kill");
 
-    const [empty = ""] = guideBlocks(["restore.md"]).get("On the cluster's hosts")?.slice(1) ?? [];
+    const [wipeSteps = ""] =
+      guideBlocks(["restore.md"]).get("On the cluster's hosts")?.slice(1) ?? [];
     const [restore = ""] = blocks.get("Restore its archive") ?? [];
-    await terminal.type(empty.replaceAll("{1..3}", "1") + restore.replace("10.0.0.4", "10.0.0.2"));
+    await terminal.type(
+      wipeSteps.replaceAll("{1..3}", "1") + restore.replace("10.0.0.4", "10.0.0.2"),
+    );
     const restored = await terminal.type("quorate get first; quorate get second");
     assert.equal(restored, "archived\narchived\n");
     await archiveKey(terminal, "quorate", "10.0.0.2", "third");
@@ -72,23 +75,25 @@ async function underSystemd(folder: string): Promise<void> {
 
 async function underKubernetes(folder: string, basePort: number): Promise<void> {
   if (!hasOwnNetwork()) return report("skipped", "there are no network namespaces");
-  await using stage = new Stage(folder, basePort);
-  const { terminal } = stage;
-  if (!(await terminal.has("weed"))) return report("skipped", NO_SEAWEED);
+  await using testbed = new Testbed(folder, basePort);
+  const { terminal } = testbed;
+  if (!(await terminal.hasProgram("weed"))) return report("skipped", NO_SEAWEED);
   for (const program of PROGRAMS) {
-    if (!(await terminal.has(program))) return report("skipped", `${program} is not on the PATH`);
+    if (!(await terminal.hasProgram(program))) {
+      return report("skipped", `${program} is not on the PATH`);
+    }
   }
   await using _ = {
     [Symbol.asyncDispose]: async () => void (await terminal.try("umount /etc/hosts")),
   };
-  const s3 = await Seaweed.create(stage);
-  await using _kubelet = new Kubelet(stage, await startKubernetes(stage));
-  const kubectl = new Kubectl(stage);
+  const s3 = await Seaweed.create(testbed);
+  await using _kubelet = new Kubelet(testbed, await startKubernetes(testbed));
+  const kubectl = new Kubectl(testbed);
   const blocks = guideBlocks(["kubernetes.md"]);
-  const [write = "", found = ""] = blocks.get("Start a cluster") ?? [];
+  const [generateSteps = "", bootstrapSteps = ""] = blocks.get("Start a cluster") ?? [];
   const [restore = "", fromBucket = "", fromDirectory = ""] = blocks.get("Restore a backup") ?? [];
   const admin = "kubectl exec service/prod -- quorate";
-  await terminal.type(`${write}${found}
+  await terminal.type(`${generateSteps}${bootstrapSteps}
     printf '%s\\n' ARCHIVE_TARGET=s3://backups/quorate ${s3.assignments} >prod/archiver/archiver.env`);
   kubectl.edit("kustomization.yaml", "resources:\n", "resources:\n  - archiver/kubernetes.yaml\n");
   const [addUser = "", addSecret = ""] = blocks.get(HEADING) ?? [];
@@ -103,8 +108,8 @@ async function underKubernetes(folder: string, basePort: number): Promise<void> 
   await kubectl.untilServing(0, 1, 2);
   report("ok", "the Deployment archives to S3, and a rollout upgrades it");
 
-  const empty = restore.replaceAll(/^.*backup\.snap\n/gmu, "");
-  await terminal.type(empty + fromBucket);
+  const wipeSteps = restore.replaceAll(/^.*backup\.snap\n/gmu, "");
+  await terminal.type(wipeSteps + fromBucket);
   assert.equal(await terminal.type(`${admin} get second --timeout 1m`), "archived\n");
   await archiveKey(terminal, admin, "127.0.0.1", "third");
   report("ok", "a pod restores the archive, and the archiver follows the restored cluster");
@@ -117,7 +122,7 @@ async function underKubernetes(folder: string, basePort: number): Promise<void> 
     Promise.resolve(existsSync(directory)),
   );
   await archiveKey(terminal, admin, "127.0.0.1", "fourth");
-  await terminal.type(empty + fromDirectory.replace(" /archive ", ` ${directory} `));
+  await terminal.type(wipeSteps + fromDirectory.replace(" /archive ", ` ${directory} `));
   assert.equal(await terminal.type(`${admin} get fourth --timeout 1m`), "archived\n");
   report("ok", "repeating the steps changes the target to a directory, which a pod restores");
 }

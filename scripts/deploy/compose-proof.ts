@@ -2,18 +2,18 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { guideBlocks } from "./guide.ts";
-import { Podman, whyNoPodman } from "./podman.ts";
+import { Podman, checkPodmanSupport } from "./podman.ts";
 import { report, Terminal } from "./terminal.ts";
 
 /** Neither root nor the image's user. The containers run as the owner of the key. */
 const OWNER = "1501:1501";
 const ADMIN = "docker compose exec -T n1 quorate --timeout 90s";
 const HEALTH_CHECK = "docker healthcheck run prod-n1-1";
-const EMPTY_NODES = "docker compose down -v; docker compose up -d";
+const WIPE_NODES = "docker compose down -v; docker compose up -d";
 
 /** Builds the image, and operates the generated Compose file under podman. */
 export async function proveCompose(folder: string): Promise<void> {
-  const missing = whyNoPodman();
+  const missing = checkPodmanSupport();
   if (missing !== null) return report("skipped", `the run under podman: ${missing}`);
   using podman = new Podman(join(folder, "engine"));
   const terminal = new Terminal(folder, podman.variables);
@@ -51,11 +51,11 @@ async function writeOverride(terminal: Terminal): Promise<void> {
   writeFileSync(join(terminal.folder, "prod/compose.override.yaml"), JSON.stringify({ services }));
 }
 
-/** Types `lines` in the cluster's folder. Afterwards the cluster must be healthy and have its data. */
-async function step(terminal: Terminal, claim: string, lines: string): Promise<void> {
+/** Runs `lines` in the cluster's folder. Afterwards the cluster must be healthy and have its data. */
+async function step(terminal: Terminal, description: string, lines: string): Promise<void> {
   await terminal.type(`cd prod\n${lines}\n${ADMIN} status --wait healthy`);
-  assert.equal(await terminal.type(`cd prod; ${ADMIN} get hello`), "world\n", claim);
-  report("ok", claim);
+  assert.equal(await terminal.type(`cd prod; ${ADMIN} get hello`), "world\n", description);
+  report("ok", description);
 }
 
 async function surviveFaults(terminal: Terminal): Promise<void> {
@@ -87,7 +87,7 @@ async function restore(terminal: Terminal): Promise<void> {
     terminal,
     "a backup is restored",
     `${ADMIN} snapshot save - >../backup.snap
-    ${EMPTY_NODES}
+    ${WIPE_NODES}
     ${ADMIN} init --from - <../backup.snap`,
   );
   await step(
@@ -98,7 +98,7 @@ async function restore(terminal: Terminal): Promise<void> {
     docker compose up -d --build archiver
     for try in $(seq 60); do quorate snapshot status ../archive && break; sleep 1; done
     docker compose logs archiver; docker compose rm -sf archiver
-    ${EMPTY_NODES}
+    ${WIPE_NODES}
     ${guideBlock("Restore its archive")}`,
   );
 }

@@ -36,16 +36,16 @@ echo $$
 exec sleep infinity`;
 
 /**
- * Machines at 10.0.0.1, 10.0.0.2, …, each with its own network and mount namespaces. Only for a
- * process inside namespaces of its own (chaos/isolation.ts), with which all of it ends. With
- * `hasSystemd`, each is a systemd-nspawn container.
+ * Simulated machines at 10.0.0.1, 10.0.0.2, …, each with its own network and mount namespaces. Use
+ * it only in a process with its own namespaces (chaos/isolation.ts), so that everything is cleaned
+ * up when it exits. With `hasSystemd`, each is a systemd-nspawn container.
  */
 export class Hosts {
-  /** Holds the disks, and `ADDRESS.pid` for the stand-in for ssh. */
+  /** Holds the disks, and the `ADDRESS.pid` files that the fake ssh reads. */
   readonly #folder: string;
   readonly #count: number;
   readonly #hasSystemd: boolean;
-  /** Settles when the host of each number has ended. */
+  /** By host number: settles when the host's process has exited. */
   readonly #ended = new Map<number, Promise<unknown>>();
   #disks = 0;
 
@@ -55,13 +55,13 @@ export class Hosts {
     this.#count = count;
   }
 
-  /** Returns a text if this machine does not allow them. */
+  /** Returns the reason instead if this machine cannot create the hosts. */
   static async create(folder: string, count: number, hasSystemd = false): Promise<Hosts | string> {
     if (!hasOwnNetwork()) return "there are no network namespaces";
     const network = await NamespaceNetwork.create(SUBNET);
     const hosts = new Hosts(folder, count, hasSystemd);
     for (let number = 1; number <= count; number += 1) {
-      await network.plug(`host${number}`);
+      await network.attach(`host${number}`);
       await hosts.install(number);
     }
     return hosts;
@@ -95,20 +95,20 @@ export class Hosts {
     const [program = "", ...args] = this.#hasSystemd
       ? ["unshare", "--mount", "--cgroup", BOOT_CONTAINER, ...boot, ROOT_ARCHIVE]
       : ["nsenter", `--net=/run/netns/${name}`, "unshare", "--mount", "--uts", ...standIn];
-    const holder = spawn(program, args, { stdio: ["ignore", "pipe", "pipe"] });
-    const errors = text(holder.stderr);
-    const ended = once(holder, "exit");
+    const child = spawn(program, args, { stdio: ["ignore", "pipe", "pipe"] });
+    const errors = text(child.stderr);
+    const ended = once(child, "exit");
     this.#ended.set(number, ended);
-    const printed = once(holder.stdout, "data", { signal: AbortSignal.timeout(BOOT_TIMEOUT_MS) });
+    const printed = once(child.stdout, "data", { signal: AbortSignal.timeout(BOOT_TIMEOUT_MS) });
     const pid = await Promise.race([printed, ended.then(() => null)]);
     if (pid === null) throw new Error(`${name} did not boot: ${await errors}`);
     writeFileSync(this.#pidFile(number), String(pid[0]));
   }
 
   /** Gives the host another address, and takes away the one that it had. */
-  async renumber(number: number, to: number): Promise<void> {
-    const change = (verb: string, last: number): Promise<string> =>
-      mustRun("ip", `-n host${number} addr ${verb} ${SUBNET}.${last}/24 dev eth0`.split(" "));
+  async changeAddress(number: number, to: number): Promise<void> {
+    const change = (verb: string, lastOctet: number): Promise<string> =>
+      mustRun("ip", `-n host${number} addr ${verb} ${SUBNET}.${lastOctet}/24 dev eth0`.split(" "));
     await change("del", number);
     await change("add", to);
     renameSync(this.#pidFile(number), this.#pidFile(to));
@@ -120,7 +120,7 @@ export class Hosts {
     await this.#ended.get(number);
   }
 
-  #pidFile(last: number): string {
-    return join(this.#folder, `${SUBNET}.${last}.pid`);
+  #pidFile(lastOctet: number): string {
+    return join(this.#folder, `${SUBNET}.${lastOctet}.pid`);
   }
 }

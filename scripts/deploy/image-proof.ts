@@ -11,11 +11,12 @@ const ARBITRARY_USER = "1000660000:0";
 const FS_GROUP = 4242;
 
 /** What a kubelet does to a volume with `fsGroup` before a pod starts. */
-const OPEN_VOLUME = `chgrp -R ${FS_GROUP} /var/lib/quorate && chmod -R g+rwX /var/lib/quorate && find /var/lib/quorate -type d -exec chmod g+s {} +`;
+const APPLY_FS_GROUP = `chgrp -R ${FS_GROUP} /var/lib/quorate && chmod -R g+rwX /var/lib/quorate && find /var/lib/quorate -type d -exec chmod g+s {} +`;
 
 /**
- * Plays a container engine and a kubelet: three hosts run the Dockerfile's instructions, get the
- * pods' names and volumes, and start its entry point as its user or as another. It is not a container.
+ * Emulates a container engine and a kubelet, without real containers: three hosts run the
+ * Dockerfile's instructions, get the pods' names and volumes, and start its entry point as its user
+ * or as another.
  */
 export async function proveImage(folder: string): Promise<void> {
   const hosts = await Hosts.create(join(folder, "hosts"), PODS.length);
@@ -28,22 +29,25 @@ export async function proveImage(folder: string): Promise<void> {
   await using servers = new Servers(terminal);
   await terminal.type("quorate new prod --kubernetes");
   const dockerfile = readFileSync(join(terminal.folder, "prod/image/Dockerfile"), "utf8");
-  const all = (instruction: string): string[] =>
+  const instructionArgs = (instruction: string): string[] =>
     dockerfile
       .split("\n")
       .flatMap((line) => line.split(new RegExp(`^${instruction} `, "u"))[1] ?? []);
-  const users = [all("USER").join(), ARBITRARY_USER, ARBITRARY_USER];
+  const users = [instructionArgs("USER").join(), ARBITRARY_USER, ARBITRARY_USER];
   const inPod = (pod: number): string => {
     const [user, group] = users[pod]?.split(":") ?? [];
-    return `ssh root@10.0.0.${pod + 1} "cd / && exec setpriv --reuid=${user} --regid=${group} --groups=${FS_GROUP} env HOME=/ ${all("ENV").join(" ")} QUORATED_NAME=prod-${pod}"`;
+    return `ssh root@10.0.0.${pod + 1} "cd / && exec setpriv --reuid=${user} --regid=${group} --groups=${FS_GROUP} env HOME=/ ${instructionArgs("ENV").join(" ")} QUORATED_NAME=prod-${pod}"`;
   };
   const start = async (pod: number): Promise<void> => {
-    await terminal.type(`ssh root@10.0.0.${pod + 1} '${OPEN_VOLUME}'`);
-    const entryPoint = JSON.parse(all("ENTRYPOINT").join()) as string[];
+    await terminal.type(`ssh root@10.0.0.${pod + 1} '${APPLY_FS_GROUP}'`);
+    const entryPoint = JSON.parse(instructionArgs("ENTRYPOINT").join()) as string[];
     await servers.start(`prod-${pod}`, `${inPod(pod)} ${entryPoint.join(" ")}`);
   };
   // The hosts share /tmp with this machine.
-  const script = [...all("RUN").map((line) => line.replaceAll("/tmp/", "./")), ...podSetup()];
+  const script = [
+    ...instructionArgs("RUN").map((line) => line.replaceAll("/tmp/", "./")),
+    ...podSetup(),
+  ];
   writeFileSync(join(terminal.folder, "build.sh"), script.join("\n"));
   for (const pod of PODS) {
     const host = `root@10.0.0.${pod + 1}`;
@@ -66,7 +70,7 @@ export async function proveImage(folder: string): Promise<void> {
 function podSetup(): string[] {
   return [
     "hostname $1",
-    // A claim hides the image's folder, and starts as root's.
+    // A persistent volume is mounted over the image's folder, and is initially owned by root.
     "chmod 00755 /var/lib/quorate",
     ...PODS.map((pod) => `echo 10.0.0.${pod + 1} prod-${pod}.prod.default.svc >>/etc/hosts`),
     `install -D -m 0440 -g ${FS_GROUP} -t /etc/quorate/..data cluster.key quorate.json`,

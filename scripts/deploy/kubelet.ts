@@ -2,7 +2,7 @@ import { mkdirSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type { ApiServer } from "../etcd/api-server.ts";
-import type { Stage } from "../etcd/stage.ts";
+import type { Testbed } from "../etcd/testbed.ts";
 
 const NAMESPACE = "/api/v1/namespaces/default";
 const PROBE_FAILURES = 3;
@@ -24,13 +24,14 @@ interface Container {
 }
 
 /** The loopback address of the pod with that number. */
-export function addressOf(number: number): string {
+export function podAddress(number: number): string {
   return `127.0.1.${number + 1}`;
 }
 
 /**
- * Plays the scheduler and the kubelets of the cluster `prod`. Pod N runs on machine-N, as a real node
- * on loopback with the pod's variables, ConfigMap, Secret and claim, and is ready while `/readyz` is.
+ * Emulates the scheduler and the kubelets of the cluster `prod`. Pod N runs on machine-N, as a real
+ * node on loopback with the pod's variables, ConfigMap, Secret and volume claim, and is ready while
+ * `/readyz` succeeds.
  */
 export class Kubelet {
   /** The program of each image, by its tag; `quorated` for any other. Null never starts. */
@@ -38,8 +39,8 @@ export class Kubelet {
   /** Pods whose node is killed, and does not start. */
   readonly broken = new Set<string>();
   /** The fewest nodes that were up after a pod was deleted. The proof resets it. */
-  fewestUp = Infinity;
-  readonly #stage: Stage;
+  minNodesUp = Infinity;
+  readonly #testbed: Testbed;
   readonly #server: ApiServer;
   readonly #containers = new Map<string, Container>();
   /** Running nodes that have been ready. Unlike readiness, an election does not change this. */
@@ -47,10 +48,10 @@ export class Kubelet {
   readonly #running: Promise<void>;
   #isStopped = false;
 
-  constructor(stage: Stage, server: ApiServer) {
-    this.#stage = stage;
+  constructor(testbed: Testbed, server: ApiServer) {
+    this.#testbed = testbed;
     this.#server = server;
-    mkdirSync(join(stage.terminal.folder, "mounted"));
+    mkdirSync(join(testbed.terminal.folder, "mounted"));
     this.#running = this.#run();
   }
 
@@ -61,18 +62,18 @@ export class Kubelet {
 
   async #run(): Promise<void> {
     for (; !this.#isStopped; await pause(300)) {
-      const { items = [] } = await this.#server.ask("GET", `${NAMESPACE}/pods`);
+      const { items = [] } = await this.#server.request("GET", `${NAMESPACE}/pods`);
       if (items.length > 0) await this.#mount();
       await Promise.all((items as unknown as Pod[]).map((pod) => this.#sync(pod)));
     }
   }
 
   async #mount(): Promise<void> {
-    const { data: settings } = await this.#server.ask("GET", `${NAMESPACE}/configmaps/prod`);
-    const { data: secret } = await this.#server.ask("GET", `${NAMESPACE}/secrets/prod`);
+    const { data: settings } = await this.#server.request("GET", `${NAMESPACE}/configmaps/prod`);
+    const { data: secret } = await this.#server.request("GET", `${NAMESPACE}/secrets/prod`);
     const files = { ...settings, "cluster.key": atob(secret?.["cluster.key"] ?? "") };
     for (const [name, text] of Object.entries(files)) {
-      const path = join(this.#stage.terminal.folder, "mounted", name);
+      const path = join(this.#testbed.terminal.folder, "mounted", name);
       writeFileSync(`${path}.new`, text, { mode: 0o600 });
       renameSync(`${path}.new`, path);
     }
@@ -86,7 +87,7 @@ export class Kubelet {
     const number = isArchiver ? 4 : Number(name.slice("prod-".length));
     if (deletionTimestamp !== undefined) {
       await this.#stop(name, "SIGTERM");
-      this.fewestUp = Math.min(this.fewestUp, this.#up.size);
+      this.minNodesUp = Math.min(this.minNodesUp, this.#up.size);
       await this.#server.try("DELETE", path, { gracePeriodSeconds: 0, preconditions: { uid } });
     } else if (pod.spec.nodeName === undefined) {
       const machine = await this.#server.try("GET", `/api/v1/nodes/machine-${number}`);
@@ -105,15 +106,15 @@ export class Kubelet {
     if (this.#containers.has(name)) return;
     this.#containers.set(name, { uid, isReady: null, failures: 0 });
     const secret = `${NAMESPACE}/secrets/${spec.volumes[0].secret?.secretName}`;
-    const { data = {} } = await this.#server.ask("GET", secret);
-    const folder = join(this.#stage.terminal.folder, name);
+    const { data = {} } = await this.#server.request("GET", secret);
+    const folder = join(this.#testbed.terminal.folder, name);
     mkdirSync(folder);
     for (const [file, encoded] of Object.entries(data)) {
       writeFileSync(join(folder, file), atob(encoded), { mode: 0o440 });
     }
     const command = (spec.containers[0].command ?? []).map((word) => `'${word}'`).join(" ");
     const mounted = command.replaceAll("/etc/quorate/archiver", folder);
-    await this.#stage.servers.start(
+    await this.#testbed.servers.start(
       name,
       `env QUORATE_CONFIG=/etc/quorate/quorate.json ${mounted}`,
     );
@@ -124,7 +125,7 @@ export class Kubelet {
     if (this.broken.has(name)) await this.#stop(name, "SIGKILL");
     else if (this.#containers.get(name)?.uid !== uid) await this.#start(pod, number);
     const container = this.#containers.get(name) ?? { uid, isReady: null, failures: Infinity };
-    const probe = `http://${addressOf(number)}:7081/readyz`;
+    const probe = `http://${podAddress(number)}:7081/readyz`;
     const reply = await fetch(probe, { signal: AbortSignal.timeout(3000) }).catch(() => null);
     await reply?.body?.cancel();
     container.failures = reply?.ok === true ? 0 : container.failures + 1;
@@ -156,8 +157,8 @@ export class Kubelet {
     if (program === null) return;
     // The only variable without a value is the pod's name.
     const variables = env.map((variable) => `${variable.name}='${variable.value ?? name}'`);
-    const flags = `--config mounted/quorate.json --data-dir volumes/${volume} --listen ${addressOf(number)}:7001`;
-    await this.#stage.servers.start(
+    const flags = `--config mounted/quorate.json --data-dir volumes/${volume} --listen ${podAddress(number)}:7001`;
+    await this.#testbed.servers.start(
       name,
       `env ${variables.join(" ")} ${program ?? "quorated"} ${flags} --election-timeout-ms 1000`,
     );
@@ -166,6 +167,6 @@ export class Kubelet {
   async #stop(name: string, signal: NodeJS.Signals): Promise<void> {
     this.#up.delete(name);
     this.#containers.delete(name);
-    await this.#stage.servers.stop(name, signal);
+    await this.#testbed.servers.stop(name, signal);
   }
 }

@@ -3,8 +3,8 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ApiServer } from "../etcd/api-server.ts";
 import { startRealEtcd } from "../etcd/real-etcd.ts";
-import { type Stage, until } from "../etcd/stage.ts";
-import { addressOf } from "./kubelet.ts";
+import { type Testbed, until } from "../etcd/testbed.ts";
+import { podAddress } from "./kubelet.ts";
 
 export const PROGRAMS: readonly string[] = [
   "kube-apiserver",
@@ -28,13 +28,13 @@ case " $* " in *" exec "*)
 esac`;
 
 /**
- * Starts Kubernetes' API server and controllers with five machines, gives the stage a `kubectl` for
- * them and a `docker` that does nothing, and makes the names of the cluster `prod` resolve. Only for a
- * process inside namespaces of its own, because it mounts a file over /etc/hosts.
+ * Starts Kubernetes' API server and controllers with five machines, gives the testbed a `kubectl`
+ * for them and a `docker` that does nothing, and makes the names of the cluster `prod` resolve. Use
+ * it only in a process with its own namespaces, because it mounts a file over /etc/hosts.
  */
-export async function startKubernetes(stage: Stage): Promise<ApiServer> {
-  const { terminal, servers } = stage;
-  const server = new ApiServer(stage, await startRealEtcd(stage));
+export async function startKubernetes(testbed: Testbed): Promise<ApiServer> {
+  const { terminal, servers } = testbed;
+  const server = new ApiServer(testbed, await startRealEtcd(testbed));
   await server.start();
   writeFileSync(join(terminal.folder, "kubeconfig"), server.kubeconfig);
   const kubectl = (await terminal.type("command -v kubectl")).trim();
@@ -47,10 +47,10 @@ export async function startKubernetes(stage: Stage): Promise<ApiServer> {
     `kube-controller-manager --kubeconfig kubeconfig --secure-port 0 --leader-elect=false --controllers ${CONTROLLERS}`,
   );
   for (const number of MACHINES) {
-    await server.ask("POST", "/api/v1/nodes", { metadata: { name: `machine-${number}` } });
+    await server.request("POST", "/api/v1/nodes", { metadata: { name: `machine-${number}` } });
   }
-  const names = MACHINES.map((number) => `${addressOf(number)} prod-${number}.prod.default.svc`);
-  const hosts = ["127.0.0.1 localhost", ...names, `${addressOf(1)} prod-client.default.svc`];
+  const names = MACHINES.map((number) => `${podAddress(number)} prod-${number}.prod.default.svc`);
+  const hosts = ["127.0.0.1 localhost", ...names, `${podAddress(1)} prod-client.default.svc`];
   writeFileSync(join(terminal.folder, "hosts"), `${hosts.join("\n")}\n`);
   await terminal.type("mount --bind hosts /etc/hosts");
   await until(
@@ -62,14 +62,14 @@ export async function startKubernetes(stage: Stage): Promise<ApiServer> {
 
 /** The operator's view of the cluster `prod`. */
 export class Kubectl {
-  readonly #stage: Stage;
+  readonly #testbed: Testbed;
 
-  constructor(stage: Stage) {
-    this.#stage = stage;
+  constructor(testbed: Testbed) {
+    this.#testbed = testbed;
   }
 
   field(object: string, path: string): Promise<string> {
-    return this.#stage.terminal.type(`kubectl get ${object} -o jsonpath='${path}'`);
+    return this.#testbed.terminal.type(`kubectl get ${object} -o jsonpath='${path}'`);
   }
 
   /** The pods' ids, in the order of their names. */
@@ -77,7 +77,7 @@ export class Kubectl {
     return (await this.field("pods", "{.items[*].metadata.uid}")).split(" ");
   }
 
-  /** Waits until the client Service leads to exactly the pods with these numbers. */
+  /** Waits until the client Service routes to exactly the pods with these numbers. */
   untilServing(...numbers: number[]): Promise<void> {
     const wanted = numbers.map((number) => `prod-${number}`).join();
     return until(`the client Service leads to ${wanted}`, async () => {
@@ -90,24 +90,24 @@ export class Kubectl {
   }
 
   /** Runs `quorate new prod`, and returns the steps that it prints. */
-  async steps(flags: string, program = "quorate"): Promise<string[]> {
-    const printed = await this.#stage.terminal.type(`${program} new prod ${flags} -o json`);
+  async generateSteps(flags: string, program = "quorate"): Promise<string[]> {
+    const printed = await this.#testbed.terminal.type(`${program} new prod ${flags} -o json`);
     return (JSON.parse(printed) as { next: string[] }).next;
   }
 
-  async follow(steps: readonly string[]): Promise<void> {
-    for (const step of steps) await this.#stage.terminal.type(step);
+  async runSteps(steps: readonly string[]): Promise<void> {
+    for (const step of steps) await this.#testbed.terminal.type(step);
   }
 
-  async refuses(lines: string, why: RegExp): Promise<void> {
-    const { code, stdout, stderr } = await this.#stage.terminal.try(lines);
+  async assertFails(lines: string, expectedOutput: RegExp): Promise<void> {
+    const { code, stdout, stderr } = await this.#testbed.terminal.try(lines);
     assert.notEqual(code, 0, `${lines}\n${stdout}`);
-    assert.match(stdout + stderr, why);
+    assert.match(stdout + stderr, expectedOutput);
   }
 
   /** Replaces a text in a file of the folder `prod`. */
   edit(file: string, from: string, to: string): void {
-    const path = join(this.#stage.terminal.folder, "prod", file);
+    const path = join(this.#testbed.terminal.folder, "prod", file);
     const text = readFileSync(path, "utf8");
     assert.ok(text.includes(from), `${file} lacks ${from}`);
     writeFileSync(path, text.replaceAll(from, to));

@@ -4,7 +4,10 @@ import type { Kubelet } from "./kubelet.ts";
 import type { Kubectl } from "./kubernetes-cluster.ts";
 import { report, type Terminal } from "./terminal.ts";
 
-/** Replaces the running cluster with one from the edited files of 0.2.0, and moves that to today's files. */
+/**
+ * Replaces the running cluster with one from the edited manifests of 0.2.0, and migrates that to
+ * the current manifests.
+ */
 export async function proveMigration(
   terminal: Terminal,
   kubectl: Kubectl,
@@ -19,20 +22,23 @@ export async function proveMigration(
     kubectl delete secret prod
     rm -r prod`);
   const old = `"${process.execPath}" "${released.quorate}"`;
-  const steps = await kubectl.steps("--kubernetes --image registry.example/quorate:old", old);
+  const steps = await kubectl.generateSteps(
+    "--kubernetes --image registry.example/quorate:old",
+    old,
+  );
   kubectl.edit("kubernetes.yaml", "memory: 1Gi", "memory: 2Gi");
   kubectl.edit("kubernetes.yaml", "storage: 10Gi", "storage: 50Gi");
-  await kubectl.follow(steps);
+  await kubectl.runSteps(steps);
   await terminal.type("kubectl wait pod --all --for=condition=Ready --timeout=2m");
   const claims = (): Promise<string> => kubectl.field("pvc", "{.items[*].metadata.uid}");
   const before = await claims();
 
   const update = "--update --image registry.example/quorate:b";
-  await kubectl.refuses(`quorate new prod ${update}`, /kubernetes\.yaml\.new/u);
+  await kubectl.assertFails(`quorate new prod ${update}`, /kubernetes\.yaml\.new/u);
   await terminal.type("mv prod/kubernetes.yaml.new prod/kubernetes.yaml");
-  kubelet.fewestUp = Infinity;
-  await kubectl.follow(await kubectl.steps(update));
-  assert.equal(kubelet.fewestUp, 2);
+  kubelet.minNodesUp = Infinity;
+  await kubectl.runSteps(await kubectl.generateSteps(update));
+  assert.equal(kubelet.minNodesUp, 2);
   assert.equal(await claims(), before);
   const pod = "{.spec.containers[0].image} {.spec.containers[0].resources.limits.memory}";
   assert.equal(await kubectl.field("pod/prod-2", pod), "registry.example/quorate:b 2Gi");

@@ -3,7 +3,7 @@ import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { has, ROOT_ARCHIVE } from "./debian-root.ts";
+import { hasProgram, ROOT_ARCHIVE } from "./debian-root.ts";
 
 const PROGRAMS = ["podman", "crun", "docker-compose", "iptables", "ip", "unshare"];
 /** podman keeps these outside the PATH. */
@@ -13,13 +13,13 @@ const NAMESPACES = "--net --mount --ipc --uts --cgroup --pid --fork --kill-child
 const START_TIMEOUT_MS = 300_000;
 
 /** What this machine lacks for the engine, or null. */
-export function whyNoPodman(): string | null {
+export function checkPodmanSupport(): string | null {
   if (process.getuid?.() !== 0) return "it needs root";
   if (!existsSync("/sys/fs/cgroup/memory")) return "it needs cgroup v1";
   const missing = [
-    ...PROGRAMS.filter((program) => !has(program)),
+    ...PROGRAMS.filter((program) => !hasProgram(program)),
     ...PLUGINS.filter((name) => !PLUGIN_FOLDERS.some((folder) => existsSync(join(folder, name)))),
-    ...(existsSync(ROOT_ARCHIVE) || has("debootstrap") ? [] : ["debootstrap"]),
+    ...(existsSync(ROOT_ARCHIVE) || hasProgram("debootstrap") ? [] : ["debootstrap"]),
   ];
   if (missing.length > 0) return `it needs ${missing.join(", ")}`;
   const { stdout } = spawnSync("docker-compose", ["version", "--short"], { encoding: "utf8" });
@@ -49,7 +49,10 @@ export class Podman {
     process.once("exit", this.#stop);
   }
 
-  /** Starts with Debian and this Node.js as `image`. Returns why the machine refuses, or null. */
+  /**
+   * Starts the engine, with Debian and this Node.js tagged as `image`. Returns why it cannot start
+   * on this machine, or null.
+   */
   async start(image: string): Promise<string | null> {
     if (!existsSync(ROOT_ARCHIVE)) return `${ROOT_ARCHIVE} is missing`;
     try {
@@ -91,7 +94,7 @@ export class Podman {
     spawnSync("sh", ["-c", remove, "sh", ...this.#cgroups]);
   };
 
-  /** Below this process's own, so that its limits also bind the containers. */
+  /** Creates the cgroups below this process's own, so that its limits also apply to the containers. */
   #makeCgroups(): void {
     const own = readFileSync("/proc/self/cgroup", "utf8");
     const name = `quorate-proof-${crypto.randomUUID()}`;

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { QuorateClient } from "@quorate/client/lib";
-import { whyNoSystemd } from "./debian-root.ts";
+import { checkSystemdSupport } from "./debian-root.ts";
 import { guideBlocks } from "./guide.ts";
 import { Hosts } from "./hosts.ts";
 import { report, ROOT, Terminal } from "./terminal.ts";
@@ -14,7 +14,7 @@ const HEALTHY = "quorate status --wait healthy --timeout 2m";
 const RESTART = "systemctl daemon-reload; systemctl restart quorate";
 
 /** Runs lines as root on 10.0.0.`host`, up to the first that fails. They may wait with `until_true`. */
-function on(terminal: Terminal, host: number, lines: string): Promise<string> {
+function runOnHost(terminal: Terminal, host: number, lines: string): Promise<string> {
   return terminal.type(`ssh root@10.0.0.${host} bash -e <<'END'
 until_true() { for _ in $(seq 600); do eval "$1" && return; sleep 0.2; done; echo "never: $1"; exit 1; }
 ${lines}
@@ -26,7 +26,7 @@ END`);
  * with the unit of 0.2.0. Host 3 has today's unit, and a disk at /var/lib/quorate.
  */
 export async function proveSystemd(folder: string): Promise<void> {
-  const hosts = whyNoSystemd() ?? (await Hosts.create(join(folder, "hosts"), 3, true));
+  const hosts = checkSystemdSupport() ?? (await Hosts.create(join(folder, "hosts"), 3, true));
   if (typeof hosts === "string") return report("skipped", hosts);
   await using _ = hosts;
   const terminal = new Terminal(folder, { ...hosts.variables, QUORATE_TIMEOUT: "1m" });
@@ -34,7 +34,7 @@ export async function proveSystemd(folder: string): Promise<void> {
     return report("skipped", "the data disks need loop devices and mkfs.ext4");
   }
   try {
-    await found(terminal);
+    await bootstrap(terminal);
     const credentials = join(terminal.folder, "shop.creds");
     {
       const client = new QuorateClient({ credentials, timeoutMs: WRITE_TIMEOUT_MS });
@@ -56,30 +56,30 @@ export async function proveSystemd(folder: string): Promise<void> {
 }
 
 /** Gives the host a new ext4 disk, as the device /disk. */
-async function plugDisk(terminal: Terminal, host: number): Promise<void> {
+async function attachDisk(terminal: Terminal, host: number): Promise<void> {
   const disk = `disk${host}`;
   // The loop device lives as long as a mount of it, so the end of the proof's namespace frees it.
   const device = await terminal.type(`truncate -s 128M ${disk}.img; mkfs.ext4 -q -m 0 ${disk}.img
     mkdir ${disk}; mount -o loop ${disk}.img ${disk}; mountpoint -d ${disk} | tr : ' '`);
-  await on(terminal, host, `mknod /disk b ${device}`);
+  await runOnHost(terminal, host, `mknod /disk b ${device}`);
 }
 
 /** Plugs in a disk, and writes the manual's line to /etc/fstab. */
 async function addDisk(terminal: Terminal, host: number, path: string): Promise<void> {
-  await plugDisk(terminal, host);
+  await attachDisk(terminal, host);
   const [line = ""] = guideBlocks(["deploying.md"], "text").get("A data disk") ?? [];
   const entry = line.trim().replace("LABEL=quorate /var/lib/quorate", `/disk ${path}`);
-  await on(terminal, host, `echo '${entry}' >/etc/fstab; systemctl daemon-reload`);
+  await runOnHost(terminal, host, `echo '${entry}' >/etc/fstab; systemctl daemon-reload`);
 }
 
-async function found(terminal: Terminal): Promise<void> {
+async function bootstrap(terminal: Terminal): Promise<void> {
   const [install = ""] = guideBlocks().get("Three hosts") ?? [];
   await terminal.type(`npm pack "${ROOT}" --ignore-scripts --update-notifier=false
     ${install}
     quorate new prod 10.0.0.{1..3}; export QUORATE_CONFIG=prod/quorate.json`);
   await addDisk(terminal, 2, "/var/lib/private/quorate");
   await addDisk(terminal, 3, "/var/lib/quorate");
-  await on(terminal, 2, "mkdir /var/lib/private/quorate; mount /var/lib/private/quorate");
+  await runOnHost(terminal, 2, "mkdir /var/lib/private/quorate; mount /var/lib/private/quorate");
   for (const host of [3, 2, 1]) {
     await terminal.type(`ssh root@10.0.0.${host} mkdir /etc/quorate
       scp -p prod/{cluster.key,quorate.json,quorate.service} root@10.0.0.${host}:/etc/quorate/
@@ -87,13 +87,17 @@ async function found(terminal: Terminal): Promise<void> {
     copyFileSync(OLD_UNIT, join(terminal.folder, "prod/quorate.service"));
   }
   await terminal.type(`quorate init; quorate user add shop --readwrite shop/ --out shop.creds`);
-  await on(terminal, 3, "mountpoint /var/lib/quorate; ls -d /var/lib/quorate/{raft.db,lost+found}");
-  const version = await on(terminal, 1, "systemctl --version | sed -n 1p");
+  await runOnHost(
+    terminal,
+    3,
+    "mountpoint /var/lib/quorate; ls -d /var/lib/quorate/{raft.db,lost+found}",
+  );
+  const version = await runOnHost(terminal, 1, "systemctl --version | sed -n 1p");
   report("ok", `${version.trim()} mounts a new data disk, and founds a node on it`);
 }
 
 /** The members have kept their data, or they would have come back under other ids. */
-async function requireFounders(terminal: Terminal): Promise<void> {
+async function assertOriginalMembers(terminal: Terminal): Promise<void> {
   const ids = await terminal.type(`${HEALTHY} >&2; quorate member list | cut -f 1`);
   assert.equal(ids, "n1\nn2\nn3\n");
 }
@@ -101,16 +105,16 @@ async function requireFounders(terminal: Terminal): Promise<void> {
 async function changeUnits(terminal: Terminal): Promise<void> {
   const printed = await terminal.type("quorate new prod --update -o json");
   await terminal.type((JSON.parse(printed) as { next: string[] }).next.join("\n"));
-  await requireFounders(terminal);
+  await assertOriginalMembers(terminal);
   for (const host of [1, 2]) {
-    await on(terminal, host, "systemctl show quorate -p ExecStartPre | grep chown");
+    await runOnHost(terminal, host, "systemctl show quorate -p ExecStartPre | grep chown");
     for (const unit of [OLD_UNIT, "prod/quorate.service"]) {
       await terminal.type(`ssh root@10.0.0.${host} 'cat >/etc/quorate/quorate.service' <"${unit}"`);
-      await on(terminal, host, RESTART);
-      await requireFounders(terminal);
+      await runOnHost(terminal, host, RESTART);
+      await assertOriginalMembers(terminal);
     }
   }
-  await on(
+  await runOnHost(
     terminal,
     1,
     `systemctl stop quorate; rm /var/lib/quorate
@@ -119,11 +123,11 @@ async function changeUnits(terminal: Terminal): Promise<void> {
     test ! -e /var/lib/quorate
     mv /var/lib/private/quorate /var/lib/quorate`,
   );
-  await requireFounders(terminal);
+  await assertOriginalMembers(terminal);
 }
 
 async function loseDisk(terminal: Terminal): Promise<void> {
-  await on(
+  await runOnHost(
     terminal,
     3,
     `systemctl stop var-lib-quorate.mount; mv /disk /unplugged
@@ -139,11 +143,11 @@ async function loseDisk(terminal: Terminal): Promise<void> {
     test -z "$(ls -A /var/lib/quorate)"
     mv /unplugged /disk`,
   );
-  await requireFounders(terminal);
+  await assertOriginalMembers(terminal);
 }
 
 async function fillDisk(terminal: Terminal): Promise<void> {
-  await on(
+  await runOnHost(
     terminal,
     3,
     `systemctl stop quorate
@@ -152,7 +156,7 @@ async function fillDisk(terminal: Terminal): Promise<void> {
     until_true '[ $(journalctl -u quorate | grep -c "error: .* ran out of space") -ge 2 ]'
     rm /var/lib/quorate/ballast`,
   );
-  await requireFounders(terminal);
+  await assertOriginalMembers(terminal);
 }
 
 /** Host 1 loses its Node.js, so that both units run the copy in their caches, as after a download. */
@@ -174,7 +178,7 @@ async function backUpOnMinimalHost(terminal: Terminal): Promise<void> {
     scp -p backup.creds root@10.0.0.1:/etc/quorate/
     scp -p quorate-backup root@10.0.0.1:/usr/local/bin/
     scp -p quorate-backup.{service,timer} root@10.0.0.1:/etc/systemd/system/`);
-  await on(
+  await runOnHost(
     terminal,
     1,
     `systemctl enable --now quorate-backup.timer; systemctl start quorate-backup
@@ -186,7 +190,7 @@ async function backUpOnMinimalHost(terminal: Terminal): Promise<void> {
     getent passwd quorate && exit 1
     ls /var/lib/quorate-backup/*.snap`,
   );
-  await requireFounders(terminal);
+  await assertOriginalMembers(terminal);
   report(
     "ok",
     "the node and the backup run without a passwd entry, on the Node.js in their caches",
@@ -200,10 +204,14 @@ async function restore(terminal: Terminal): Promise<void> {
     await terminal.type(`quorate put shop/motto lost
       ${steps.join("\n")}
       quorate init --from backup.snap`);
-    await requireFounders(terminal);
+    await assertOriginalMembers(terminal);
     assert.equal((await terminal.type("quorate get shop/motto")).trim(), "saved");
     for (const host of [1, 2, 3]) {
-      const kept = await on(terminal, host, "ls /var/lib/quorate/lost+found/*/raft.db | wc -l");
+      const kept = await runOnHost(
+        terminal,
+        host,
+        "ls /var/lib/quorate/lost+found/*/raft.db | wc -l",
+      );
       assert.equal(Number(kept), round);
     }
   }
@@ -212,9 +220,13 @@ async function restore(terminal: Terminal): Promise<void> {
 
 async function moveToDisk(terminal: Terminal): Promise<void> {
   const [steps = ""] = guideBlocks().get("A data disk") ?? [];
-  await plugDisk(terminal, 1);
-  await on(terminal, 1, `${steps.replaceAll("LABEL=quorate", "/disk")}mountpoint /var/lib/quorate`);
-  await requireFounders(terminal);
+  await attachDisk(terminal, 1);
+  await runOnHost(
+    terminal,
+    1,
+    `${steps.replaceAll("LABEL=quorate", "/disk")}mountpoint /var/lib/quorate`,
+  );
+  await assertOriginalMembers(terminal);
   report("ok", "the printed steps move a node to a new disk");
 }
 

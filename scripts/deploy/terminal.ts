@@ -8,7 +8,7 @@ export const ROOT: string = resolve(import.meta.dirname, "../..");
 
 const TIMEOUT_MS = 600_000;
 
-interface Typed {
+interface ShellResult {
   readonly code: number | null;
   readonly stdout: string;
   readonly stderr: string;
@@ -36,7 +36,7 @@ export class Terminal {
   }
 
   /** Runs lines of bash up to the first that fails. */
-  async try(lines: string): Promise<Typed> {
+  async try(lines: string): Promise<ShellResult> {
     const script = `. "${this.#state}"; set -e -o pipefail\n${lines}\nexport -p >"${this.#state}"`;
     const child = spawn("bash", ["-c", script], {
       cwd: this.folder,
@@ -52,14 +52,14 @@ export class Terminal {
     return { code: child.exitCode, stdout, stderr };
   }
 
-  /** Like {@link try}, for lines that must succeed. Returns their standard output. */
+  /** Like {@link tryRun}, for lines that must succeed. Returns their standard output. */
   async type(lines: string): Promise<string> {
     const { code, stdout, stderr } = await this.try(lines);
     if (code === 0) return stdout;
     throw new Error(`these lines ended with ${code ?? "a signal"}:\n${lines}\n${stdout}${stderr}`);
   }
 
-  async has(program: string): Promise<boolean> {
+  async hasProgram(program: string): Promise<boolean> {
     return (await this.try(`command -v ${program}`)).code === 0;
   }
 }

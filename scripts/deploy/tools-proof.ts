@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ApiServer } from "../etcd/api-server.ts";
 import { startRealEtcd } from "../etcd/real-etcd.ts";
-import { Stage } from "../etcd/stage.ts";
+import { Testbed } from "../etcd/testbed.ts";
 import { Servers } from "./servers.ts";
 import { report, Terminal } from "./terminal.ts";
 
@@ -20,17 +20,21 @@ const CHECKS: readonly (readonly [programs: readonly string[], check: Check])[] 
 export async function proveTools(folder: string, basePort: number): Promise<void> {
   const terminal = new Terminal(folder);
   for (const [programs, check] of CHECKS) {
-    const found = await Promise.all(programs.map((program) => terminal.has(program)));
+    const found = await Promise.all(programs.map((program) => terminal.hasProgram(program)));
     const missing = programs.filter((_, at) => found[at] === false);
     if (missing.length === 0) report("ok", await check(terminal, basePort));
     else report("skipped", `${programs[0]}: ${missing.join(", ")} not on the PATH`);
   }
 }
 
-async function refuses(terminal: Terminal, lines: string, why: RegExp): Promise<void> {
+async function assertFails(
+  terminal: Terminal,
+  lines: string,
+  expectedOutput: RegExp,
+): Promise<void> {
   const { code, stdout, stderr } = await terminal.try(lines);
   assert.notEqual(code, 0, lines);
-  assert.match(stdout + stderr, why);
+  assert.match(stdout + stderr, expectedOutput);
 }
 
 async function checkOpenssl(terminal: Terminal, basePort: number): Promise<string> {
@@ -50,9 +54,13 @@ async function checkOpenssl(terminal: Terminal, basePort: number): Promise<strin
   const verify = "openssl verify -x509_strict -CAfile tls/cluster.key";
   await terminal.type(`${verify} -purpose sslserver node.pem
     ${verify} -purpose sslclient node.pem user.pem tls/cluster.key`);
-  await refuses(terminal, `${verify} -purpose sslserver user.pem`, /purpose/u);
-  await refuses(terminal, `${connect} -CAfile foreign/cluster.key`, /certificate verify failed/u);
-  await refuses(terminal, `${connect} -CAfile tls/cluster.key -tls1_2`, /protocol version/u);
+  await assertFails(terminal, `${verify} -purpose sslserver user.pem`, /purpose/u);
+  await assertFails(
+    terminal,
+    `${connect} -CAfile foreign/cluster.key`,
+    /certificate verify failed/u,
+  );
+  await assertFails(terminal, `${connect} -CAfile tls/cluster.key -tls1_2`, /protocol version/u);
 
   await terminal.type(`cp tls/cluster.key old.key; ${admin} key rotate`);
   await servers.start("tls", "quorated --config tls/quorate.json --data-dir tls-data");
@@ -66,7 +74,7 @@ async function checkSystemd(terminal: Terminal): Promise<string> {
   await terminal.type("quorate new units a.example b.example:7001 b.example:7002");
   assert.equal(await terminal.type(`${verify} units/*.service units/archiver/*.service 2>&1`), "");
   const misspelt = "sed s/ProtectHome/ProtectHouse/ units/quorate.service >wrong.service";
-  await refuses(terminal, `${misspelt}; ${verify} ./wrong.service`, /ProtectHouse/u);
+  await assertFails(terminal, `${misspelt}; ${verify} ./wrong.service`, /ProtectHouse/u);
   return "systemd-analyze verify accepts the units";
 }
 
@@ -83,7 +91,7 @@ async function checkCompose(terminal: Terminal): Promise<string> {
   for (const { build } of Object.values(services)) {
     assert.equal(await terminal.type(`ls -A "${build.context}"`), "Dockerfile\nquorate.tgz\n");
   }
-  await refuses(
+  await assertFails(
     terminal,
     `sed -i s/read_only/readonly/ compose/compose.yaml; ${config}`,
     /readonly/u,
@@ -92,10 +100,10 @@ async function checkCompose(terminal: Terminal): Promise<string> {
 }
 
 async function checkKubernetes({ folder }: Terminal, basePort: number): Promise<string> {
-  await using stage = new Stage(join(folder, "kubernetes"), basePort + 1);
-  const server = new ApiServer(stage, await startRealEtcd(stage));
+  await using testbed = new Testbed(join(folder, "kubernetes"), basePort + 1);
+  const server = new ApiServer(testbed, await startRealEtcd(testbed));
   await server.start();
-  const [{ terminal }, { kubectl }] = [stage, server];
+  const [{ terminal }, { kubectl }] = [testbed, server];
   await terminal.type(`${kubectl} create namespace shop
     ${kubectl} label namespace shop pod-security.kubernetes.io/warn=restricted
     quorate new on --kubernetes --etcd --namespace shop --dir pods`);
@@ -120,7 +128,15 @@ async function checkKubernetes({ folder }: Terminal, basePort: number): Promise<
     ${kubectl} kustomize openshift`);
   assert.match(forOpenShift, /^kind: Deployment$/mu);
   assert.doesNotMatch(forOpenShift, /fsGroup:/u);
-  await refuses(terminal, `sed -i /runAsNonRoot/d pods/kubernetes.yaml; ${apply}`, /PodSecurity/u);
-  await refuses(terminal, `sed -i s/replicas:/copies:/ pods/kubernetes.yaml; ${apply}`, /copies/u);
+  await assertFails(
+    terminal,
+    `sed -i /runAsNonRoot/d pods/kubernetes.yaml; ${apply}`,
+    /PodSecurity/u,
+  );
+  await assertFails(
+    terminal,
+    `sed -i s/replicas:/copies:/ pods/kubernetes.yaml; ${apply}`,
+    /copies/u,
+  );
   return "kube-apiserver accepts the manifests, under the restricted Pod Security Standard";
 }

@@ -30,8 +30,8 @@ export async function proveUpgrade(folder: string, basePort: number): Promise<vo
       await terminal.type("quorate status --wait healthy");
     }
   };
-  const old = (program: string): string => `"${process.execPath}" "${program}"`;
-  for (const name of NAMES) await start(name, `${old(released.quorated)} --bootstrap`);
+  const nodeCommand = (program: string): string => `"${process.execPath}" "${program}"`;
+  for (const name of NAMES) await start(name, `${nodeCommand(released.quorated)} --bootstrap`);
   await terminal.type("quorate status --wait healthy");
   const timeoutMs = WRITE_TIMEOUT_MS;
   const { QuorateClient: ReleasedClient } = await releasedLibrary(released);
@@ -57,7 +57,9 @@ export async function proveUpgrade(folder: string, basePort: number): Promise<vo
     restartEach("quorated --cluster-key cluster.key"),
   );
 
-  const plaintext = await terminal.try(`${old(released.quorate)} get shop/written/0 --timeout 5s`);
+  const plaintext = await terminal.try(
+    `${nodeCommand(released.quorate)} get shop/written/0 --timeout 5s`,
+  );
   assert.notEqual(plaintext.code, 0);
   assert.match(plaintext.stderr, /TLS/u);
   const outside = await terminal.try("quorate --credentials shop.creds put other 1");

@@ -43,7 +43,7 @@ export class Writer {
     while (this.#acknowledged < after + 2 && this.#failure === null) await pause(WRITE_EVERY_MS);
     if (this.#failure !== null) throw this.#failure;
     const figures = `${this.#acknowledged - before} writes, the slowest ${Math.round(this.#slowestMs)} ms`;
-    await this.#requireAll(this.#acknowledged);
+    await this.#assertWrittenOnce(this.#acknowledged);
     report("ok", `${what}: ${figures}, none failed or lost`);
   }
 
@@ -53,7 +53,7 @@ export class Writer {
     await this.#running;
   }
 
-  async #requireAll(count: number): Promise<void> {
+  async #assertWrittenOnce(count: number): Promise<void> {
     const { kvs } = await this.#client.list({ prefix: PREFIX });
     const found = new Map(kvs.map((kv) => [kv.keyText(), `${kv.text()} ${kv.version}`]));
     const numbers = Array.from({ length: count }, (_, at) => at);

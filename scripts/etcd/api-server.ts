@@ -7,9 +7,9 @@ import { request } from "node:https";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
-import { type Stage, until } from "./stage.ts";
+import { type Testbed, until } from "./testbed.ts";
 
-export const MAPS = "/api/v1/namespaces/default/configmaps";
+export const CONFIG_MAPS = "/api/v1/namespaces/default/configmaps";
 
 /** The fields of Kubernetes' objects and lists that the proof reads. */
 export interface KubeObject {
@@ -30,22 +30,22 @@ export interface KubeEvent {
 
 /** Kubernetes' API server without nodes or controllers, and a client of it. */
 export class ApiServer {
-  readonly #stage: Stage;
+  readonly #testbed: Testbed;
   readonly #endpoints: readonly string[];
   readonly #program: string;
   readonly #port: number;
   readonly #token = randomUUID();
 
-  constructor(stage: Stage, endpoints: readonly string[], program = "kube-apiserver") {
+  constructor(testbed: Testbed, endpoints: readonly string[], program = "kube-apiserver") {
     this.#program = program;
-    this.#stage = stage;
+    this.#testbed = testbed;
     this.#endpoints = endpoints;
-    this.#port = stage.takePorts();
+    this.#port = testbed.takePorts();
   }
 
   /** Kills the running server, if there is one. Returns once the new one is ready. */
   async start(flags = ""): Promise<void> {
-    const { terminal, servers } = this.#stage;
+    const { terminal, servers } = this.#testbed;
     await servers.stop("kube-apiserver", "SIGKILL");
     await terminal.type(`openssl genrsa -out accounts.key 2048
       echo ${this.#token},proof,proof,system:masters >tokens.csv`);
@@ -66,7 +66,7 @@ export class ApiServer {
     return `kubectl --server https://127.0.0.1:${this.#port} --certificate-authority api/apiserver.crt --token ${this.#token}`;
   }
 
-  /** The contents of a kubeconfig file for this server, in the stage's folder. */
+  /** The contents of a kubeconfig file for this server, in the testbed's folder. */
   get kubeconfig(): string {
     const server = `https://127.0.0.1:${this.#port}`;
     return JSON.stringify({
@@ -83,7 +83,7 @@ export class ApiServer {
 
   /** Its log, across restarts. */
   log(): string {
-    return readFileSync(join(this.#stage.terminal.folder, "kube-apiserver.log"), "utf8");
+    return readFileSync(join(this.#testbed.terminal.folder, "kube-apiserver.log"), "utf8");
   }
 
   async try(
@@ -96,7 +96,7 @@ export class ApiServer {
   }
 
   /** For a request that must succeed. */
-  async ask(method: string, path: string, body?: object): Promise<KubeObject> {
+  async request(method: string, path: string, body?: object): Promise<KubeObject> {
     const reply = await this.try(method, path, body);
     assert.ok(reply.status < 300, `${method} ${path}: ${reply.status} ${reply.body.slice(0, 500)}`);
     return JSON.parse(reply.body) as KubeObject;
@@ -117,7 +117,7 @@ export class ApiServer {
     const type = method === "PATCH" ? "application/merge-patch+json" : "application/json";
     const outgoing = request(`https://127.0.0.1:${this.#port}${path}`, {
       method,
-      ca: readFileSync(join(this.#stage.terminal.folder, "api/apiserver.crt")),
+      ca: readFileSync(join(this.#testbed.terminal.folder, "api/apiserver.crt")),
       headers: { authorization: `Bearer ${this.#token}`, "content-type": type },
     });
     const json = body === undefined ? "" : JSON.stringify(body);

@@ -4,24 +4,24 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { EtcdClient } from "@quorate/wire/etcd";
 import { report } from "../deploy/terminal.ts";
-import { type Part, type Stage, until } from "./stage.ts";
+import { type ProgramProof, type Testbed, until } from "./testbed.ts";
 
 /** Version 3.5.0 of etcd's Go client once stopped after 42 calls on a connection, and it has three. */
 const LOOKUPS = 300;
 
-export const COREDNS: Part = {
+export const COREDNS: ProgramProof = {
   name: "coredns",
-  what: "CoreDNS answers from the current records, whichever node dies",
+  description: "CoreDNS answers from the current records, whichever node dies",
   needs: ["coredns"],
   install: "conda-forge: coredns",
   prove,
 };
 
-async function prove(stage: Stage): Promise<void> {
-  const { terminal, servers } = stage;
+async function prove(testbed: Testbed): Promise<void> {
+  const { terminal, servers } = testbed;
   const [version] = (await terminal.type("coredns -version")).split("\n");
-  const cluster = await stage.startQuorate();
-  const port = stage.takePorts();
+  const cluster = await testbed.startQuorate();
+  const port = testbed.takePorts();
   const plugin = `etcd {\n endpoint ${cluster.endpoints.join(" ")}\n }`;
   const zone = `proof.test:${port} {\n bind 127.0.0.1\n errors\n ${plugin}\n}\n`;
   writeFileSync(join(terminal.folder, "Corefile"), zone);
@@ -32,19 +32,22 @@ async function prove(stage: Stage): Promise<void> {
     resolver.setServers([`127.0.0.1:${port}`]);
     return resolver.resolve4(`${name}.proof.test`);
   };
-  const during = { all: 0, failed: 0 };
-  const keyOf = (name: string): Buffer => Buffer.from(`/skydns/test/proof/${name}`);
+  const lookupsDuringKills = { all: 0, failed: 0 };
+  const recordKey = (name: string): Buffer => Buffer.from(`/skydns/test/proof/${name}`);
 
   /** Changes a record before each look-up, which must then have the new address. */
-  const follow = async (round: number): Promise<void> => {
+  const checkRecordUpdates = async (round: number): Promise<void> => {
     using client = new EtcdClient((await cluster.leaderFirst())[0] ?? "");
     await until("CoreDNS answers", async () => (await resolve("kept")).length > 0);
     for (let at = 0; at < LOOKUPS; at++) {
       const host = `10.${round}.${at >> 8}.${at & 255}`;
-      await client.call("Put", { key: keyOf("web"), value: Buffer.from(JSON.stringify({ host })) });
+      await client.call("Put", {
+        key: recordKey("web"),
+        value: Buffer.from(JSON.stringify({ host })),
+      });
       assert.deepEqual(await resolve("web"), [host]);
     }
-    await client.call("DeleteRange", { key: keyOf("web") });
+    await client.call("DeleteRange", { key: recordKey("web") });
     await assert.rejects(resolve("web"), { code: "ENOTFOUND" });
     assert.deepEqual(await resolve("kept"), ["10.9.9.9"]);
   };
@@ -55,26 +58,26 @@ async function prove(stage: Stage): Promise<void> {
     const lookUp = async (): Promise<void> => {
       while (!state.isOver) {
         const answer = await resolve("kept").catch((error: NodeJS.ErrnoException) => error.code);
-        if (answer === "ESERVFAIL" || answer === "ETIMEOUT") during.failed += 1;
+        if (answer === "ESERVFAIL" || answer === "ETIMEOUT") lookupsDuringKills.failed += 1;
         else assert.deepEqual(answer, ["10.9.9.9"]);
-        during.all += 1;
+        lookupsDuringKills.all += 1;
       }
     };
     await Promise.all([lookUp(), kill.finally(() => (state.isOver = true))]);
   };
 
   await cluster.quorate(`put /skydns/test/proof/kept '{"host":"10.9.9.9"}'`);
-  await follow(0);
+  await checkRecordUpdates(0);
   report("ok", `${version} answers ${LOOKUPS} look-ups, each with the address just written`);
   for (const round of [1, 2, 3]) {
     await cluster.elect(`n${round}`);
     await lookUpDuring(cluster.killLeader());
-    await follow(round);
+    await checkRecordUpdates(round);
     await cluster.restart();
   }
   report("ok", `and ${LOOKUPS} more after each of the three nodes was killed as the leader`);
   report(
     "ok",
-    `of ${during.all} look-ups during the kills, ${during.failed} fail and none is wrong`,
+    `of ${lookupsDuringKills.all} look-ups during the kills, ${lookupsDuringKills.failed} fail and none is wrong`,
   );
 }

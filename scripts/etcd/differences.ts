@@ -1,6 +1,7 @@
 /*
- * Every known difference between Quorate and etcd's API. `npm run fix` generates a section of
- * docs/reference/etcd.md from this list, and the proofs accept a difference only by its name here.
+ * Every known difference between Quorate and etcd's API. The comment above each entry gives the
+ * reason for it. `npm run fix` generates a section of docs/reference/etcd.md from this list, and
+ * the proofs accept a difference only by its name here.
  */
 
 /** Markdown, with links relative to that page. */
@@ -9,7 +10,7 @@ type Difference = readonly [topic: string, what: string];
 export type DifferenceName = keyof typeof DIFFERENCES;
 
 export const DIFFERENCES = {
-  // Later writes wait for it, and all must fit in memory.
+  // A large write delays later ones, and all data must fit in memory.
   limits: [
     "Keys",
     "Keys, leases, and what one write scans and returns have [limits](limits.md). A larger write is refused as a whole.",
@@ -24,7 +25,7 @@ export const DIFFERENCES = {
     "Keys",
     "Quorate [compacts by itself](../guides/etcd-api.md#watches-and-history). `Compact` ignores `physical`, and `defrag` does nothing.",
   ],
-  // etcd may answer the first from stale state, and fails the second.
+  // etcd may serve such a transaction from stale state, and fails such a stream.
   consistentReads: [
     "Keys",
     "A transaction with only compares is linearizable. A `RangeStream` survives the compaction of its revision.",
@@ -34,7 +35,7 @@ export const DIFFERENCES = {
     "Keys",
     "A sort keeps ties in key order. In etcd their order is arbitrary among more than 12 keys.",
   ],
-  // Older programs may read it.
+  // Older programs may read the lease.
   keysOnly: [
     "Keys",
     "With `keys_only`, a record has its lease, as in etcd 3.5. etcd 3.7 leaves it out, unless it sorts by value.",
@@ -44,12 +45,12 @@ export const DIFFERENCES = {
     "Keys",
     "A transaction can put a key and also delete a range without an end that contains it.",
   ],
-  // They run on the cluster's clock.
+  // Leases run on the cluster's clock.
   leaseClock: [
     "Leases",
     "A new leader does not reset the TTL of leases, but their clock [stops for outages](store.md#leases).",
   ],
-  // Its key also has a slash and the lease's id.
+  // The lock's key also contains a slash and the lease's id.
   lockNames: ["Locks", "The name of a lock or an election has at most 4,079 bytes."],
   // An earlier call that is cancelled late cannot delete the key.
   lockAgain: [
@@ -138,7 +139,7 @@ export const DIFFERENCES = {
     "Users",
     "A role has one permission for each range, sorted by key and end. A range can begin at the empty key.",
   ],
-  // Every node must accept it.
+  // Every node must accept the bound.
   permissionBounds: [
     "Users",
     "A permission's bound that is longer than any key is stored and listed in a short form, which covers the same keys.",
@@ -160,7 +161,7 @@ export const DIFFERENCES = {
   ],
   // etcd hashes its storage format.
   hashes: ["Maintenance", "`Hash` and `HashKV` are equal on all members, but not to etcd's."],
-  // They open the file as etcd's database.
+  // Those tools open the file as an etcd database.
   snapshots: [
     "Maintenance",
     "`snapshot save` saves [a Quorate backup](../guides/backup.md). `snapshot status`, `snapshot restore` and `etcdutl` cannot read it.",
@@ -170,7 +171,7 @@ export const DIFFERENCES = {
     "Maintenance",
     "The version is 3.7.1, and replies have the fields that 3.6 and 3.7 added. `downgrade` refuses every target. `downgrade cancel` succeeds as in 3.7, and fails in 3.5.",
   ],
-  // etcd refuses the first, and allows every web page.
+  // etcd rejects `HEAD`, and allows cross-origin requests from every web page.
   probes: ["Port", "Probes accept `HEAD`, and `OPTIONS` has no CORS headers."],
   // It looks like a client that has given up. etcd may cancel any such call.
   halfClose: [
@@ -217,7 +218,7 @@ export const DIFFERENCES = {
     "JSON",
     "The gateway reads what etcd 3.6 reads. It also accepts a repeated member, several members of a `oneof`, names such as `id` for `ID`, leading zeros, and line breaks in base64. A compare uses the operand of its `target`.",
   ],
-  // Older clients read those.
+  // Older clients read the older fields.
   jsonErrors: [
     "JSON",
     "An error has the HTTP status and the fields of etcd 3.6, and also the older `error`, or in a stream `grpc_code`, `http_code` and `http_status`.",

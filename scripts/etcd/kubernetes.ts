@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { report } from "../deploy/terminal.ts";
-import { ApiServer, MAPS } from "./api-server.ts";
+import { ApiServer, CONFIG_MAPS } from "./api-server.ts";
 import { proveCompaction } from "./kubernetes-compaction.ts";
-import { type Part, type QuorateCluster, type Stage, until } from "./stage.ts";
+import { type ProgramProof, type QuorateCluster, type Testbed, until } from "./testbed.ts";
 
 /** The oldest version that the proof expects. */
 const OLD_MINOR = 23;
@@ -13,30 +13,31 @@ const CACHED_PAGES_MINOR = 34;
 /** Kubernetes' limit for the data of a ConfigMap. With its metadata, the value is above 1 MiB. */
 const MAP_MAX_BYTES = 1024 * 1024;
 
-export const KUBERNETES: Part = {
+export const KUBERNETES: ProgramProof = {
   name: "kubernetes",
-  what: "each version of Kubernetes' API server on the PATH writes, lists and watches, whichever node dies",
+  description:
+    "each version of Kubernetes' API server on the PATH writes, lists and watches, whichever node dies",
   needs: ["kube-apiserver", "openssl"],
   install: "conda-forge: kubernetes-server",
-  prove: async (stage) => {
-    const programs = (await stage.terminal.type("type -aP kube-apiserver")).trim().split("\n");
+  prove: async (testbed) => {
+    const programs = (await testbed.terminal.type("type -aP kube-apiserver")).trim().split("\n");
     const versions = new Set<number>();
     for (const program of programs) {
-      const version = await stage.terminal.type(`"${program}" --version`);
+      const version = await testbed.terminal.type(`"${program}" --version`);
       const minor = Number(version.split(".")[1]);
       if (versions.has(minor)) continue;
       versions.add(minor);
-      await prove(stage, program, minor);
-      await proveCompaction(stage, program, minor >= CACHED_PAGES_MINOR);
+      await prove(testbed, program, minor);
+      await proveCompaction(testbed, program, minor >= CACHED_PAGES_MINOR);
     }
     if (versions.has(OLD_MINOR)) return;
     report("skipped", `the PATH has no kube-apiserver 1.${OLD_MINOR}, with etcd's client 3.5.0`);
   },
 };
 
-async function prove(stage: Stage, program: string, minor: number): Promise<void> {
-  const cluster = await stage.startQuorate(`kubernetes-${minor}`);
-  const server = new ApiServer(stage, cluster.endpoints, program);
+async function prove(testbed: Testbed, program: string, minor: number): Promise<void> {
+  const cluster = await testbed.startQuorate(`kubernetes-${minor}`);
+  const server = new ApiServer(testbed, cluster.endpoints, program);
   await server.start();
   assert.doesNotMatch(server.log(), /illegal resource version from storage/u);
   const { body } = await server.try("GET", "/version");
@@ -44,33 +45,38 @@ async function prove(stage: Stage, program: string, minor: number): Promise<void
   report("ok", `Kubernetes ${gitVersion} starts on an empty store`);
   await proveFailovers(server, cluster);
   if (minor >= CACHED_LISTS_MINOR) await proveProgress(server);
-  const before = (await server.ask("GET", MAPS)).items;
+  const before = (await server.request("GET", CONFIG_MAPS)).items;
   await server.start("--watch-cache=false");
-  assert.deepEqual((await server.ask("GET", MAPS)).items, before);
+  assert.deepEqual((await server.request("GET", CONFIG_MAPS)).items, before);
   report("ok", `killed and started again, it finds ${before?.length} ConfigMaps as they were`);
   await provePages(server, cluster);
-  await stage.servers.stop("kube-apiserver", "SIGKILL");
+  await testbed.servers.stop("kube-apiserver", "SIGKILL");
   await cluster.quorate("down");
 }
 
 /** Creates, changes and deletes ConfigMaps until `isOver`. Returns the events that this must cause. */
 async function write(server: ApiServer, isOver: () => boolean): Promise<string[]> {
   const expected: string[] = [];
-  const surely = async (method: string, path: string, body: object, repeated: number) => {
+  const retryUntilApplied = async (
+    method: string,
+    path: string,
+    body: object,
+    duplicateStatus: number,
+  ) => {
     let tries = 0;
     await until(`${method} ${path} succeeds`, async () => {
       // A write that was sent to the node that died may have taken effect.
       const { status } = await server.try(method, path, body);
-      return status < 300 || (tries++ > 0 && status === repeated);
+      return status < 300 || (tries++ > 0 && status === duplicateStatus);
     });
   };
   for (let number = 0; !isOver(); number++) {
     const name = `map-${number}`;
-    await surely("POST", MAPS, { metadata: { name }, data: { n: "1" } }, 409);
-    await surely("PATCH", `${MAPS}/${name}`, { data: { n: "2" } }, 200);
+    await retryUntilApplied("POST", CONFIG_MAPS, { metadata: { name }, data: { n: "1" } }, 409);
+    await retryUntilApplied("PATCH", `${CONFIG_MAPS}/${name}`, { data: { n: "2" } }, 200);
     expected.push(`ADDED ${name} 1`, `MODIFIED ${name} 2`);
     if (number % 10 === 0) continue;
-    await surely("DELETE", `${MAPS}/${name}`, {}, 404);
+    await retryUntilApplied("DELETE", `${CONFIG_MAPS}/${name}`, {}, 404);
     expected.push(`DELETED ${name} 2`);
   }
   return expected;
@@ -81,7 +87,10 @@ async function proveFailovers(server: ApiServer, cluster: QuorateCluster): Promi
     "the namespace exists",
     async () => (await server.try("GET", "/api/v1/namespaces/default")).status === 200,
   );
-  const events = await server.watch(MAPS, (await server.ask("GET", MAPS)).metadata.resourceVersion);
+  const events = await server.watch(
+    CONFIG_MAPS,
+    (await server.request("GET", CONFIG_MAPS)).metadata.resourceVersion,
+  );
   let isOver = false;
   // The server picks one node for each watch, so each has to die once.
   const killEach = async (): Promise<void> => {
@@ -110,7 +119,7 @@ async function proveFailovers(server: ApiServer, cluster: QuorateCluster): Promi
 
 /** The cache of Secrets learns only from a progress request that it is not behind a ConfigMap's write. */
 async function proveProgress(server: ApiServer): Promise<void> {
-  const countOf = async (labels: string): Promise<number> => {
+  const countConsistentReads = async (labels: string): Promise<number> => {
     const { body } = await server.try("GET", "/metrics");
     const lines = body
       .split("\n")
@@ -118,24 +127,29 @@ async function proveProgress(server: ApiServer): Promise<void> {
       .filter((line) => line.includes('resource="secrets"') && line.includes(labels));
     return lines.reduce((sum, line) => sum + Number(line.split(" ").at(-1)), 0);
   };
-  const before = await countOf('fallback="false"');
+  const before = await countConsistentReads('fallback="false"');
   for (let round = 0; round < 10; round++) {
-    const written = await server.ask("PATCH", `${MAPS}/map-0`, { data: { n: `round ${round}` } });
-    const listed = await server.ask("GET", "/api/v1/namespaces/default/secrets");
+    const written = await server.request("PATCH", `${CONFIG_MAPS}/map-0`, {
+      data: { n: `round ${round}` },
+    });
+    const listed = await server.request("GET", "/api/v1/namespaces/default/secrets");
     assert.ok(Number(listed.metadata.resourceVersion) >= Number(written.metadata.resourceVersion));
   }
-  assert.ok((await countOf('fallback="false"')) >= before + 10, "a list bypassed the cache");
+  assert.ok(
+    (await countConsistentReads('fallback="false"')) >= before + 10,
+    "a list bypassed the cache",
+  );
   report("ok", "10 consistent lists come from its cache, by progress requests");
 }
 
 async function provePages(server: ApiServer, cluster: QuorateCluster): Promise<void> {
   const rewrite = (round: number): Promise<unknown> =>
-    server.ask("PUT", `${MAPS}/map-0`, {
+    server.request("PUT", `${CONFIG_MAPS}/map-0`, {
       metadata: { name: "map-0" },
       data: { n: String(round).padEnd(MAP_MAX_BYTES, "x") },
     });
-  const { items: all = [] } = await server.ask("GET", MAPS);
-  const first = await server.ask("GET", `${MAPS}?limit=1`);
+  const { items: all = [] } = await server.request("GET", CONFIG_MAPS);
+  const first = await server.request("GET", `${CONFIG_MAPS}?limit=1`);
   assert.equal(first.metadata.remainingItemCount, all.length - 1);
   // The list's revision must outlast 80 MiB of history.
   for (let round = 0; round < 80; round++) await rewrite(round);
@@ -143,7 +157,7 @@ async function provePages(server: ApiServer, cluster: QuorateCluster): Promise<v
   await cluster.restart();
   await until("the server writes again", async () => Boolean(await rewrite(80)));
   const token = encodeURIComponent(first.metadata.continue ?? "");
-  const rest = await server.ask("GET", `${MAPS}?limit=10000&continue=${token}`);
+  const rest = await server.request("GET", `${CONFIG_MAPS}?limit=10000&continue=${token}`);
   assert.deepEqual([...(first.items ?? []), ...(rest.items ?? [])], all);
   report("ok", "a paged list outlasts 80 rewrites of the largest ConfigMap, and a killed leader");
 }

@@ -3,30 +3,30 @@ import { isDeepStrictEqual } from "node:util";
 import * as etcd from "@quorate/wire/etcd";
 import { report } from "../deploy/terminal.ts";
 import { startRealEtcd } from "./real-etcd.ts";
-import { type Part, type QuorateCluster, type Stage, until } from "./stage.ts";
+import { type ProgramProof, type QuorateCluster, type Testbed, until } from "./testbed.ts";
 
 /** More than the 1,000 keys of etcdctl's first page. */
 const KEYS = 1_200;
 
-export const MAKE_MIRROR: Part = {
+export const MAKE_MIRROR: ProgramProof = {
   name: "mirror",
-  what: "etcdctl make-mirror copies from etcd to Quorate and back, and keeps following",
+  description: "etcdctl make-mirror copies from etcd to Quorate and back, and keeps following",
   needs: ["etcd", "etcdctl"],
   install: "Debian: etcd-server etcd-client",
-  prove: async (stage) => {
-    const cluster = await stage.startQuorate();
-    const real = await startRealEtcd(stage);
+  prove: async (testbed) => {
+    const cluster = await testbed.startQuorate();
+    const etcdUrls = await startRealEtcd(testbed);
     // etcdctl exits if a write fails, and takes one destination, so that must be a node that survives.
     const { endpoints } = cluster;
-    await proveMirror(stage, cluster, { prefix: "in/", from: real, to: endpoints });
+    await proveMirror(testbed, cluster, { prefix: "in/", from: etcdUrls, to: endpoints });
     report(
       "ok",
       `from etcd to Quorate: ${KEYS} keys, then puts and deletes, through a killed leader`,
     );
-    await proveMirror(stage, cluster, {
+    await proveMirror(testbed, cluster, {
       prefix: "out/",
       from: endpoints,
-      to: real,
+      to: etcdUrls,
     });
     report(
       "ok",
@@ -37,13 +37,13 @@ export const MAKE_MIRROR: Part = {
 
 interface Direction {
   readonly prefix: string;
-  /** Of each list, the last endpoint survives. */
+  /** In each list, the last endpoint is never killed. */
   readonly from: readonly string[];
   readonly to: readonly string[];
 }
 
 async function proveMirror(
-  { servers }: Stage,
+  { servers }: Testbed,
   cluster: QuorateCluster,
   { prefix, from, to }: Direction,
 ): Promise<void> {
@@ -51,11 +51,11 @@ async function proveMirror(
   using target = new etcd.EtcdClient(to.at(-1) ?? "");
   const keyOf = (number: number): Buffer => Buffer.from(`${prefix}${number}`);
   const range = { key: Buffer.from(prefix), rangeEnd: Buffer.from(prefix.replace("/", "0")) };
-  const contentsOf = async (client: etcd.EtcdClient): Promise<unknown[]> =>
+  const readAllKeys = async (client: etcd.EtcdClient): Promise<unknown[]> =>
     (await client.call("Range", range)).kvs.map(({ key, value }) => [key, value]);
   const untilEqual = (): Promise<void> =>
     until("the mirror has caught up", async () =>
-      isDeepStrictEqual(await contentsOf(source), await contentsOf(target)),
+      isDeepStrictEqual(await readAllKeys(source), await readAllKeys(target)),
     );
   for (let first = 0; first < KEYS; first += 100) {
     const success = Array.from({ length: 100 }, (_, at) => ({
@@ -63,8 +63,8 @@ async function proveMirror(
     }));
     await source.call("Txn", { success });
   }
-  const words = `--endpoints ${from.join(",")} make-mirror --prefix ${prefix} ${target.url}`;
-  await servers.start("mirror", `etcdctl ${words}`);
+  const args = `--endpoints ${from.join(",")} make-mirror --prefix ${prefix} ${target.url}`;
+  await servers.start("mirror", `etcdctl ${args}`);
   await untilEqual();
   let isKilled = false;
   const change = async (): Promise<void> => {
@@ -81,7 +81,7 @@ async function proveMirror(
     cluster.killAsLeader(cluster.endpoints[0] ?? "").finally(() => (isKilled = true)),
   ]);
   await untilEqual();
-  assert.equal((await contentsOf(target)).length, KEYS);
+  assert.equal((await readAllKeys(target)).length, KEYS);
   await servers.stop("mirror", "SIGTERM");
   await cluster.restart();
 }

@@ -2,21 +2,21 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { Etcd3, EtcdLockFailedError } from "etcd3";
 import { report } from "../deploy/terminal.ts";
-import { type Part, type Stage, until } from "./stage.ts";
+import { type ProgramProof, type Testbed, until } from "./testbed.ts";
 
 /** In seconds. */
 const TTL = 10;
 
-export const NPM_ETCD3: Part = {
+export const NPM_ETCD3: ProgramProof = {
   name: "etcd3",
-  what: "the npm client etcd3 keeps its locks, elections, leases, watches and transactions",
+  description: "the npm client etcd3 keeps its locks, elections, leases, watches and transactions",
   needs: [],
   install: "",
   prove,
 };
 
 /** Adds 1 to the counter with a compare-and-swap, until `isDone`. Resolves with the successes. */
-async function count(client: Etcd3, isDone: () => boolean): Promise<number> {
+async function incrementUntil(client: Etcd3, isDone: () => boolean): Promise<number> {
   let successes = 0;
   for (let left = 20; left > 0; left -= isDone() ? 1 : 0) {
     const value = (await client.get("counter").number()) ?? 0;
@@ -29,37 +29,38 @@ async function count(client: Etcd3, isDone: () => boolean): Promise<number> {
   return successes;
 }
 
-async function prove(stage: Stage): Promise<void> {
-  const cluster = await stage.startQuorate();
+async function prove(testbed: Testbed): Promise<void> {
+  const cluster = await testbed.startQuorate();
   const hosts = await cluster.leaderFirst();
   using resources = new DisposableStack();
   const connect = (): Etcd3 => resources.adopt(new Etcd3({ hosts }), (one) => one.close());
   const [ours, rival] = [connect(), connect()];
   const errors: unknown[] = [];
-  const note = (error: unknown): void => void errors.push(error);
+  const recordError = (error: unknown): void => void errors.push(error);
 
-  const lease = ours.lease(TTL).on("lost", note);
+  const lease = ours.lease(TTL).on("lost", recordError);
   await lease.put("alive").value("yes");
   const lock = await ours.lock("lock").ttl(TTL).acquire();
-  const elected = ours.election("election", TTL).campaign("ours").on("error", note);
+  const elected = ours.election("election", TTL).campaign("ours").on("error", recordError);
   await once(elected, "elected");
-  const waiting = rival.election("election", TTL).campaign("rival").on("error", note);
+  const waiting = rival.election("election", TTL).campaign("rival").on("error", recordError);
   let hasRivalWon = false;
   waiting.once("elected", () => (hasRivalWon = true));
-  const observer = (await rival.election("election").observe()).on("error", note);
+  const observer = (await rival.election("election").observe()).on("error", recordError);
   await ours.put("counter").value(0);
   const seen: number[] = [];
-  const watcher = (await connect().watch().key("counter").create()).on("error", note);
+  const watcher = (await connect().watch().key("counter").create()).on("error", recordError);
   watcher.on("put", ({ value }) => seen.push(Number(value.toString())));
 
   let isKilled = false;
   const [one, other] = await Promise.all([
-    count(ours, () => isKilled),
-    count(rival, () => isKilled),
+    incrementUntil(ours, () => isKilled),
+    incrementUntil(rival, () => isKilled),
     cluster.killAsLeader(hosts[0] ?? "").finally(() => (isKilled = true)),
   ]);
   const total = (await ours.get("counter").number()) ?? 0;
-  // A client repeats a swap whose reply died with the leader, and is then told that it failed.
+  // A client retries a swap whose reply was lost when the leader died, and the retry then fails its
+  // comparison.
   assert.ok(total >= one + other && total <= one + other + 2, `${one} + ${other} is not ${total}`);
   report("ok", `transactions: two clients count to ${total} while the leader is killed`);
   await until("the watch has seen the last value", () => seen.at(-1) === total);

@@ -9,11 +9,11 @@ import { PATRONI } from "./patroni.ts";
 import { PYTHON_ETCD3 } from "./python-etcd3.ts";
 import { RECORDING } from "./recording.ts";
 import { REQUESTS } from "./requests.ts";
-import type { Part } from "./stage.ts";
+import type { ProgramProof } from "./testbed.ts";
 import { TRAEFIK } from "./traefik.ts";
 import { VAULT } from "./vault.ts";
 
-export const PARTS: readonly Part[] = [
+export const PARTS: readonly ProgramProof[] = [
   GUIDE,
   ETCDCTL,
   REQUESTS,

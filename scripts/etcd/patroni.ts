@@ -3,14 +3,15 @@ import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "n
 import { dirname, join } from "node:path";
 import * as etcd from "@quorate/wire/etcd";
 import { report } from "../deploy/terminal.ts";
-import { type Part, type Stage, until } from "./stage.ts";
+import { type ProgramProof, type Testbed, until } from "./testbed.ts";
 
 /** The smallest TTL that Patroni allows, in seconds. */
 const TTL = 20;
 
-export const PATRONI: Part = {
+export const PATRONI: ProgramProof = {
   name: "patroni",
-  what: "PostgreSQL stays up when Quorate's leader dies, and fails over when its primary does",
+  description:
+    "PostgreSQL stays up when Quorate's leader dies, and fails over when its primary does",
   needs: ["patroni", "psql", "pg_config", "setpriv"],
   install: "Debian: postgresql patroni python3-etcd python3-dnspython",
   prove,
@@ -19,19 +20,19 @@ export const PATRONI: Part = {
 /** One PostgreSQL server under Patroni. */
 class Database {
   readonly name: string;
-  readonly #stage: Stage;
+  readonly #testbed: Testbed;
   readonly #folder: string;
   readonly #port: number;
 
-  constructor(stage: Stage, name: string) {
+  constructor(testbed: Testbed, name: string) {
     this.name = name;
-    this.#stage = stage;
-    this.#folder = join(stage.terminal.folder, name);
-    this.#port = stage.takePorts(2);
+    this.#testbed = testbed;
+    this.#folder = join(testbed.terminal.folder, name);
+    this.#port = testbed.takePorts(2);
   }
 
   async start(endpoints: readonly string[]): Promise<void> {
-    const { terminal, servers } = this.#stage;
+    const { terminal, servers } = this.#testbed;
     const [address, rest] = [0, 1].map((offset) => `127.0.0.1:${this.#port + offset}`);
     const settings = {
       scope: "proof",
@@ -60,7 +61,7 @@ class Database {
   /** PostgreSQL refuses to run as root, even as that of a user namespace. */
   async #withoutRoot(): Promise<string> {
     if (process.getuid?.() !== 0) return "";
-    const { terminal } = this.#stage;
+    const { terminal } = this.#testbed;
     chmodSync(dirname(terminal.folder), 0o755);
     const { code } = await terminal.try(`chown -R postgres "${this.#folder}"`);
     return code === 0
@@ -70,20 +71,20 @@ class Database {
 
   async sql(text: string): Promise<string> {
     const psql = `psql -h 127.0.0.1 -p ${this.#port} -U owner -Atq postgres`;
-    return (await this.#stage.terminal.type(`${psql} -c "${text}"`)).trim();
+    return (await this.#testbed.terminal.type(`${psql} -c "${text}"`)).trim();
   }
 
   async isPrimary(): Promise<boolean> {
     return (await this.sql("select pg_is_in_recovery()")) === "f";
   }
 
-  /** Patroni goes first, so that it can neither restart PostgreSQL nor give up its lock. */
+  /** Kills Patroni first, so that it can neither restart PostgreSQL nor release its lock. */
   async kill(): Promise<void> {
-    await this.#stage.servers.stop(this.name, "SIGKILL");
+    await this.#testbed.servers.stop(this.name, "SIGKILL");
     const path = join(this.#folder, "data/postmaster.pid");
     const pid = existsSync(path) ? Number.parseInt(readFileSync(path, "utf8"), 10) : 0;
     if (!(pid > 0)) return;
-    await this.#stage.terminal.try(`kill -QUIT ${pid}`);
+    await this.#testbed.terminal.try(`kill -QUIT ${pid}`);
     await until(`${this.name} has stopped`, () => !existsSync(path), 10_000).catch(() => undefined);
   }
 
@@ -92,11 +93,12 @@ class Database {
   }
 }
 
-async function prove(stage: Stage): Promise<void> {
-  const cluster = await stage.startQuorate();
-  await using first = new Database(stage, "first");
-  await using second = new Database(stage, "second");
-  // It is given the leader alone, so it survives only if it learns the other members' URLs.
+async function prove(testbed: Testbed): Promise<void> {
+  const cluster = await testbed.startQuorate();
+  await using first = new Database(testbed, "first");
+  await using second = new Database(testbed, "second");
+  // The first server gets only the leader's URL, so it survives only if it discovers the other
+  // members.
   const [leader = "", survivor = ""] = await cluster.leaderFirst();
   await first.start([leader]);
   await until("the first server is the primary", () => first.isPrimary());

@@ -1,4 +1,4 @@
-import { type Stage, until } from "./stage.ts";
+import { type Testbed, until } from "./testbed.ts";
 
 interface RealEtcdOptions {
   readonly name?: string;
@@ -11,31 +11,31 @@ interface RealEtcdOptions {
 
 /** Starts a real etcd, and returns its client URLs. Its members are the servers NAME1, NAME2, … */
 export async function startRealEtcd(
-  stage: Stage,
+  testbed: Testbed,
   { name = "etcd", size = 1, flags = "", clientFlags = "" }: RealEtcdOptions = {},
 ): Promise<string[]> {
   const scheme = flags.includes("--cert-file") ? "https" : "http";
   const members = Array.from({ length: size }, (_, at) => ({
     id: `${name}${at + 1}`,
-    client: `${scheme}://127.0.0.1:${stage.takePorts()}`,
-    peer: `http://127.0.0.1:${stage.takePorts()}`,
+    client: `${scheme}://127.0.0.1:${testbed.takePorts()}`,
+    peer: `http://127.0.0.1:${testbed.takePorts()}`,
   }));
   const cluster = members.map(({ id, peer }) => `${id}=${peer}`).join(",");
   for (const { id, client, peer } of members) {
-    const words = [
+    const args = [
       `etcd --name ${id} --data-dir ${id}.data --initial-cluster ${cluster}`,
       `--listen-client-urls ${client} --advertise-client-urls ${client}`,
       `--listen-peer-urls ${peer} --initial-advertise-peer-urls ${peer} ${flags}`,
     ];
-    await stage.servers.start(id, words.join(" "));
+    await testbed.servers.start(id, args.join(" "));
   }
   const urls = members.map(({ client }) => client);
   const health = `etcdctl --endpoints ${urls.join(",")} ${clientFlags} endpoint health`;
-  await until("etcd is healthy", async () => (await stage.terminal.try(health)).code === 0);
+  await until("etcd is healthy", async () => (await testbed.terminal.try(health)).code === 0);
   return urls;
 }
 
-/** Of the etcd on the PATH, such as `3.5.30`. */
-export async function etcdVersion({ terminal }: Stage): Promise<string> {
+/** The version of the etcd on the PATH, such as `3.5.30`. */
+export async function etcdVersion({ terminal }: Testbed): Promise<string> {
   return /etcd Version: (\S+)/u.exec(await terminal.type("etcd --version"))?.[1] ?? "unknown";
 }

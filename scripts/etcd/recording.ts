@@ -3,16 +3,16 @@ import { record } from "../../packages/node/test/etcd-model/record.ts";
 import { readRecorded } from "../../packages/node/test/etcd-model/recording/recorded.ts";
 import { report } from "../deploy/terminal.ts";
 import { etcdVersion } from "./real-etcd.ts";
-import type { Part } from "./stage.ts";
+import type { ProgramProof } from "./testbed.ts";
 
-export const RECORDING: Part = {
+export const RECORDING: ProgramProof = {
   name: "recording",
-  what: "a real etcd gives the recorded answers that the tests compare Quorate with",
+  description: "a real etcd gives the recorded answers that the tests compare Quorate with",
   needs: ["etcd"],
   install: "Debian: etcd-server",
-  prove: async (stage) => {
+  prove: async (testbed) => {
     const recorded = readRecorded();
-    const version = await etcdVersion(stage);
+    const version = await etcdVersion(testbed);
     if (version !== recorded.etcd.version) {
       report("skipped", `the recording needs etcd ${recorded.etcd.version}, not ${version}`);
       return;

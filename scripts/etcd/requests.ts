@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { SeededRandom } from "@quorate/wire/random";
 import { report } from "../deploy/terminal.ts";
 import { etcdVersion, startRealEtcd } from "./real-etcd.ts";
-import type { Part, Stage } from "./stage.ts";
+import type { ProgramProof, Testbed } from "./testbed.ts";
 import { startTlsNode } from "./tls-node.ts";
 import { compareAccessChanges, comparePermissions } from "./requests/access.ts";
 import { Comparison } from "./requests/comparison.ts";
@@ -22,22 +22,23 @@ import { Workload } from "./requests/workload.ts";
 const CALLS_PER_ROUND = 1200;
 const APIS = ["grpc", "json"] as const;
 
-export const REQUESTS: Part = {
+export const REQUESTS: ProgramProof = {
   name: "requests",
-  what: "generated requests in odd encodings get the same bytes as from a real etcd, or the reason is listed",
+  description:
+    "generated requests in odd encodings get the same bytes as from a real etcd, or the reason is listed",
   needs: ["etcd", "etcdctl"],
   install: "Debian: etcd-server etcd-client",
-  prove: async (stage) => {
+  prove: async (testbed) => {
     const seed = process.env["QUORATE_SEED"] ?? String(randomInt(2 ** 32));
-    report("ok", `comparing with etcd ${await etcdVersion(stage)}, QUORATE_SEED=${seed}`);
-    await compareOneMember(stage, new SeededRandom(`${seed} one member`));
-    await compareCluster(stage, new SeededRandom(`${seed} cluster`));
+    report("ok", `comparing with etcd ${await etcdVersion(testbed)}, QUORATE_SEED=${seed}`);
+    await compareOneMember(testbed, new SeededRandom(`${seed} one member`));
+    await compareCluster(testbed, new SeededRandom(`${seed} cluster`));
   },
 };
 
-async function compareCluster(stage: Stage, random: SeededRandom): Promise<void> {
-  const [etcdUrl = ""] = await startRealEtcd(stage, { flags: "--unsafe-no-fsync" });
-  const cluster = await stage.startQuorate();
+async function compareCluster(testbed: Testbed, random: SeededRandom): Promise<void> {
+  const [etcdUrl = ""] = await startRealEtcd(testbed, { flags: "--unsafe-no-fsync" });
+  const cluster = await testbed.startQuorate();
   using clients = new DisposableStack();
   const connect = (url: string): RawClient => clients.use(new RawClient(url));
   const comparison = new Comparison(random, connect(etcdUrl), cluster.endpoints.map(connect));
@@ -60,10 +61,10 @@ async function compareCluster(stage: Stage, random: SeededRandom): Promise<void>
   assert.ok(comparison.errors < comparison.replies / 2, `${comparison.errors} replies were errors`);
 }
 
-async function compareOneMember(stage: Stage, random: SeededRandom): Promise<void> {
+async function compareOneMember(testbed: Testbed, random: SeededRandom): Promise<void> {
   const flags = "--unsafe-no-fsync --bcrypt-cost 4";
-  const [etcdUrl = ""] = await startRealEtcd(stage, { name: "auth", flags });
-  const { url, caFile } = await startTlsNode(stage);
+  const [etcdUrl = ""] = await startRealEtcd(testbed, { name: "auth", flags });
+  const { url, caFile } = await startTlsNode(testbed);
   using etcd = new RawClient(etcdUrl);
   using quorate = new RawClient(url, readFileSync(caFile, "utf8"));
   const comparison = new Comparison(random, etcd, [quorate]);

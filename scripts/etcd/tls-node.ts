@@ -1,13 +1,13 @@
 import { join } from "node:path";
-import { type Stage, until } from "./stage.ts";
+import { type Testbed, until } from "./testbed.ts";
 
 /**
  * Starts one node that requires TLS, and has no users yet. `quorate up --secure` would turn on
  * authentication for good.
  */
-export async function startTlsNode(stage: Stage): Promise<{ url: string; caFile: string }> {
-  const { terminal, servers } = stage;
-  const [address, etcdAddress] = [0, 1].map(() => `127.0.0.1:${stage.takePorts()}`);
+export async function startTlsNode(testbed: Testbed): Promise<{ url: string; caFile: string }> {
+  const { terminal, servers } = testbed;
+  const [address, etcdAddress] = [0, 1].map(() => `127.0.0.1:${testbed.takePorts()}`);
   await terminal.type("quorate key create tls.key --cluster-id tls");
   const member = `--name t1 --cluster-id tls --initial-cluster t1=${address} --bootstrap`;
   await servers.start(

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { report } from "../deploy/terminal.ts";
-import { type Part, type Stage, until } from "./stage.ts";
+import { type ProgramProof, type Testbed, until } from "./testbed.ts";
 
-export const VAULT: Part = {
+export const VAULT: ProgramProof = {
   name: "vault",
-  what: "Vault keeps its secrets and its lock, whichever node dies",
+  description: "Vault keeps its secrets and its lock, whichever node dies",
   needs: ["vault"],
   install: "conda-forge: vault",
   prove,
@@ -25,20 +25,20 @@ interface Reply {
 class Vault {
   readonly url: string;
   token = "";
-  readonly #stage: Stage;
+  readonly #testbed: Testbed;
   readonly #name: string;
   readonly #port: number;
 
-  constructor(stage: Stage, name: string) {
-    this.#stage = stage;
+  constructor(testbed: Testbed, name: string) {
+    this.#testbed = testbed;
     this.#name = name;
     // The next port is for requests between the servers.
-    this.#port = stage.takePorts(2);
+    this.#port = testbed.takePorts(2);
     this.url = `http://127.0.0.1:${this.#port}`;
   }
 
   async start(endpoints: readonly string[]): Promise<void> {
-    const { terminal, servers } = this.#stage;
+    const { terminal, servers } = this.#testbed;
     const config = {
       storage: { etcd: { address: endpoints.join(","), ha_enabled: "true" } },
       listener: { tcp: { address: `127.0.0.1:${this.#port}`, tls_disable: true } },
@@ -47,11 +47,13 @@ class Vault {
     };
     writeFileSync(join(terminal.folder, `${this.#name}.json`), JSON.stringify(config));
     await servers.start(this.#name, `vault server -config ${this.#name}.json`);
-    await until(`${this.#name} listens`, async () => Boolean(await this.ask("GET", "sys/init")));
+    await until(`${this.#name} listens`, async () =>
+      Boolean(await this.request("GET", "sys/init")),
+    );
   }
 
   /** Throws unless the request succeeds. */
-  async ask(method: string, path: string, body?: object): Promise<Reply> {
+  async request(method: string, path: string, body?: object): Promise<Reply> {
     const response = await fetch(`${this.url}/v1/${path}`, {
       method,
       headers: { "x-vault-token": this.token },
@@ -63,26 +65,30 @@ class Vault {
   }
 
   async isActive(): Promise<boolean> {
-    return (await this.ask("GET", "sys/leader")).is_self === true;
+    return (await this.request("GET", "sys/leader")).is_self === true;
   }
 }
 
-async function prove(stage: Stage): Promise<void> {
-  const [version] = (await stage.terminal.type("vault version")).split(/,| \(/u);
-  const cluster = await stage.startQuorate();
-  const [active, standby] = [new Vault(stage, "active"), new Vault(stage, "standby")];
+async function prove(testbed: Testbed): Promise<void> {
+  const [version] = (await testbed.terminal.type("vault version")).split(/,| \(/u);
+  const cluster = await testbed.startQuorate();
+  const [active, standby] = [new Vault(testbed, "active"), new Vault(testbed, "standby")];
   await active.start(cluster.endpoints);
   const shares = { secret_shares: 1, secret_threshold: 1 };
-  const { keys: [key] = [], root_token: token = "" } = await active.ask("PUT", "sys/init", shares);
+  const { keys: [key] = [], root_token: token = "" } = await active.request(
+    "PUT",
+    "sys/init",
+    shares,
+  );
   await standby.start(cluster.endpoints);
   for (const server of [active, standby]) {
     server.token = token;
-    await server.ask("PUT", "sys/unseal", { key });
+    await server.request("PUT", "sys/unseal", { key });
     const leader = async (): Promise<unknown> =>
-      (await server.ask("GET", "sys/leader")).leader_address;
+      (await server.request("GET", "sys/leader")).leader_address;
     await until("the first server has the lock", async () => (await leader()) === active.url);
   }
-  await active.ask("POST", "sys/mounts/secret", { type: "kv" });
+  await active.request("POST", "sys/mounts/secret", { type: "kv" });
   report("ok", `${version} is initialized, and one of its two servers takes the lock`);
 
   const progress = { written: 0, isOver: false };
@@ -91,7 +97,7 @@ async function prove(stage: Stage): Promise<void> {
       const number = progress.written;
       // A write fails if its node dies.
       await until(`secret ${number} is written`, async () =>
-        Boolean(await active.ask("PUT", `secret/${number}`, { number })),
+        Boolean(await active.request("PUT", `secret/${number}`, { number })),
       );
     }
   };
@@ -109,12 +115,12 @@ async function prove(stage: Stage): Promise<void> {
   report("ok", "it writes and keeps its lock, while each node is killed as the leader");
 
   // The standby has none of the secrets in its cache.
-  await stage.servers.stop("active", "SIGKILL");
+  await testbed.servers.stop("active", "SIGKILL");
   await until("the standby takes over", () => standby.isActive());
-  const { data } = await standby.ask("GET", "secret?list=true");
+  const { data } = await standby.request("GET", "secret?list=true");
   assert.equal(data?.keys?.length, progress.written);
   for (let number = 0; number < progress.written; number++) {
-    assert.deepEqual((await standby.ask("GET", `secret/${number}`)).data, { number });
+    assert.deepEqual((await standby.request("GET", `secret/${number}`)).data, { number });
   }
   report("ok", `the standby takes over from a killed server, with all ${progress.written} secrets`);
 }

@@ -71,27 +71,27 @@ export async function proveExhaustion(
   report("ok", `all ${steady.requests} steps of the well-behaved client succeeded; ${slowest}`);
 }
 
-async function checkNode({ daemon, http }: LimitedNode, mustRunShort: boolean): Promise<void> {
-  assert.ok(daemon.isRunning, `${daemon.id} ended with ${daemon.lastEnd}\n${daemon.lastWords}`);
+async function checkNode({ daemon, http }: LimitedNode, mustExhaustBudget: boolean): Promise<void> {
+  assert.ok(daemon.isRunning, `${daemon.id} ended with ${daemon.lastEnd}\n${daemon.outputTail}`);
   const samples = await eventually(`${daemon.id} to get its budget back`, async () => {
     const all = await scrape(http);
-    return sumOf(all, "memory_budget_used_bytes") < MIB ? all : null;
+    return sumMetric(all, "memory_budget_used_bytes") < MIB ? all : null;
   });
-  const refusals = sumOf(samples, "memory_budget_refusals_total");
-  const disconnects = sumOf(samples, "memory_budget_disconnects_total");
+  const refusals = sumMetric(samples, "memory_budget_refusals_total");
+  const disconnects = sumMetric(samples, "memory_budget_disconnects_total");
   const facts = [
     `peak ${mib(memoryBytes(daemon.pid, "VmHWM"))}`,
-    `budget ${mib(sumOf(samples, "memory_budget_bytes"))}`,
+    `budget ${mib(sumMetric(samples, "memory_budget_bytes"))}`,
     `${refusals} refusals`,
     `${disconnects} disconnects`,
     `${daemon.log.length} log lines`,
-    delaysOf(samples),
+    formatLoopDelay(samples),
   ];
   report("ok", `${daemon.id}: ${facts.join(", ")}`);
-  assert.ok(!mustRunShort || refusals > 0, `the load did not fill the budget of ${daemon.id}`);
+  assert.ok(!mustExhaustBudget || refusals > 0, `the load did not fill the budget of ${daemon.id}`);
 }
 
-function delaysOf(samples: ReadonlyMap<string, number>): string {
+function formatLoopDelay(samples: ReadonlyMap<string, number>): string {
   const count = samples.get("event_loop_delay_seconds_count") ?? 0;
   const [bound] = [...samples]
     .filter(
@@ -101,7 +101,7 @@ function delaysOf(samples: ReadonlyMap<string, number>): string {
   return `event loop delays up to ${bound} s`;
 }
 
-function sumOf(samples: ReadonlyMap<string, number>, metric: string): number {
+function sumMetric(samples: ReadonlyMap<string, number>, metric: string): number {
   return [...samples].reduce(
     (sum, [name, value]) => sum + (name.startsWith(metric) ? value : 0),
     0,

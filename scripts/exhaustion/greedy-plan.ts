@@ -6,7 +6,7 @@ export const CLUSTER_ID = "limited";
 export const DATA = { key: Buffer.from("data/"), rangeEnd: Buffer.from("data0") } as const;
 export const LARGE_KEY: Buffer = Buffer.from("data/large/0");
 
-/** A count that must stay absent. */
+/** The name of a counter that must never be incremented. */
 export const INTERNAL_ERRORS = "internal errors";
 
 export interface NodeAddresses {
@@ -14,7 +14,7 @@ export interface NodeAddresses {
   readonly etcd: string;
 }
 
-/** What the process of the greedy clients is told. */
+/** The configuration that is passed to the greedy clients' process. */
 export interface GreedyPlan {
   /** The leader comes first. */
   readonly nodes: readonly NodeAddresses[];
@@ -23,11 +23,11 @@ export interface GreedyPlan {
   /** The oldest revision that can be watched. */
   readonly revision: number;
   readonly seed: string;
-  /** The names of the habits to run. Empty: all. */
+  /** The names of the workloads to run. Empty: all. */
   readonly only: readonly string[];
 }
 
-export interface Scene {
+export interface WorkloadContext {
   readonly node: NodeAddresses;
   readonly tls: TlsMaterial;
   readonly revision: number;
@@ -37,5 +37,8 @@ export interface Scene {
   count(what: string): void;
 }
 
-/** One round of one way to use a node's memory or time. Its connections stay open until the signal. */
-export type Habit = (scene: Scene) => Promise<void>;
+/**
+ * Runs one round of a load that consumes a node's memory or CPU. Its connections stay open until
+ * the signal aborts.
+ */
+export type Workload = (context: WorkloadContext) => Promise<void>;

@@ -3,7 +3,7 @@ import type { NodeStatus } from "@quorate/wire";
 import { QuorateClient, readCredentials } from "@quorate/client/lib";
 import type { TlsMaterial } from "@quorate/wire/net";
 import { Daemon } from "@quorate/testkit/daemon";
-import { leaderIn } from "@quorate/testkit/daemon-cluster";
+import { findLeader } from "@quorate/testkit/daemon-cluster";
 import { eventually } from "@quorate/testkit/eventually";
 import type { Terminal } from "../deploy/terminal.ts";
 import { CLUSTER_ID, type NodeAddresses } from "./greedy-plan.ts";
@@ -67,7 +67,7 @@ export class LimitedCluster {
 
   leaderStatus(): Promise<NodeStatus> {
     return eventually("a leader", async () =>
-      leaderIn(await Promise.all(this.nodes.map(({ native }) => this.admin.status(native)))),
+      findLeader(await Promise.all(this.nodes.map(({ native }) => this.admin.status(native)))),
     );
   }
 

@@ -42,16 +42,16 @@ export async function runSteadyClient(options: SteadyOptions): Promise<SteadyRes
   };
   await using client = new QuorateClient({ endpoints, credentials, timeoutMs: TIMEOUT_MS });
   const onEtcd = nodes.map(async ({ etcd }, at) => {
-    using own = new EtcdClient(etcd, { tls });
-    const [key, limit] = [Buffer.from(`app/etcd/${at}`), { timeoutMs: TIMEOUT_MS }];
-    const { id } = await own.call("LeaseGrant", { ttl: 10 }, limit);
-    const [renewals, watch] = [own.stream("LeaseKeepAlive"), own.stream("Watch")];
+    using etcdClient = new EtcdClient(etcd, { tls });
+    const [key, callOptions] = [Buffer.from(`app/etcd/${at}`), { timeoutMs: TIMEOUT_MS }];
+    const { id } = await etcdClient.call("LeaseGrant", { ttl: 10 }, callOptions);
+    const [renewals, watch] = [etcdClient.stream("LeaseKeepAlive"), etcdClient.stream("Watch")];
     watch.send({ createRequest: { key } });
     await watch.next();
     await Promise.all([
       repeat(`etcd put and watch at ${etcd}`, PAUSE_MS, async () => {
-        await own.call("Put", { key, value: key, lease: id }, limit);
-        await own.call("DeleteRange", { key }, limit);
+        await etcdClient.call("Put", { key, value: key, lease: id }, callOptions);
+        await etcdClient.call("DeleteRange", { key }, callOptions);
         for (let events = 0; events < 2;) {
           const response = await watch.next();
           assert.ok(response !== null && !response.canceled, "the watch has ended");
@@ -59,10 +59,10 @@ export async function runSteadyClient(options: SteadyOptions): Promise<SteadyRes
         }
       }),
       repeat(`etcd get of 1 MB at ${etcd}`, 10 * PAUSE_MS, async () => {
-        assert.equal((await own.call("Range", { key: LARGE_KEY }, limit)).count, 1);
+        assert.equal((await etcdClient.call("Range", { key: LARGE_KEY }, callOptions)).count, 1);
       }),
       repeat(`etcd list of all keys at ${etcd}`, 100 * PAUSE_MS, async () => {
-        const { kvs, count } = await own.call("Range", DATA, { timeoutMs: 2 * TIMEOUT_MS });
+        const { kvs, count } = await etcdClient.call("Range", DATA, { timeoutMs: 2 * TIMEOUT_MS });
         assert.ok(count > 100_000 && kvs.length === count);
       }),
       repeat(`etcd keep-alive at ${etcd}`, 10 * PAUSE_MS, async () => {

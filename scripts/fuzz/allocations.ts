@@ -1,6 +1,6 @@
 /*
- * Counts the bytes that arrays of bytes are made with, so that a target can say what an input may
- * cost at most: a length that lies must not cost memory.
+ * Counts the bytes requested for buffers and arrays, so that a target can bound an input's cost: a
+ * false length field must not cause a large allocation.
  */
 let countedBytes = 0;
 
@@ -9,9 +9,9 @@ let countedBytes = 0;
  * the X.509 library that issues their certificates does not work with the replaced constructors.
  */
 export function countAllocations(): void {
-  globalThis.Uint8Array = counting(globalThis.Uint8Array);
-  globalThis.ArrayBuffer = counting(globalThis.ArrayBuffer);
-  globalThis.Array = counting(globalThis.Array);
+  globalThis.Uint8Array = withCounting(globalThis.Uint8Array);
+  globalThis.ArrayBuffer = withCounting(globalThis.ArrayBuffer);
+  globalThis.Array = withCounting(globalThis.Array);
   for (const name of ["alloc", "allocUnsafe", "allocUnsafeSlow"] as const) {
     const original = Buffer[name].bind(Buffer) as (size: number) => Buffer;
     Object.defineProperty(Buffer, name, {
@@ -22,27 +22,30 @@ export function countAllocations(): void {
     });
   }
   const concat = Buffer.concat.bind(Buffer);
-  Buffer.concat = (...given) => {
-    const joined = concat(...given);
+  Buffer.concat = (...args) => {
+    const joined = concat(...args);
     countedBytes += joined.length;
     return joined;
   };
 }
 
-/** Bytes (elements of arrays count as eight) that were asked for by their number so far. */
+/**
+ * The total bytes requested so far by allocations with an explicit size. An array element counts as
+ * eight.
+ */
 export function allocatedBytes(): number {
   return countedBytes;
 }
 
-function counting<Constructor extends abstract new (...args: never[]) => object>(
+function withCounting<Constructor extends abstract new (...args: never[]) => object>(
   original: Constructor,
 ): Constructor {
   const weight = (original as unknown) === Array ? 8 : 1;
   const proxy: Constructor = new Proxy(original, {
     construct(target, args: unknown[], newTarget) {
       if (typeof args[0] === "number" && args.length === 1) countedBytes += weight * args[0];
-      const made = newTarget === proxy ? target : newTarget;
-      return Reflect.construct(target, args, made) as object;
+      const actualTarget = newTarget === proxy ? target : newTarget;
+      return Reflect.construct(target, args, actualTarget) as object;
     },
   });
   return proxy;

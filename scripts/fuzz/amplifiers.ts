@@ -1,6 +1,6 @@
 /* Mutations that repeat or nest one piece many times. Random changes almost never build such inputs. */
 import type { SeededRandom } from "@quorate/wire/random";
-import { drawRange, joined } from "./mutations.ts";
+import { drawRange, concatBytes } from "./mutations.ts";
 import type { Amplifier } from "./target.ts";
 
 /** A part of an input. */
@@ -16,35 +16,39 @@ const FILLERS = [" ", "\n", ",", '"', "\\", '\\"', "0", "-", ".", "[", "{", "a",
 
 /** These know nothing about the format. */
 export const BYTE_AMPLIFIERS: readonly Amplifier[] = [
-  (input, dice, bytes) => repeatSpan(input, drawSpan(input, dice), bytes),
-  (input, dice, bytes) => {
-    const at = dice.below(input.length + 1);
-    return joined([input.subarray(0, at), repeated(dice.pick(FILLERS), bytes), input.subarray(at)]);
+  (input, random, bytes) => repeatSpan(input, drawSpan(input, random), bytes),
+  (input, random, bytes) => {
+    const at = random.below(input.length + 1);
+    return concatBytes([
+      input.subarray(0, at),
+      repeatToSize(random.pick(FILLERS), bytes),
+      input.subarray(at),
+    ]);
   },
-  (input, dice, bytes) => repeatSpan(input, dice.pick(linesOf(input)), bytes),
-  (input, _dice, bytes) => repeated(input, bytes),
+  (input, random, bytes) => repeatSpan(input, random.pick(lineSpans(input)), bytes),
+  (input, _random, bytes) => repeatToSize(input, bytes),
 ];
 
 export const JSON_AMPLIFIERS: readonly Amplifier[] = [repeatJsonValue, repeatJsonValue, nestJson];
 
 /** Copies of `piece` that fill at most `bytes`, but at least one. */
-export function repeated(piece: Uint8Array, bytes: number): Uint8Array {
+export function repeatToSize(piece: Uint8Array, bytes: number): Uint8Array {
   if (piece.length === 0) return piece;
   const count = Math.max(1, Math.floor(bytes / piece.length));
   return new Uint8Array(Buffer.alloc(count * piece.length, piece));
 }
 
 function repeatSpan(input: Uint8Array, { at, end }: Span, bytes: number): Uint8Array {
-  const copies = repeated(input.subarray(at, end), bytes);
-  return joined([input.subarray(0, at), copies, input.subarray(end)]);
+  const copies = repeatToSize(input.subarray(at, end), bytes);
+  return concatBytes([input.subarray(0, at), copies, input.subarray(end)]);
 }
 
-function drawSpan(input: Uint8Array, dice: SeededRandom): Span {
-  const { at, length } = drawRange(input, dice);
+function drawSpan(input: Uint8Array, random: SeededRandom): Span {
+  const { at, length } = drawRange(input, random);
   return { at, end: at + length };
 }
 
-function linesOf(input: Uint8Array): Span[] {
+function lineSpans(input: Uint8Array): Span[] {
   const lines: Span[] = [];
   for (let at = 0; at < input.length || lines.length === 0;) {
     const end = input.indexOf(0x0a, at) + 1;
@@ -55,7 +59,7 @@ function linesOf(input: Uint8Array): Span[] {
 }
 
 /** The objects and arrays of a JSON text, inner ones first. Brackets in strings may add wrong ones. */
-function containersOf(input: Uint8Array): Span[] {
+function containerSpans(input: Uint8Array): Span[] {
   const spans: Span[] = [];
   const open: number[] = [];
   for (const [at, byte] of input.entries()) {
@@ -66,31 +70,31 @@ function containersOf(input: Uint8Array): Span[] {
 }
 
 /** Repeats the content of an array or object, or fills it with the smallest possible elements. */
-function repeatJsonValue(input: Uint8Array, dice: SeededRandom, bytes: number): Uint8Array {
-  const spans = containersOf(input);
+function repeatJsonValue(input: Uint8Array, random: SeededRandom, bytes: number): Uint8Array {
+  const spans = containerSpans(input);
   if (spans.length === 0) return input;
-  const { at, end } = dice.pick(spans);
-  const smallest = input[at] === 0x5b ? dice.pick(["{}", "[]", '""', "0"]) : '"a":0';
-  const element = dice.chance(0.5) ? Buffer.from(smallest) : input.subarray(at + 1, end - 1);
-  const copies = repeated(joined([element, Buffer.from(",")]), bytes);
-  return joined([input.subarray(0, at + 1), copies, element, input.subarray(end - 1)]);
+  const { at, end } = random.pick(spans);
+  const smallest = input[at] === 0x5b ? random.pick(["{}", "[]", '""', "0"]) : '"a":0';
+  const element = random.chance(0.5) ? Buffer.from(smallest) : input.subarray(at + 1, end - 1);
+  const copies = repeatToSize(concatBytes([element, Buffer.from(",")]), bytes);
+  return concatBytes([input.subarray(0, at + 1), copies, element, input.subarray(end - 1)]);
 }
 
 /** Repeats the text between a value and one inside it, or wraps a value in arrays. */
-function nestJson(input: Uint8Array, dice: SeededRandom, bytes: number): Uint8Array {
-  const spans = containersOf(input);
+function nestJson(input: Uint8Array, random: SeededRandom, bytes: number): Uint8Array {
+  const spans = containerSpans(input);
   if (spans.length === 0) return input;
-  const inner = dice.pick(spans);
+  const inner = random.pick(spans);
   const outers = spans.filter(({ at, end }) => at < inner.at && end > inner.end);
-  const outer = outers.length > 0 && dice.chance(0.7) ? dice.pick(outers) : null;
+  const outer = outers.length > 0 && random.chance(0.7) ? random.pick(outers) : null;
   const opening = outer === null ? Buffer.from("[") : input.subarray(outer.at, inner.at);
   const closing = outer === null ? Buffer.from("]") : input.subarray(inner.end, outer.end);
   const depth = Math.floor(bytes / (opening.length + closing.length));
-  return joined([
+  return concatBytes([
     input.subarray(0, inner.at),
-    repeated(opening, depth * opening.length),
+    repeatToSize(opening, depth * opening.length),
     input.subarray(inner.at, inner.end),
-    repeated(closing, depth * closing.length),
+    repeatToSize(closing, depth * closing.length),
     input.subarray(inner.end),
   ]);
 }

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
-import { minutesOf, parseOptions, UsageError, wholeNumber } from "../terminal/read-options.ts";
+import { parseMinutes, parseOptions, UsageError, wholeNumber } from "../terminal/read-options.ts";
 import { parseInput } from "./input-text.ts";
 
 export const HELP = `Usage: npm run fuzz -- [options]
@@ -46,13 +46,13 @@ export function parseArguments(args: readonly string[]): Arguments {
     },
   });
   const targets = values.target ?? null;
-  const input = values.input === undefined ? null : inputOf(values.input);
+  const input = values.input === undefined ? null : parseInputOption(values.input);
   if (input !== null && targets?.length !== 1) {
     throw new UsageError("--input goes with one --target");
   }
   return {
     help: values.help,
-    minutes: minutesOf(values.minutes),
+    minutes: parseMinutes(values.minutes),
     seed: values.seed,
     targets,
     workers: wholeNumber("workers", values.workers, 1),
@@ -61,7 +61,7 @@ export function parseArguments(args: readonly string[]): Arguments {
   };
 }
 
-function inputOf(text: string): Uint8Array {
+function parseInputOption(text: string): Uint8Array {
   const hex = text.startsWith("@") ? readHex(text.slice(1)) : text;
   const input = parseInput(hex);
   if (input === null) throw new UsageError("--input is not hexadecimal, or not valid after gzip:");

@@ -8,7 +8,10 @@ interface Cost {
   readonly allocatedBytes: number;
 }
 
-/** What an input may cost: a constant, and so much for each of its bytes. It includes the target's own checks. */
+/**
+ * The allowed cost of an input: a base amount plus an amount per input byte. It includes the
+ * target's own checks.
+ */
 export interface CostLimit {
   readonly baseMs: number;
   readonly usPerByte: number;
@@ -48,9 +51,9 @@ export async function withinLimit<T>(
   const allowedBytes = limit.baseBytes + limit.bytesPerByte * inputBytes;
   let [leastMs, leastBytes] = [Infinity, Infinity];
   for (let run = 0; run <= REPEATS; run++) {
-    const before = spent();
+    const before = readUsage();
     const result = await check();
-    const after = spent();
+    const after = readUsage();
     leastMs = Math.min(leastMs, after.cpuMs - before.cpuMs);
     leastBytes = Math.min(leastBytes, after.allocatedBytes - before.allocatedBytes);
     if (leastMs <= allowedMs && leastBytes <= allowedBytes) return result;
@@ -62,7 +65,7 @@ export async function withinLimit<T>(
   throw new TooCostly(`an input of ${inputBytes} bytes ${excess}`);
 }
 
-function spent(): Cost {
+function readUsage(): Cost {
   const { user, system } = process.threadCpuUsage();
   return {
     cpuMs: (user + system) / 1000,

@@ -3,18 +3,21 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Worker } from "node:worker_threads";
 import { UsageError } from "../terminal/read-options.ts";
-import type { TargetFigures } from "./fuzzer.ts";
+import type { TargetStats } from "./fuzzer.ts";
 import { INPUT_MAX_BYTES } from "./mutations.ts";
 import type { Finding } from "./target.ts";
-import { kindOf } from "./target.ts";
+import { findingKind } from "./target.ts";
 import type { FuzzJob, FuzzReport } from "./worker.ts";
 
-/** See the worker: place of the target, length of the input, and how many there were. */
+/**
+ * The header of `FuzzJob.current`: the target's index, the input's length, and the number of inputs
+ * so far.
+ */
 const HEADER_WORDS = 3;
 
-/** An input that a thread does not come back from for so long never ends. */
+/** A thread that spends this long on one input is considered hung. */
 const HANG_MS = 60_000;
-const LOOK_INTERVAL_MS = 1000;
+const HANG_CHECK_INTERVAL_MS = 1000;
 const TARGETS_MODULE = new URL("./targets/index.ts", import.meta.url).href;
 
 export interface FuzzRunOptions {
@@ -22,9 +25,9 @@ export interface FuzzRunOptions {
   readonly workers: number;
   readonly targets: readonly string[] | null;
   readonly onFinding: (finding: Finding) => void;
-  /** Other targets than those of the command: a module with `makeTargets`. */
+  /** A module that exports `makeTargets`, to use instead of the default targets. */
   readonly targetsModule?: string;
-  /** Another patience than that of the command. */
+  /** Overrides the default hang timeout. */
   readonly hangMs?: number;
 }
 
@@ -49,13 +52,16 @@ export class FuzzRun {
     return (this.#endMs ?? performance.now()) - this.#startMs;
   }
 
-  /** Fuzzes for so long from the moment it has its targets, or until nothing is left to do; {@link end} ends it early. */
+  /**
+   * Fuzzes for `limitMs` after the targets are loaded, or until all threads have finished.
+   * {@link end} stops it early.
+   */
   async run(limitMs: number): Promise<void> {
     const { seed, workers, targets, targetsModule = TARGETS_MODULE, hangMs } = this.#options;
     const ends: Promise<void>[] = [];
     for (let number = 0; number < workers; number++) {
-      const own = workers === 1 ? seed : `${seed}/${number}`;
-      const job = { seed: own, targets, input: null, targetsModule };
+      const threadSeed = workers === 1 ? seed : `${seed}/${number}`;
+      const job = { seed: threadSeed, targets, input: null, targetsModule };
       const onFinding = (finding: Finding): void => this.#add(finding);
       const thread = new FuzzThread(job, onFinding, hangMs);
       this.#threads.push(thread);
@@ -82,32 +88,32 @@ export class FuzzRun {
     await Promise.all(this.#threads.map((thread) => thread.end()));
   }
 
-  /** By target, all threads together. */
-  figures(): Map<string, TargetFigures> {
-    const sums = new Map<string, TargetFigures>();
+  /** The statistics of each target, summed over all threads. */
+  figures(): Map<string, TargetStats> {
+    const sums = new Map<string, TargetStats>();
     for (const { figures } of this.#threads) {
-      for (const [name, own] of Object.entries(figures)) {
+      for (const [name, stats] of Object.entries(figures)) {
         const sum = sums.get(name);
         sums.set(name, {
-          executions: own.executions + (sum?.executions ?? 0),
-          accepted: own.accepted + (sum?.accepted ?? 0),
-          corpus: own.corpus + (sum?.corpus ?? 0),
-          spentMs: own.spentMs + (sum?.spentMs ?? 0),
+          executions: stats.executions + (sum?.executions ?? 0),
+          accepted: stats.accepted + (sum?.accepted ?? 0),
+          corpus: stats.corpus + (sum?.corpus ?? 0),
+          spentMs: stats.spentMs + (sum?.spentMs ?? 0),
         });
       }
     }
     return sums;
   }
 
-  /** Targets that ran too little to have tried their sound inputs. */
-  idle(): string[] {
+  /** Targets that have accepted no input, because they ran too little to try their valid seeds. */
+  untestedTargets(): string[] {
     return [...this.figures()]
       .filter(([, { executions, accepted }]) => executions === 0 || accepted === 0)
       .map(([name]) => name);
   }
 
   #add(finding: Finding): void {
-    const kind = `${finding.target} ${kindOf(finding.what)}`;
+    const kind = `${finding.target} ${findingKind(finding.what)}`;
     if (this.#kinds.has(kind)) return;
     this.#kinds.add(kind);
     this.#findings.push(finding);
@@ -115,7 +121,7 @@ export class FuzzRun {
   }
 }
 
-/** Tries one input again; resolves to what broke, or null. */
+/** Replays one input. Resolves to the finding, or null. */
 export async function tryInput(target: string, input: Uint8Array): Promise<Finding | null> {
   let found: Finding | null = null;
   const job = { seed: "replay", targets: [target], input, targetsModule: TARGETS_MODULE };
@@ -136,16 +142,19 @@ function unknownTarget(name: string, known: readonly string[]): UsageError {
 
 class FuzzThread {
   readonly ended: Promise<void>;
-  /** It has its targets, or never will. */
+  /** Resolves once the thread has loaded its targets, or has exited. */
   readonly ready: Promise<void>;
-  figures: Readonly<Record<string, TargetFigures>> = {};
+  figures: Readonly<Record<string, TargetStats>> = {};
   readonly #worker: Worker;
   readonly #seed: string;
   readonly #header: Uint32Array;
   readonly #bytes: Uint8Array;
   readonly #onFinding: (finding: Finding) => void;
-  readonly #watch: NodeJS.Timeout;
-  /** Its folder for temporary files: a thread that is ended cannot tidy up. */
+  readonly #watchdog: NodeJS.Timeout;
+  /**
+   * The thread's folder for temporary files. It is removed from here, because a terminated thread
+   * cannot clean up.
+   */
   readonly #folder: string = mkdtempSync(join(tmpdir(), "quorate-fuzz-"));
   #names: readonly string[] = [];
   #seenCount = 0;
@@ -184,19 +193,19 @@ class FuzzThread {
     });
     this.#worker.on("error", (error) => {
       const { message, stack = null } = error instanceof Error ? error : new Error(String(error));
-      // Before it has targets it is the thread's own fault.
+      // An error before the targets are loaded is a bug in the fuzzer, not a finding.
       if (this.#names.length === 0) reject(error);
-      else this.#blame(`ends the thread: ${message}`, stack);
+      else this.#reportCurrentInput(`ends the thread: ${message}`, stack);
     });
     this.#worker.on("exit", () => {
       setReady();
       resolve();
     });
-    this.#watch = setInterval(() => this.#lookForHang(hangMs), LOOK_INTERVAL_MS);
+    this.#watchdog = setInterval(() => this.#checkForHang(hangMs), HANG_CHECK_INTERVAL_MS);
   }
 
   async end(): Promise<void> {
-    clearInterval(this.#watch);
+    clearInterval(this.#watchdog);
     await this.#worker.terminate();
     process.off("exit", this.#removeFolder);
     this.#removeFolder();
@@ -204,7 +213,7 @@ class FuzzThread {
 
   readonly #removeFolder = (): void => rmSync(this.#folder, { recursive: true, force: true });
 
-  #lookForHang(hangMs: number): void {
+  #checkForHang(hangMs: number): void {
     const [, , count = 0] = this.#header;
     const nowMs = performance.now();
     if (count !== this.#seenCount || this.#names.length === 0) {
@@ -212,15 +221,15 @@ class FuzzThread {
       this.#seenMs = nowMs;
     }
     if (nowMs - this.#seenMs < hangMs) return;
-    this.#blame(`does not end within ${hangMs / 1000} s`, null);
+    this.#reportCurrentInput(`does not end within ${hangMs / 1000} s`, null);
     void this.end();
   }
 
-  /** What it tries at this moment is at fault. */
-  #blame(what: string, stack: string | null): void {
-    const [place = 0, length = 0] = this.#header;
+  /** Reports a finding for the input that the thread is currently running. */
+  #reportCurrentInput(what: string, stack: string | null): void {
+    const [targetIndex = 0, length = 0] = this.#header;
     const input = this.#bytes.slice(0, length);
-    const target = this.#names[place] ?? "?";
+    const target = this.#names[targetIndex] ?? "?";
     this.#onFinding({ target, seed: this.#seed, what, stack, input });
   }
 }

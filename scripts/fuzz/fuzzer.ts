@@ -4,7 +4,7 @@ import { COST_LIMIT, TooCostly, withinLimit } from "./cost.ts";
 import { minimise } from "./minimise.ts";
 import { BYTE_MUTATIONS, INPUT_MAX_BYTES, truncate } from "./mutations.ts";
 import type { Finding, Target } from "./target.ts";
-import { Broken, kindOf } from "./target.ts";
+import { PropertyViolation, findingKind } from "./target.ts";
 
 const CORPUS_MAX = 400;
 /** Larger inputs are not mutated further, because they are slow. */
@@ -12,22 +12,22 @@ const KEPT_MAX_BYTES = 16 * 1024;
 /** One input in this many is amplified, by one of these sizes. */
 const AMPLIFIED_EVERY = 16;
 const AMPLIFIED_BYTES = [500, 4000, 30_000, 120_000, INPUT_MAX_BYTES - 2 * KEPT_MAX_BYTES];
-/** A target with so many kinds of findings has told enough. */
+/** Fuzzing of a target stops after this many distinct kinds of findings. */
 const KINDS_MAX = 5;
 
-/** What a target has shown so far. */
-export interface TargetFigures {
+/** A target's statistics so far. */
+export interface TargetStats {
   readonly executions: number;
   readonly accepted: number;
   readonly corpus: number;
   readonly spentMs: number;
 }
 
-/** Feeds one target with inputs that are made of its seeds and of what behaved in a new way. */
+/** Fuzzes one target by mutating its seeds, and earlier inputs that caused new behaviour. */
 export class Fuzzer {
   readonly target: Target;
   readonly #seed: string;
-  readonly #dice: SeededRandom;
+  readonly #random: SeededRandom;
   readonly #corpus: Uint8Array[];
   readonly #behaviours = new Set<string>();
   readonly #kinds = new Set<string>();
@@ -36,7 +36,7 @@ export class Fuzzer {
   #accepted = 0;
   #spentMs = 0;
 
-  /** `onInput` is told every input before it is tried. */
+  /** `onInput` is called with every input before it is tried. */
   constructor(
     target: Target,
     seed: string,
@@ -44,12 +44,12 @@ export class Fuzzer {
   ) {
     this.target = target;
     this.#seed = seed;
-    this.#dice = new SeededRandom(`fuzz ${seed} ${target.name}`);
+    this.#random = new SeededRandom(`fuzz ${seed} ${target.name}`);
     this.#corpus = [...target.seeds];
     this.#onInput = onInput;
   }
 
-  get figures(): TargetFigures {
+  get figures(): TargetStats {
     return {
       executions: this.#executions,
       accepted: this.#accepted,
@@ -62,7 +62,7 @@ export class Fuzzer {
     return this.#kinds.size >= KINDS_MAX;
   }
 
-  /** Tries inputs for about `sliceMs`; resolves to what broke, if that is of a new kind. */
+  /** Tries inputs for about `sliceMs`. Resolves to the first finding of a new kind, or null. */
   async run(sliceMs: number): Promise<Finding | null> {
     const startMs = performance.now();
     try {
@@ -76,7 +76,7 @@ export class Fuzzer {
     }
   }
 
-  /** Tries one input, as it is; resolves to what broke. */
+  /** Tries one input without mutating it. Resolves to the finding, or null. */
   async tryOne(input: Uint8Array): Promise<Finding | null> {
     this.#executions++;
     const fault = await this.#try(input, false);
@@ -86,20 +86,23 @@ export class Fuzzer {
   async #step(): Promise<Finding | null> {
     const seed = this.target.seeds[this.#executions];
     const input =
-      seed ?? (this.#executions % AMPLIFIED_EVERY === 0 ? this.#amplified() : this.#mutated());
+      seed ??
+      (this.#executions % AMPLIFIED_EVERY === 0
+        ? this.#nextAmplifiedInput()
+        : this.#nextMutatedInput());
     this.#executions++;
     const fault = await this.#try(input, seed !== undefined);
     if (fault === null) return null;
-    const kind = kindOf(fault.what);
+    const kind = findingKind(fault.what);
     if (this.#kinds.has(kind)) return null;
     this.#kinds.add(kind);
-    const breaks = async (candidate: Uint8Array): Promise<boolean> => {
+    const reproduces = async (candidate: Uint8Array): Promise<boolean> => {
       const other = await this.#try(candidate, seed !== undefined);
-      return other !== null && kindOf(other.what) === kind;
+      return other !== null && findingKind(other.what) === kind;
     };
     // The smallest input that is too costly would be just at the limit, and not always reproduce.
     const isCostly = fault.what.startsWith(TooCostly.name);
-    const smallest = isCostly ? input : await minimise(input, breaks, this.target.partsOf);
+    const smallest = isCostly ? input : await minimise(input, reproduces, this.target.partsOf);
     return { target: this.target.name, seed: this.#seed, ...fault, input: smallest };
   }
 
@@ -113,9 +116,9 @@ export class Fuzzer {
       const behaviour = await withinLimit(limit, input.length, () => this.target.check(input));
       const isAccepted = behaviour.startsWith("ok");
       if (isAccepted) this.#accepted++;
-      if (isSeed && !isAccepted) throw new Broken(`a sound input is ${behaviour}`);
+      if (isSeed && !isAccepted) throw new PropertyViolation(`a sound input is ${behaviour}`);
       if (!this.#behaviours.has(behaviour) && input.length <= KEPT_MAX_BYTES) {
-        this.#keep(behaviour, input);
+        this.#addToCorpus(behaviour, input);
       }
       return null;
     } catch (error) {
@@ -124,33 +127,33 @@ export class Fuzzer {
     }
   }
 
-  #keep(behaviour: string, input: Uint8Array): void {
+  #addToCorpus(behaviour: string, input: Uint8Array): void {
     this.#behaviours.add(behaviour);
     const seeds = this.target.seeds.length;
     if (this.#corpus.length < CORPUS_MAX) this.#corpus.push(input);
-    else if (seeds < CORPUS_MAX) this.#corpus[this.#dice.between(seeds, CORPUS_MAX - 1)] = input;
+    else if (seeds < CORPUS_MAX) this.#corpus[this.#random.between(seeds, CORPUS_MAX - 1)] = input;
   }
 
-  #amplified(): Uint8Array {
-    const dice = this.#dice;
+  #nextAmplifiedInput(): Uint8Array {
+    const random = this.#random;
     const { amplifiers = [], mutations, seeds } = this.target;
-    const isKnowing = amplifiers.length > 0 && dice.chance(0.6);
-    const amplifier = dice.pick(isKnowing ? amplifiers : BYTE_AMPLIFIERS);
-    const original = dice.pick(dice.chance(0.5) ? seeds : this.#corpus);
-    let input = amplifier(original, dice, dice.pick(AMPLIFIED_BYTES));
+    const isFormatAware = amplifiers.length > 0 && random.chance(0.6);
+    const amplifier = random.pick(isFormatAware ? amplifiers : BYTE_AMPLIFIERS);
+    const original = random.pick(random.chance(0.5) ? seeds : this.#corpus);
+    let input = amplifier(original, random, random.pick(AMPLIFIED_BYTES));
     // This may repair a checksum, or add the error that makes a parser backtrack.
-    if (dice.chance(0.3)) input = dice.pick([...mutations, truncate])(input, dice, original);
+    if (random.chance(0.3)) input = random.pick([...mutations, truncate])(input, random, original);
     return input.subarray(0, this.target.inputMaxBytes ?? INPUT_MAX_BYTES);
   }
 
-  #mutated(): Uint8Array {
-    const dice = this.#dice;
+  #nextMutatedInput(): Uint8Array {
+    const random = this.#random;
     const { mutations } = this.target;
-    let input = dice.pick(this.#corpus);
-    for (let left = 1 + Math.min(6, dice.exponential(1)); left > 0; left--) {
-      const isKnowing = mutations.length > 0 && dice.chance(0.6);
-      const mutation = dice.pick(isKnowing ? mutations : BYTE_MUTATIONS);
-      input = mutation(input, dice, dice.pick(this.#corpus)).subarray(0, INPUT_MAX_BYTES);
+    let input = random.pick(this.#corpus);
+    for (let left = 1 + Math.min(6, random.exponential(1)); left > 0; left--) {
+      const isFormatAware = mutations.length > 0 && random.chance(0.6);
+      const mutation = random.pick(isFormatAware ? mutations : BYTE_MUTATIONS);
+      input = mutation(input, random, random.pick(this.#corpus)).subarray(0, INPUT_MAX_BYTES);
     }
     return input;
   }

@@ -1,4 +1,4 @@
-/** A target that never comes back from some inputs, for the test of the watch over threads. */
+/** A target that loops forever on some inputs, for testing the hang detection. */
 import type { Target } from "./target.ts";
 
 export function makeTargets(): Promise<Target[]> {

@@ -1,7 +1,7 @@
 import type { SeededRandom } from "@quorate/wire/random";
 import type { Span } from "./amplifiers.ts";
-import { repeated } from "./amplifiers.ts";
-import { joined, replaced } from "./mutations.ts";
+import { repeatToSize } from "./amplifiers.ts";
+import { concatBytes, spliceBytes } from "./mutations.ts";
 import type { Amplifier, Mutation } from "./target.ts";
 
 const TEXT = new TextEncoder();
@@ -14,10 +14,10 @@ const HOSTILE_HEX: readonly string[] = [
   // NaN, infinity, -0, 0.5, 1e308, 2^53 - 1 and 2^53 + 2 as a double
   "cb7ff8000000000000 cb7ff0000000000000 cb8000000000000000 cb3fe0000000000000",
   "cb7fe1ccf385ebc8a0 cb433fffffffffffff cb4340000000000001 ca7fc00000 ca80000000",
-  // lengths that lie: bin, text, array and map
+  // false lengths: bin, text, array and map
   "c6ffffffff c5ffff c4ff dbffffffff db7fffffff daffff d9ff",
   "ddffffffff dd7fffffff dcffff dfffffffff deffff 9f 8f",
-  // text that is no UTF-8, a lone surrogate, a byte order mark, NUL
+  // invalid UTF-8, a lone surrogate, a byte order mark, NUL
   "a2c328 a3eda080 a3efbbbf a100 a4f0288cbc",
   // extensions: a record definition of msgpackr, a timestamp, others
   "d47241 d6ff00000000 c70c7200 d40000 c9ffffffff00",
@@ -27,24 +27,24 @@ const HOSTILE_HEX: readonly string[] = [
 const HOSTILE_VALUES: readonly Uint8Array[] = [
   ...HOSTILE_HEX.map((hex) => new Uint8Array(Buffer.from(hex, "hex"))),
   new Uint8Array(24).fill(0x91),
-  joined([new Uint8Array(24).fill(0x81), TEXT.encode("\u00a1a")]),
-  mapOf("__proto__"),
-  mapOf("constructor"),
-  textOf("n1"),
-  textOf("x".repeat(64)),
-  textOf("x".repeat(65)),
-  textOf("127.0.0.1:7001"),
-  textOf("[::1]:0"),
-  textOf("\u{1f600}".repeat(300)),
-  joined([Uint8Array.of(0xc5, 0x10, 0x01), new Uint8Array(4097)]),
+  concatBytes([new Uint8Array(24).fill(0x81), TEXT.encode("\u00a1a")]),
+  encodeNestedMap("__proto__"),
+  encodeNestedMap("constructor"),
+  encodeString("n1"),
+  encodeString("x".repeat(64)),
+  encodeString("x".repeat(65)),
+  encodeString("127.0.0.1:7001"),
+  encodeString("[::1]:0"),
+  encodeString("\u{1f600}".repeat(300)),
+  concatBytes([Uint8Array.of(0xc5, 0x10, 0x01), new Uint8Array(4097)]),
 ];
 
-/** Changes of a body that keep it MessagePack, or nearly so. */
+/** Mutations that keep a body valid MessagePack, or nearly so. */
 export const MESSAGE_PACK_MUTATIONS: readonly Mutation[] = [
-  (body, dice) => replaceValue(body, dice, dice.pick(HOSTILE_VALUES)),
-  (body, dice) => replaceValue(body, dice, dice.pick(HOSTILE_VALUES)),
-  (body, dice, other) => replaceValue(body, dice, valueOf(other, dice)),
-  (body, dice) => replaceValue(body, dice, valueOf(body, dice)),
+  (body, random) => replaceValue(body, random, random.pick(HOSTILE_VALUES)),
+  (body, random) => replaceValue(body, random, random.pick(HOSTILE_VALUES)),
+  (body, random, other) => replaceValue(body, random, pickValue(other, random)),
+  (body, random) => replaceValue(body, random, pickValue(body, random)),
   appendValue,
   dropLastValue,
   changeType,
@@ -52,42 +52,46 @@ export const MESSAGE_PACK_MUTATIONS: readonly Mutation[] = [
 
 /** A value becomes a long array of itself or of a tiny value, or a deeply nested one. */
 export const MESSAGE_PACK_AMPLIFIERS: readonly Amplifier[] = [
-  (body, dice, bytes) => {
-    const spans = spansOf(body);
+  (body, random, bytes) => {
+    const spans = valueSpans(body);
     if (spans.length === 0) return body;
-    const { at, end } = dice.pick(spans);
+    const { at, end } = random.pick(spans);
     // The value after the head of a short array is its first element.
     const first = spans.find((span) => span.at === at + 1) ?? { at, end };
-    const tiny = Uint8Array.of(dice.pick([0, 0x80, 0x90, 0xa0]));
-    const element = dice.chance(0.7) ? body.subarray(first.at, first.end) : tiny;
-    const elements = repeated(element, bytes);
+    const tiny = Uint8Array.of(random.pick([0, 0x80, 0x90, 0xa0]));
+    const element = random.chance(0.7) ? body.subarray(first.at, first.end) : tiny;
+    const elements = repeatToSize(element, bytes);
     const head = Buffer.of(0xdd, 0, 0, 0, 0);
     head.writeUInt32BE(elements.length / element.length, 1);
-    return replaced(body, { at, removed: end - at, piece: joined([head, elements]) });
+    return spliceBytes(body, { at, removed: end - at, piece: concatBytes([head, elements]) });
   },
-  (body, dice, bytes) =>
-    replaceValue(body, dice, joined([repeated(Uint8Array.of(0x91), bytes), valueOf(body, dice)])),
+  (body, random, bytes) =>
+    replaceValue(
+      body,
+      random,
+      concatBytes([repeatToSize(Uint8Array.of(0x91), bytes), pickValue(body, random)]),
+    ),
 ];
 
-function replaceValue(body: Uint8Array, dice: SeededRandom, piece: Uint8Array): Uint8Array {
-  const spans = spansOf(body);
+function replaceValue(body: Uint8Array, random: SeededRandom, piece: Uint8Array): Uint8Array {
+  const spans = valueSpans(body);
   if (spans.length === 0) return body;
-  const { at, end } = dice.pick(spans);
-  return replaced(body, { at, removed: end - at, piece });
+  const { at, end } = random.pick(spans);
+  return spliceBytes(body, { at, removed: end - at, piece });
 }
 
-function valueOf(body: Uint8Array, dice: SeededRandom): Uint8Array {
-  const spans = spansOf(body);
+function pickValue(body: Uint8Array, random: SeededRandom): Uint8Array {
+  const spans = valueSpans(body);
   if (spans.length === 0) return Uint8Array.of(0xc0);
-  const { at, end } = dice.pick(spans);
+  const { at, end } = random.pick(spans);
   return body.slice(at, end);
 }
 
 /** One more field: a message of a later version. */
-function appendValue(body: Uint8Array, dice: SeededRandom): Uint8Array {
+function appendValue(body: Uint8Array, random: SeededRandom): Uint8Array {
   const count = shortArrayCount(body);
   if (count === null || count === 15) return body;
-  const bytes = joined([body, dice.pick(HOSTILE_VALUES)]);
+  const bytes = concatBytes([body, random.pick(HOSTILE_VALUES)]);
   bytes[0] = 0x90 | (count + 1);
   return bytes;
 }
@@ -96,7 +100,7 @@ function appendValue(body: Uint8Array, dice: SeededRandom): Uint8Array {
 function dropLastValue(body: Uint8Array): Uint8Array {
   const count = shortArrayCount(body);
   if (count === null || count === 0) return body;
-  const last = spansOf(body)
+  const last = valueSpans(body)
     .filter(({ end }) => end === body.length)
     .findLast(({ at }) => at > 0);
   if (last === undefined) return body;
@@ -106,10 +110,10 @@ function dropLastValue(body: Uint8Array): Uint8Array {
 }
 
 /** The same fields under another type code. */
-function changeType(body: Uint8Array, dice: SeededRandom): Uint8Array {
+function changeType(body: Uint8Array, random: SeededRandom): Uint8Array {
   if (shortArrayCount(body) === null || body.length < 2) return body;
   const bytes = body.slice();
-  bytes[1] = dice.below(0x50);
+  bytes[1] = random.below(0x50);
   return bytes;
 }
 
@@ -118,7 +122,7 @@ function shortArrayCount(body: Uint8Array): number | null {
   return format !== undefined && format >= 0x90 && format < 0xa0 ? format & 0x0f : null;
 }
 
-/** The element of the outermost array. */
+/** The span of the outermost array's element at `position`. */
 function spanAtTop(body: Uint8Array, position: number): Span | null {
   let at = 1;
   for (let element = 0; element <= position; element++) {
@@ -131,26 +135,29 @@ function spanAtTop(body: Uint8Array, position: number): Span | null {
 }
 
 /** All values of a body, as far as it can be read; outer ones first. */
-function spansOf(body: Uint8Array): Span[] {
+function valueSpans(body: Uint8Array): Span[] {
   const spans: Span[] = [];
   skip(body, 0, spans);
   return spans;
 }
 
-/** The offset after the value at `at`, or null where it cannot be read; collects what it passes. */
+/**
+ * The offset after the value at `at`, or null if it cannot be parsed. Adds the value and its nested
+ * values to `spans`.
+ */
 function skip(body: Uint8Array, at: number, spans: Span[], depth = 0): number | null {
   const format = body[at];
   if (format === undefined || depth > 40 || spans.length > 2000) return null;
-  const own = spans.length;
+  const spanIndex = spans.length;
   spans.push({ at, end: body.length });
   const { bytes, values } = sizeOf(body, at, format);
   let end: number | null = at + bytes;
   for (let left = values; left > 0 && end !== null; left--) end = skip(body, end, spans, depth + 1);
   if (end === null || end > body.length) {
-    spans.splice(own, 1);
+    spans.splice(spanIndex, 1);
     return null;
   }
-  spans[own] = { at, end };
+  spans[spanIndex] = { at, end };
   return end;
 }
 
@@ -168,7 +175,10 @@ function sizeOf(body: Uint8Array, at: number, format: number): { bytes: number; 
   return { bytes: 1 + lengthBytes + fixedBytes + length, values: 0 };
 }
 
-/** By format: bytes of the length, bytes beside it, values for each of it. */
+/**
+ * By format byte: the size of the length field, the number of fixed bytes, and the number of nested
+ * values per unit of length.
+ */
 const LONG_FORMATS: ReadonlyMap<number, readonly [number, number, number]> = new Map([
   [0xc4, [1, 0, 0]],
   [0xc5, [2, 0, 0]],
@@ -200,17 +210,17 @@ function numberAt(body: Uint8Array, at: number, width: number): number {
   return number;
 }
 
-function textOf(text: string): Uint8Array {
+function encodeString(text: string): Uint8Array {
   const bytes = TEXT.encode(text);
-  return joined([Uint8Array.of(0xda, bytes.length >> 8, bytes.length & 0xff), bytes]);
+  return concatBytes([Uint8Array.of(0xda, bytes.length >> 8, bytes.length & 0xff), bytes]);
 }
 
-function mapOf(key: string): Uint8Array {
-  return joined([
+function encodeNestedMap(key: string): Uint8Array {
+  return concatBytes([
     Uint8Array.of(0x81),
-    textOf(key),
+    encodeString(key),
     Uint8Array.of(0x81),
-    textOf(key),
+    encodeString(key),
     Uint8Array.of(1),
   ]);
 }

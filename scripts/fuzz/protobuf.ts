@@ -1,7 +1,7 @@
 /* Mutations of a protobuf message that keep the lengths of the enclosing messages right. */
 import type { SeededRandom } from "@quorate/wire/random";
-import { repeated } from "./amplifiers.ts";
-import { joined } from "./mutations.ts";
+import { repeatToSize } from "./amplifiers.ts";
+import { concatBytes } from "./mutations.ts";
 import type { Amplifier, Mutation } from "./target.ts";
 
 interface Field {
@@ -20,48 +20,53 @@ const HOSTILE_VARINTS = ["00", "7f", "ffffffff0f", "ffffffffffffffff7f", "ffffff
   .map((hex) => Buffer.from(hex, "hex"));
 
 export const PROTOBUF_MUTATIONS: readonly Mutation[] = [
-  (message, dice) => changeField(message, dice, () => NOTHING),
-  (message, dice) => changeField(message, dice, ({ bytes }) => joined([bytes, bytes])),
-  (message, dice, other) => changeField(message, dice, ({ tag }) => withContent(tag, other)),
+  (message, random) => changeField(message, random, () => NOTHING),
+  (message, random) => changeField(message, random, ({ bytes }) => concatBytes([bytes, bytes])),
+  (message, random, other) => changeField(message, random, ({ tag }) => withContent(tag, other)),
   // A number, or a length that is wrong.
-  (message, dice) =>
-    changeField(message, dice, ({ tag, content }) =>
-      joined([tag, dice.pick(HOSTILE_VARINTS), content ?? NOTHING]),
+  (message, random) =>
+    changeField(message, random, ({ tag, content }) =>
+      concatBytes([tag, random.pick(HOSTILE_VARINTS), content ?? NOTHING]),
     ),
   // Another field number, or another wire type.
-  (message, dice) =>
-    changeField(message, dice, ({ tag, bytes }) =>
-      joined([varint(dice.below(128)), bytes.subarray(tag.length)]),
+  (message, random) =>
+    changeField(message, random, ({ tag, bytes }) =>
+      concatBytes([varint(random.below(128)), bytes.subarray(tag.length)]),
     ),
 ];
 
 export const PROTOBUF_AMPLIFIERS: readonly Amplifier[] = [
-  (message, dice, bytes) => changeField(message, dice, (field) => repeated(field.bytes, bytes)),
-  (message, dice, bytes) =>
-    changeField(message, dice, (field) => {
+  (message, random, bytes) =>
+    changeField(message, random, (field) => repeatToSize(field.bytes, bytes)),
+  (message, random, bytes) =>
+    changeField(message, random, (field) => {
       const smallest = field.content === null ? field.bytes : withContent(field.tag, NOTHING);
-      return repeated(smallest, bytes);
+      return repeatToSize(smallest, bytes);
     }),
-  (message, dice, bytes) => changeField(message, dice, (field) => nested(field, dice, bytes)),
+  (message, random, bytes) =>
+    changeField(message, random, (field) => nestField(field, random, bytes)),
   // The start of a group, which a decoder skips by recursion.
-  (message, dice, bytes) => changeField(message, dice, () => repeated(Uint8Array.of(0x7b), bytes)),
+  (message, random, bytes) =>
+    changeField(message, random, () => repeatToSize(Uint8Array.of(0x7b), bytes)),
 ];
 
 /** Replaces one field, at any depth. */
-function changeField(message: Uint8Array, dice: SeededRandom, change: Change): Uint8Array {
-  const fields = fieldsOf(message);
+function changeField(message: Uint8Array, random: SeededRandom, change: Change): Uint8Array {
+  const fields = parseFields(message);
   if (fields.length === 0) return message;
-  const chosen = dice.pick(fields);
+  const chosen = random.pick(fields);
   const { tag, content } = chosen;
-  const descends = content !== null && fieldsOf(content).length > 0 && dice.chance(0.5);
-  const changed = descends ? withContent(tag, changeField(content, dice, change)) : change(chosen);
-  return joined(fields.map((field) => (field === chosen ? changed : field.bytes)));
+  const descends = content !== null && parseFields(content).length > 0 && random.chance(0.5);
+  const changed = descends
+    ? withContent(tag, changeField(content, random, change))
+    : change(chosen);
+  return concatBytes(fields.map((field) => (field === chosen ? changed : field.bytes)));
 }
 
 /** Wraps a field in its own tag and one of its children's, in turn, as in a transaction in a transaction. */
-function nested(field: Field, dice: SeededRandom, bytes: number): Uint8Array {
-  const children = fieldsOf(field.content ?? NOTHING);
-  const tags = [children.length === 0 ? field.tag : dice.pick(children).tag, field.tag];
+function nestField(field: Field, random: SeededRandom, bytes: number): Uint8Array {
+  const children = parseFields(field.content ?? NOTHING);
+  const tags = [children.length === 0 ? field.tag : random.pick(children).tag, field.tag];
   const parts = [field.bytes];
   for (let length = field.bytes.length; length < bytes;) {
     for (const tag of tags) {
@@ -70,11 +75,11 @@ function nested(field: Field, dice: SeededRandom, bytes: number): Uint8Array {
       length += head.length;
     }
   }
-  return joined(parts.toReversed());
+  return concatBytes(parts.toReversed());
 }
 
 /** Empty unless all of `message` is fields of the two wire types that etcd uses. */
-function fieldsOf(message: Uint8Array): Field[] {
+function parseFields(message: Uint8Array): Field[] {
   const fields: Field[] = [];
   for (let at = 0; at < message.length;) {
     const tag = varintAt(message, at);
@@ -93,7 +98,7 @@ function fieldsOf(message: Uint8Array): Field[] {
 }
 
 function withContent(tag: Uint8Array, content: Uint8Array): Uint8Array {
-  return joined([tag, varint(content.length), content]);
+  return concatBytes([tag, varint(content.length), content]);
 }
 
 function varintAt(bytes: Uint8Array, start: number): { value: number; end: number } {

@@ -5,22 +5,22 @@ import { readFileSync, readdirSync } from "node:fs";
 import type { CreateCore } from "../../packages/node/src/driver/raft-driver.ts";
 import { RaftCore } from "../../packages/node/src/raft/index.ts";
 
-/** What nodes of simulated clusters said to each other. */
+/** The messages that the nodes of a simulated cluster exchanged. */
 export interface Recording {
   /** Frames in the order in which they were sent. */
   readonly frames: readonly Uint8Array[];
-  /** What one server was told, in order. */
+  /** The messages that one server received, in order. */
   readonly received: readonly { readonly from: NodeId; readonly frame: Uint8Array }[];
 }
 
 const SEEDS = [2, 5, 11] as const;
 const FRAMES_MAX = 600;
 const RECEIVED_MAX = 400;
-/** Of one type of message so many are enough. */
-const OF_A_TYPE_MAX = 12;
+/** The maximum number of frames kept for each message type. */
+const FRAMES_PER_TYPE_MAX = 12;
 const FRAME_MAX_BYTES = 8 * 1024;
 
-/** Records clusters of three. */
+/** Simulates three-node clusters, and records their messages. */
 export async function record(): Promise<Recording[]> {
   const recordings: Recording[] = [];
   for (const seed of SEEDS) recordings.push(await recordSeed(seed));
@@ -33,9 +33,9 @@ async function recordSeed(seed: number): Promise<Recording> {
   class RecordingCore extends RaftCore {
     readonly #isFirst: boolean;
 
-    constructor(...given: ConstructorParameters<typeof RaftCore>) {
-      super(...given);
-      this.#isFirst = given[0].nodeId === "n1";
+    constructor(...args: ConstructorParameters<typeof RaftCore>) {
+      super(...args);
+      this.#isFirst = args[0].nodeId === "n1";
     }
 
     override receive(from: NodeId, message: RaftMessage): void {
@@ -46,7 +46,7 @@ async function recordSeed(seed: number): Promise<Recording> {
     }
   }
   const overrides = { sizes: { nodes: 3, "safety-ms": 1500 } };
-  const createCore: CreateCore = (...given) => new RecordingCore(...given);
+  const createCore: CreateCore = (...args) => new RecordingCore(...args);
   await simulate(seed, { overrides, parts: { createCore } });
   return { frames: frames.filter(({ length }) => length <= FRAME_MAX_BYTES), received };
 }
@@ -58,7 +58,7 @@ export function pickByType(frames: readonly Uint8Array[]): Uint8Array[] {
     const { type } = decodeBody(bodyOf(frame));
     const count = counts.get(type) ?? 0;
     counts.set(type, count + 1);
-    return count < OF_A_TYPE_MAX;
+    return count < FRAMES_PER_TYPE_MAX;
   });
 }
 
@@ -68,10 +68,10 @@ export function bodyOf(frame: Uint8Array): Uint8Array {
 
 const VECTORS = new URL("../../packages/wire/test/vectors/v1/", import.meta.url);
 
-/** The golden frames of the protocol, by the file that they stand in. */
+/** The protocol's golden frames from `file`, or by default from all files of message vectors. */
 export function goldenFrames(file?: string): Uint8Array[] {
   return readdirSync(VECTORS)
-    .filter((name) => (file === undefined ? isOfMessages(name) : name === file))
+    .filter((name) => (file === undefined ? isMessageVectorFile(name) : name === file))
     .flatMap((name) => {
       const text = readFileSync(new URL(name, VECTORS), "utf8");
       const vectors = JSON.parse(text) as readonly { readonly frame: string }[];
@@ -79,7 +79,7 @@ export function goldenFrames(file?: string): Uint8Array[] {
     });
 }
 
-function isOfMessages(name: string): boolean {
+function isMessageVectorFile(name: string): boolean {
   return name !== "entries.json" && name !== "configurations.json";
 }
 

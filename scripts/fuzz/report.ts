@@ -2,18 +2,18 @@ import { formatInput } from "./input-text.ts";
 import type { FuzzRun } from "./fuzz-run.ts";
 import type { Finding } from "./target.ts";
 
-/** What a report tells beside the figures. */
+/** The information in a report apart from the statistics. */
 export interface ReportContext {
   readonly seed: string;
   readonly workers: number;
   readonly isInterrupted: boolean;
-  /** Targets that did nothing: the run proves nothing of them. */
+  /** Targets that accepted no input, so the run proves nothing about them. */
   readonly idle: readonly string[];
 }
 
 export function summaryLine(run: FuzzRun, limitMs: number): string {
   const figures = [...run.figures().values()];
-  const executions = figures.reduce((sum, own) => sum + own.executions, 0);
+  const executions = figures.reduce((sum, stats) => sum + stats.executions, 0);
   const leftS = Math.max(0, (limitMs - run.elapsedMs) / 1000);
   return [
     `${executions} inputs`,
@@ -24,7 +24,7 @@ export function summaryLine(run: FuzzRun, limitMs: number): string {
   ].join(" · ");
 }
 
-/** A finding for people: what broke, the input, and the one command that shows it again. */
+/** Formats a finding: the failure, the input, and the command that reproduces it. */
 export function describeFinding({ target, seed, what, stack, input }: Finding): string {
   const hex = formatInput(input);
   return [

@@ -42,60 +42,61 @@ const HOSTILE_JSON = [
 
 const NAMES = ["__proto__", "constructor", "toString", "", "a", "history", "op", "name"] as const;
 
-/** Changes of a JSON text that keep it JSON, or break it as people and bad writers do. */
+/** Mutations that keep a text valid JSON, or break it as people and buggy programs do. */
 export const JSON_MUTATIONS: readonly Mutation[] = [changeJson, changeJson, changeJson, breakText];
 
-function changeJson(input: Uint8Array, dice: SeededRandom, other: Uint8Array): Uint8Array {
+function changeJson(input: Uint8Array, random: SeededRandom, other: Uint8Array): Uint8Array {
   const lines = DECODER.decode(input).split("\n");
-  const at = dice.below(lines.length);
+  const at = random.below(lines.length);
   const line = lines[at] ?? "";
-  lines[at] = changedLine(line, dice, DECODER.decode(other).split("\n")[0] ?? "");
-  if (dice.chance(0.1)) lines.push(dice.pick(lines));
-  if (dice.chance(0.1)) lines.splice(dice.below(lines.length), 1);
+  lines[at] = mutateLine(line, random, DECODER.decode(other).split("\n")[0] ?? "");
+  if (random.chance(0.1)) lines.push(random.pick(lines));
+  if (random.chance(0.1)) lines.splice(random.below(lines.length), 1);
   return ENCODER.encode(lines.join("\n"));
 }
 
-function changedLine(line: string, dice: SeededRandom, other: string): string {
-  // The hostile value stands in as a marker: not every one of them is a value of JavaScript.
-  const marker = `@${dice.below(2 ** 32)}`;
+function mutateLine(line: string, random: SeededRandom, other: string): string {
+  // A marker stands in for the hostile value until after serialization, because JavaScript cannot
+  // represent all of them.
+  const marker = `@${random.below(2 ** 32)}`;
   try {
-    const changed = changedValue(parseShallowJson(line), dice, marker);
-    return JSON.stringify(changed).replace(JSON.stringify(marker), () => dice.pick(HOSTILE_JSON));
+    const changed = mutateValue(parseShallowJson(line), random, marker);
+    return JSON.stringify(changed).replace(JSON.stringify(marker), () => random.pick(HOSTILE_JSON));
   } catch {
     // The line is not JSON, or is nested too deeply.
-    return dice.chance(0.5) ? other : dice.pick(HOSTILE_JSON);
+    return random.chance(0.5) ? other : random.pick(HOSTILE_JSON);
   }
 }
 
-function changedValue(value: unknown, dice: SeededRandom, marker: string): unknown {
-  if (typeof value !== "object" || value === null || dice.chance(0.15)) return marker;
-  if (Array.isArray(value)) return changedList(value as unknown[], dice, marker);
+function mutateValue(value: unknown, random: SeededRandom, marker: string): unknown {
+  if (typeof value !== "object" || value === null || random.chance(0.15)) return marker;
+  if (Array.isArray(value)) return mutateList(value as unknown[], random, marker);
   const entries = Object.entries(value);
-  if (entries.length === 0 || dice.chance(0.1)) entries.push([dice.pick(NAMES), marker]);
-  const at = dice.below(entries.length);
+  if (entries.length === 0 || random.chance(0.1)) entries.push([random.pick(NAMES), marker]);
+  const at = random.below(entries.length);
   const entry = entries[at];
-  const act = dice.below(8);
-  if (entry === undefined || act === 0) entries.splice(at, 1);
-  else if (act === 1) entry[0] = dice.pick(NAMES);
-  else entry[1] = changedValue(entry[1], dice, marker);
+  const action = random.below(8);
+  if (entry === undefined || action === 0) entries.splice(at, 1);
+  else if (action === 1) entry[0] = random.pick(NAMES);
+  else entry[1] = mutateValue(entry[1], random, marker);
   return Object.fromEntries(entries);
 }
 
-function changedList(list: readonly unknown[], dice: SeededRandom, marker: string): unknown[] {
+function mutateList(list: readonly unknown[], random: SeededRandom, marker: string): unknown[] {
   const copy = [...list];
   if (copy.length === 0) return [marker];
-  const at = dice.below(copy.length);
-  const act = dice.below(5);
-  if (act === 0) copy.splice(at, 1);
-  else if (act === 1) copy.push(copy[at]);
-  else copy[at] = changedValue(copy[at], dice, marker);
+  const at = random.below(copy.length);
+  const action = random.below(5);
+  if (action === 0) copy.splice(at, 1);
+  else if (action === 1) copy.push(copy[at]);
+  else copy[at] = mutateValue(copy[at], random, marker);
   return copy;
 }
 
-function breakText(input: Uint8Array, dice: SeededRandom): Uint8Array {
+function breakText(input: Uint8Array, random: SeededRandom): Uint8Array {
   const text = DECODER.decode(input);
-  const at = dice.below(text.length + 1);
-  const piece = dice.pick([
+  const at = random.below(text.length + 1);
+  const piece = random.pick([
     '"',
     "{",
     "}",
@@ -109,7 +110,7 @@ function breakText(input: Uint8Array, dice: SeededRandom): Uint8Array {
     "\ud800",
     "\n",
   ]);
-  return ENCODER.encode(text.slice(0, at) + piece + text.slice(at + dice.below(3)));
+  return ENCODER.encode(text.slice(0, at) + piece + text.slice(at + random.below(3)));
 }
 
 const HOSTILE_ARGUMENTS = [
@@ -184,13 +185,13 @@ export const ARGUMENT_SEPARATOR = "\u001f";
 /** Changes of a command line. */
 export const ARGUMENT_MUTATIONS: readonly Mutation[] = [changeArguments, changeArguments];
 
-function changeArguments(input: Uint8Array, dice: SeededRandom, other: Uint8Array): Uint8Array {
+function changeArguments(input: Uint8Array, random: SeededRandom, other: Uint8Array): Uint8Array {
   const args = DECODER.decode(input).split(ARGUMENT_SEPARATOR);
-  const theirs = DECODER.decode(other).split(ARGUMENT_SEPARATOR);
-  const at = dice.below(args.length + 1);
+  const otherArgs = DECODER.decode(other).split(ARGUMENT_SEPARATOR);
+  const at = random.below(args.length + 1);
   const argument = args[at] ?? "";
-  const piece = dice.pick(HOSTILE_ARGUMENTS);
-  switch (dice.below(6)) {
+  const piece = random.pick(HOSTILE_ARGUMENTS);
+  switch (random.below(6)) {
     case 0:
       args.splice(at, 0, piece);
       break;
@@ -201,13 +202,13 @@ function changeArguments(input: Uint8Array, dice: SeededRandom, other: Uint8Arra
       args.splice(at, 1, piece);
       break;
     case 3:
-      args.splice(at, 0, dice.pick(theirs));
+      args.splice(at, 0, random.pick(otherArgs));
       break;
     case 4:
       args.splice(at, 1, `${argument}=${piece}`);
       break;
     default:
-      args.splice(at, 0, ...dice.shuffle(args));
+      args.splice(at, 0, ...random.shuffle(args));
   }
   return ENCODER.encode(args.slice(0, 40).join(ARGUMENT_SEPARATOR));
 }

@@ -7,9 +7,12 @@ import { describeFinding } from "./report.ts";
 import { makeTargets } from "./targets/index.ts";
 import { FUZZ_VECTORS } from "./vectors.ts";
 
-/** Changed ones, the same in every run: `npm run prove -- fuzz` tries new ones. */
+/**
+ * The number of mutated inputs, which are the same in every run. `npm run prove -- fuzz` tries new
+ * ones.
+ */
 const INPUTS = 50;
-/** One that makes a database takes as long as hundreds of others. */
+/** An input that creates a database takes as long as hundreds of others. */
 const DATABASE_INPUTS = 4;
 
 const targets = await makeTargets([]);
@@ -27,8 +30,8 @@ for (const target of targets) {
   });
 }
 
-for (const { target: name, was, input } of FUZZ_VECTORS) {
-  test(`fuzz: target ${name} no longer has this bug: ${was}`, async () => {
+for (const { target: name, bug, input } of FUZZ_VECTORS) {
+  test(`fuzz: target ${name} no longer has this bug: ${bug}`, async () => {
     const target = targets.find((each) => each.name === name);
     assert.ok(target !== undefined);
     const bytes = parseInput(input);

@@ -1,22 +1,22 @@
-/** An input that once broke something. */
+/** An input that once caused a failure. */
 export interface FuzzVector {
   readonly target: string;
-  /** What it was. */
-  readonly was: string;
-  /** As a finding prints it. */
+  /** The bug that it exposed. */
+  readonly bug: string;
+  /** In the format that a finding prints. */
   readonly input: string;
 }
 
-/** Inputs that the fuzzer found, and that are tried again for ever. */
+/** Inputs that the fuzzer found, kept as regression tests. */
 export const FUZZ_VECTORS: readonly FuzzVector[] = [
   {
     target: "storage",
-    was: "a corrupted last log entry was silently dropped as compacted",
+    bug: "a corrupted last log entry was silently dropped as compacted",
     input: "0444f5b8d21c",
   },
   {
     target: "core",
-    was: "a follower accepted a second leader in the same term",
+    bug: "a follower accepted a second leader in the same term",
     input:
       "1200a0981403a26e3314000000c4940000008c8d314ab50000000000000015000000000000000301" +
       "020100000000000000000000056b65792d3063322d31392d2d2d2d2d2d2d2d2d2d2d2d2d2d2d2d2d" +
@@ -26,19 +26,19 @@ export const FUZZ_VECTORS: readonly FuzzVector[] = [
   },
   {
     target: "core",
-    was: "a server at the maximum term campaigned, and overflowed the term",
+    bug: "a server at the maximum term campaigned, and overflowed the term",
     input: "1100119610cb433fffffffffffffa26e320000c20807070708",
   },
   {
     target: "history",
-    was: "a timestamp of -0 changed when it was encoded",
+    bug: "a timestamp of -0 changed when it was encoded",
     input: Buffer.from(
       '{"client":"","call":-0,"return":6,"op":{"kind":"get","key":""},"outcome":"fail"}',
     ).toString("hex"),
   },
   {
     target: "snapshot-files",
-    was: "a partial snapshot with an invalid length was resumed",
+    bug: "a partial snapshot with an invalid length was resumed",
     input:
       "51727465536e6170000000019204cc650000000000000005000000000000010101010000000001f4" +
       "20663662383339363530366164326163333162666536643733666130313535653000000000000000" +
@@ -47,7 +47,7 @@ export const FUZZ_VECTORS: readonly FuzzVector[] = [
   },
   {
     target: "messages",
-    was: "-0 in an event did not survive a round trip",
+    bug: "-0 in an event did not survive a round trip",
     input:
       "9342009188a873657175656e636500a46b696e64ab766f74654772616e746564a873657665726974" +
       "79a4696e666fa47465726d00a677616c6c4d73cb0000000000000000ab6d6f6e6f746f6e69634d73" +
@@ -57,7 +57,7 @@ export const FUZZ_VECTORS: readonly FuzzVector[] = [
   },
   {
     target: "snapshots",
-    was: "a session that was active after the state's last command was left out of the next snapshot",
+    bug: "a session that was active after the state's last command was left out of the next snapshot",
     input:
       "514b565300000002000000196fcf525101000000000000000500000000000f424000000000000000" +
       "00000000531f808284030000000000000001000000000000ea60000000000000000400000000000f" +
@@ -74,19 +74,19 @@ export const FUZZ_VECTORS: readonly FuzzVector[] = [
   },
   {
     target: "messages",
-    was: "a packed record kept a revision of -0",
+    bug: "a packed record kept a revision of -0",
     input: "996000009000c000c404000000009c0102000000a26130010000cb800000000000000000c0",
   },
   {
     target: "etcd-grpc",
-    was: "a million empty compares in 2 kB of gzip were decoded",
+    bug: "a million empty compares in 2 kB of gzip were decoded",
     input:
       "gzip:1f8b08000000000002036366646060df26dfcdc100024ccc6f0f19f282180af9bfd9cd3a786" +
       "631318c8251300a46c1281805a360e0413adba100ae9b0d2d720c002acbe62dbc070000",
   },
   {
     target: "etcd-first-request",
-    was: "everything received so far was copied for each chunk",
+    bug: "everything received so far was copied for each chunk",
     input:
       "gzip:1f8b0800000000000203edc4b10d80200000305d49f881d9410857e8604280ff6f317cc1d00" +
       "e6dfd4d577ae66cb9de258618c6b73e0f00000000000000000000000000000000000000000000000" +
@@ -95,7 +95,7 @@ export const FUZZ_VECTORS: readonly FuzzVector[] = [
   },
   {
     target: "revocation-lists",
-    was: "spaces in a PEM block took quadratic time",
+    bug: "spaces in a PEM block took quadratic time",
     input:
       "gzip:1f8b0800000000000203edc8b10d80201000c0557e01121b0a5a9118134261c5fe93284e617" +
       "1575e4aafbd9dd78899b712f5ee6b520000000000000000000000000000000000000000000000000" +
@@ -105,7 +105,7 @@ export const FUZZ_VECTORS: readonly FuzzVector[] = [
   },
   {
     target: "node-config",
-    was: "an unterminated string took quadratic time",
+    bug: "an unterminated string took quadratic time",
     input:
       "gzip:1f8b0800000000000203edc2411100000c02a02ecb659395b7860f0efe02000000000000000" +
       "00000000000000000000000000000000000000000000000000000000000000000000000000000000" +
@@ -114,7 +114,7 @@ export const FUZZ_VECTORS: readonly FuzzVector[] = [
   },
   {
     target: "imports",
-    was: "an unterminated string took quadratic time",
+    bug: "an unterminated string took quadratic time",
     input:
       "gzip:1f8b0800000000000203edc2411100000c02a02ecb65939537837f0efe02000000000000000" +
       "00000000000000000000000000000000000000000000000000000000000000000000000000000000" +
@@ -125,12 +125,12 @@ export const FUZZ_VECTORS: readonly FuzzVector[] = [
   },
   {
     target: "imports",
-    was: "an object as Consul's flags caused a TypeError",
+    bug: "an object as Consul's flags caused a TypeError",
     input: "5b7b22666c616773223a7b22746f537472696e67223a317d2c2276616c7565223a22227d5d",
   },
   {
     target: "backups",
-    was: "a header of unclosed nested objects crashed JSON.parse",
+    bug: "a header of unclosed nested objects crashed JSON.parse",
     input:
       "gzip:1f8b0800000000000203edc3310dc0200004c0af156474c4012298ba340d9d70cec48a88bbe" +
       "4da377a7dfe37c995accc526e5555555555555555555555555555555555555555555555555555555" +

@@ -1,7 +1,7 @@
-/** Fuzzes beside the command, so that an input that never ends can be seen and ended. */
+/** Fuzzes on a worker thread, so that the main thread can detect and stop a hang. */
 import { parentPort, workerData } from "node:worker_threads";
 import { countAllocations } from "./allocations.ts";
-import type { TargetFigures } from "./fuzzer.ts";
+import type { TargetStats } from "./fuzzer.ts";
 import type { Finding } from "./target.ts";
 
 /** What a thread is asked to do. */
@@ -11,28 +11,30 @@ export interface FuzzJob {
   readonly targets: readonly string[] | null;
   /** Try only this input, or null. */
   readonly input: Uint8Array | null;
-  /** Where the targets are made. */
+  /** The URL of the module that exports `makeTargets`. */
   readonly targetsModule: string;
-  /** What it tries at the moment: u32 place of the target in the names,
-   *  u32 length, u32 how many there were, bytes. */
+  /**
+   * The input being tried: u32 index of the target in the list of names, u32 length, u32 number of
+   * inputs so far, bytes.
+   */
   readonly current: SharedArrayBuffer;
 }
 
-/** What a thread tells. */
+/** A message from a worker to the main thread. */
 export type FuzzReport =
   | { readonly kind: "targets"; readonly names: readonly string[] }
   | { readonly kind: "finding"; readonly finding: Finding }
-  | { readonly kind: "figures"; readonly figures: Readonly<Record<string, TargetFigures>> }
+  | { readonly kind: "figures"; readonly figures: Readonly<Record<string, TargetStats>> }
   | { readonly kind: "tried"; readonly broke: boolean };
 
-/** So long a target has its turn. */
+/** How long each target is fuzzed before the next one's turn. */
 const SLICE_MS = 40;
 
 const { seed, targets: wanted, input, targetsModule, current } = workerData as FuzzJob;
 const header = new Uint32Array(current, 0, 3);
 const bytes = new Uint8Array(current, header.byteLength);
 
-function tell(report: FuzzReport): void {
+function postReport(report: FuzzReport): void {
   parentPort?.postMessage(report);
 }
 
@@ -44,20 +46,20 @@ async function fuzz(): Promise<void> {
   const all = await makeTargets(wanted);
   countAllocations();
   const names = all.map(({ name }) => name);
-  tell({ kind: "targets", names });
-  const note = (name: string, tried: Uint8Array): void => {
+  postReport({ kind: "targets", names });
+  const publishInput = (name: string, tried: Uint8Array): void => {
     header[0] = names.indexOf(name);
     header[1] = tried.length;
     header[2] = (header[2] ?? 0) + 1;
     bytes.set(tried.subarray(0, bytes.length));
   };
   const chosen = all.filter(({ name }) => wanted === null || wanted.includes(name));
-  const fuzzers = chosen.map((target) => new Fuzzer(target, seed, note));
+  const fuzzers = chosen.map((target) => new Fuzzer(target, seed, publishInput));
   if (input !== null) {
     for (const fuzzer of fuzzers) {
       const finding = await fuzzer.tryOne(input);
-      if (finding !== null) tell({ kind: "finding", finding });
-      tell({ kind: "tried", broke: finding !== null });
+      if (finding !== null) postReport({ kind: "finding", finding });
+      postReport({ kind: "tried", broke: finding !== null });
     }
     return;
   }
@@ -65,10 +67,10 @@ async function fuzz(): Promise<void> {
     for (const fuzzer of fuzzers) {
       if (fuzzer.isExhausted) continue;
       const finding = await fuzzer.run(SLICE_MS);
-      if (finding !== null) tell({ kind: "finding", finding });
+      if (finding !== null) postReport({ kind: "finding", finding });
     }
-    const figures = fuzzers.map(({ target, figures: own }) => [target.name, own] as const);
-    tell({ kind: "figures", figures: Object.fromEntries(figures) });
+    const figures = fuzzers.map(({ target, figures: stats }) => [target.name, stats] as const);
+    postReport({ kind: "figures", figures: Object.fromEntries(figures) });
     if (fuzzers.every(({ isExhausted }) => isExhausted)) return;
   }
 }

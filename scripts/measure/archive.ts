@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { whenThisProcessEnds } from "@quorate/testkit/own-end";
+import { onProcessExit } from "@quorate/testkit/process-exit";
 import { memoryBytes, processorUs } from "../bench/costs.ts";
 import { median } from "../bench/report.ts";
 import { Archiver } from "./archiver.ts";
@@ -70,13 +70,17 @@ function startArchiver({ endpoints }: SteadyNodes, target: string): Archiver {
 
 /** Waits until the archive has every write so far. */
 async function catchUp({ client }: SteadyNodes, archiver: Archiver): Promise<void> {
-  await archiver.reach((await client.put("last", "")).revision);
+  await archiver.waitForRevision((await client.put("last", "")).revision);
 }
 
-/** Overwrites keys while `goesOn` holds. It is asked before each put. */
-async function overwrite(nodes: SteadyNodes, keys: number, goesOn: () => boolean): Promise<void> {
+/** Overwrites keys while `shouldContinue` returns true. It is called before each put. */
+async function overwrite(
+  nodes: SteadyNodes,
+  keys: number,
+  shouldContinue: () => boolean,
+): Promise<void> {
   const write = async (): Promise<void> => {
-    while (goesOn()) await overwriteSomeKey(nodes.client, keys);
+    while (shouldContinue()) await overwriteSomeKey(nodes.client, keys);
   };
   await Promise.all(Array.from({ length: writers }, write));
 }
@@ -127,53 +131,53 @@ async function measureRound(
     await sleep(1000 * seconds);
     return (1000 * (countPuts() - first)) / (performance.now() - beganMs);
   };
-  let [alone, archived, cpuUs, lag] = [0, 0, 0, 0];
+  let [baselineRate, archivingRate, cpuUs, lag] = [0, 0, 0, 0];
   for (let pair = 0; pair < pairs; pair += 1) {
     await catchUp(nodes, archiver);
     // A segment was just written. Windows that all began now would contain too few of them.
     await sleep((1000 * (pair + 0.5)) / pairs);
     const beforeUs = processorUs(archiver.pid);
-    archived += (await rate()) / pairs;
+    archivingRate += (await rate()) / pairs;
     cpuUs += processorUs(archiver.pid) - beforeUs;
     lag = Math.max(lag, await archiver.metric("lag_seconds"));
     // This window comes second, so that nodes that are still warming up do not favour the archiver.
     archiver.signal("SIGSTOP");
-    alone += (await rate()) / pairs;
+    baselineRate += (await rate()) / pairs;
     archiver.signal("SIGCONT");
   }
   printFigure(
     "puts a second",
-    `${Math.round(archived)} with the archiver, ${Math.round(alone)} without`,
+    `${Math.round(archivingRate)} with the archiver, ${Math.round(baselineRate)} without`,
   );
   const work = [
     `${Math.round(cpuUs / pairs / seconds / 10_000)} % of a core`,
-    `peak ${peakOf(archiver)}`,
+    `peak ${formatPeakMemory(archiver)}`,
     `lag up to ${lag.toFixed(1)} s`,
     `full backups so far: ${await archiver.metric("full_backups_total")}`,
   ];
   printFigure("the archiver", work.join("; "));
-  return archived / alone;
+  return archivingRate / baselineRate;
 }
 
-function peakOf({ pid }: Archiver): string {
+function formatPeakMemory({ pid }: Archiver): string {
   return `${Math.round(memoryBytes(pid, "VmHWM") / 2 ** 20)} MiB`;
 }
 
 async function measureWriters(nodes: SteadyNodes, keys: number, target: string): Promise<void> {
   await using archiver = startArchiver(nodes, target);
   await catchUp(nodes, archiver);
-  printFigure("the archiver", `peak ${peakOf(archiver)} after its first full backup`);
+  printFigure("the archiver", `peak ${formatPeakMemory(archiver)} after its first full backup`);
   const shares: number[] = [];
   let puts = 0;
   const measure = async (): Promise<void> => {
     await sleep(1000 * seconds * WARM_UP_WINDOWS);
     while (shares.length < rounds) shares.push(await measureRound(nodes, archiver, () => puts));
   };
-  const goesOn = (): boolean => {
+  const shouldContinue = (): boolean => {
     puts += 1;
     return shares.length < rounds;
   };
-  await Promise.all([measure(), overwrite(nodes, keys, goesOn)]);
+  await Promise.all([measure(), overwrite(nodes, keys, shouldContinue)]);
   const percents = shares.toSorted((a, b) => a - b).map((share) => Math.round(100 * share));
   printFigure("the writers' share of their rate", `${percents.join(", ")} %`);
 }
@@ -195,7 +199,7 @@ async function measureStore(keys: number, target: string): Promise<string> {
 async function main(): Promise<void> {
   const root = values.target ?? mkdtempSync(join(tmpdir(), "quorate-measure-archive-"));
   if (values.target === undefined) {
-    whenThisProcessEnds(() => rmSync(root, { recursive: true, force: true, maxRetries: 5 }));
+    onProcessExit(() => rmSync(root, { recursive: true, force: true, maxRetries: 5 }));
   }
   const restoreChanges = async (changes: number): Promise<number> => {
     const target = `${root}/changes-${changes}`;

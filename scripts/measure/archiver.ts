@@ -1,8 +1,8 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
-import { whenThisProcessEnds } from "@quorate/testkit/own-end";
-import { until } from "../etcd/stage.ts";
+import { onProcessExit } from "@quorate/testkit/process-exit";
+import { until } from "../etcd/testbed.ts";
 
 const PROGRAM = join(import.meta.dirname, "../../node_modules/.bin/quorate");
 
@@ -11,7 +11,7 @@ export class Archiver {
   readonly #process: ChildProcess;
   readonly #exited: Promise<unknown>;
   readonly #metricsPort: number;
-  readonly #forget: () => void;
+  readonly #removeExitHook: () => void;
 
   constructor(endpoints: readonly string[], target: string, metricsPort: number) {
     const flags = ["-q", `--endpoints=${endpoints.join()}`, `--http-listen=${metricsPort}`];
@@ -20,7 +20,7 @@ export class Archiver {
     });
     this.#exited = once(this.#process, "exit");
     this.#metricsPort = metricsPort;
-    this.#forget = whenThisProcessEnds(() => this.signal("SIGKILL"));
+    this.#removeExitHook = onProcessExit(() => this.signal("SIGKILL"));
   }
 
   get pid(): number {
@@ -37,7 +37,7 @@ export class Archiver {
   }
 
   /** Waits until the archive has a full backup and can restore `revision`. */
-  async reach(revision: number): Promise<void> {
+  async waitForRevision(revision: number): Promise<void> {
     await until(
       `the archive has revision ${revision}`,
       async () =>
@@ -49,6 +49,6 @@ export class Archiver {
   async [Symbol.asyncDispose](): Promise<void> {
     this.signal("SIGKILL");
     await this.#exited;
-    this.#forget();
+    this.#removeExitHook();
   }
 }

@@ -11,7 +11,7 @@ import { processorUs } from "../bench/costs.ts";
 import { fill, hashOfKeys, overwriteSomeKey } from "./filled-store.ts";
 import { load } from "./load.ts";
 import { LocalNodes } from "./local-nodes.ts";
-import { printFigure, timesOf } from "./print.ts";
+import { printFigure, formatLatencies } from "./print.ts";
 
 const USAGE = `Usage: node --conditions=@quorate/source scripts/measure/backup.ts [options]
 
@@ -26,7 +26,7 @@ of puts during \`quorate snapshot save\` with the rate just before and after it.
 is then restored, and must have the keys that the cluster had at its revision. Needs Linux, and
 \`npm run build\` first.`;
 
-const ALONE_SECONDS = 3;
+const BASELINE_SECONDS = 3;
 
 /** Returns the writers' rate during a backup, as a share of their rate without one. */
 async function measureRound(
@@ -35,7 +35,7 @@ async function measureRound(
   { keys, writers }: { readonly keys: number; readonly writers: number },
 ): Promise<number> {
   const put = (): Promise<unknown> => overwriteSomeKey(nodes.client, keys);
-  const before = await load(put, writers, ALONE_SECONDS);
+  const before = await load(put, writers, BASELINE_SECONDS);
   const beganMs = performance.now();
   let isSaved = false;
   const during: number[] = [];
@@ -46,17 +46,20 @@ async function measureRound(
       during.push(performance.now() - sentMs);
     }
   };
-  const saving = nodes.runBeside("snapshot", "save", file).finally(() => {
+  const saving = nodes.runAsync("snapshot", "save", file).finally(() => {
     isSaved = true;
   });
   await Promise.all([saving, ...Array.from({ length: writers }, write)]);
   const seconds = (performance.now() - beganMs) / 1000;
-  const alone = [...before, ...(await load(put, writers, ALONE_SECONDS))];
-  const [rateAlone, rateDuring] = [alone.length / (2 * ALONE_SECONDS), during.length / seconds];
-  printFigure("puts alone", `${Math.round(rateAlone)} a second; ${timesOf(alone)}`);
+  const baseline = [...before, ...(await load(put, writers, BASELINE_SECONDS))];
+  const [baselineRate, rateDuring] = [
+    baseline.length / (2 * BASELINE_SECONDS),
+    during.length / seconds,
+  ];
+  printFigure("puts alone", `${Math.round(baselineRate)} a second; ${formatLatencies(baseline)}`);
   const what = `puts during a backup of ${seconds.toFixed(1)} s`;
-  printFigure(what, `${Math.round(rateDuring)} a second; ${timesOf(during)}`);
-  return rateDuring / rateAlone;
+  printFigure(what, `${Math.round(rateDuring)} a second; ${formatLatencies(during)}`);
+  return rateDuring / baselineRate;
 }
 
 /** CPU time and memory depend little on what else the machine does. */
@@ -67,11 +70,14 @@ async function measureCost(nodes: LocalNodes, file: string): Promise<void> {
   }));
   const report = "process.on('exit',()=>console.log(JSON.stringify(process.resourceUsage())))";
   process.env["NODE_OPTIONS"] = `--import=data:text/javascript,${report}`;
-  const printed = await nodes.runBeside("snapshot", "save", file, "-q");
+  const printed = await nodes.runAsync("snapshot", "save", file, "-q");
   delete process.env["NODE_OPTIONS"];
   const { userCPUTime, systemCPUTime, maxRSS } = JSON.parse(printed) as NodeJS.ResourceUsage;
-  const own = ((userCPUTime + systemCPUTime) / 1e6).toFixed(1);
-  printFigure("without writers: the command", `${own} s of CPU, ${Math.round(maxRSS / 1024)} MiB`);
+  const cpuSeconds = ((userCPUTime + systemCPUTime) / 1e6).toFixed(1);
+  printFigure(
+    "without writers: the command",
+    `${cpuSeconds} s of CPU, ${Math.round(maxRSS / 1024)} MiB`,
+  );
   for (const { status, cpuUs } of before) {
     const { residentBytes } = await nodes.client.status(status.address);
     const grown = Math.round((residentBytes - status.residentBytes) / 2 ** 20);
@@ -87,9 +93,9 @@ async function checkRestore(nodes: LocalNodes, file: string): Promise<void> {
   printFigure("the last backup", `${header.keys} keys, ${size}, state hash ${header.stateHash}`);
   const saved = await hashOfKeys(nodes.client, header.revision);
   printFigure("keys at its revision", saved);
-  await nodes.runBeside("down", "--purge", "-y");
+  await nodes.runAsync("down", "--purge", "-y");
   const beganMs = performance.now();
-  await nodes.runBeside("up", "--from", file, "--base-port", values["base-port"]);
+  await nodes.runAsync("up", "--from", file, "--base-port", values["base-port"]);
   printFigure("up --from", `${((performance.now() - beganMs) / 1000).toFixed(1)} s`);
   await using client = new QuorateClient({ endpoints: nodes.endpoints, timeoutMs: 30_000 });
   const restored = await hashOfKeys(client, 0);

@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { op, type QuorateClient } from "@quorate/client/lib";
 
-const KEYS_AT_ONCE = 100;
+const KEYS_PER_TXN = 100;
 
 function keyOf(number: number): string {
   return `all/${String(number).padStart(9, "0")}`;
@@ -13,8 +13,8 @@ export async function fill(client: QuorateClient, keys: number): Promise<void> {
   const write = async (): Promise<void> => {
     while (next < keys) {
       const first = next;
-      next += KEYS_AT_ONCE;
-      const success = Array.from({ length: Math.min(KEYS_AT_ONCE, keys - first) }, (_, at) =>
+      next += KEYS_PER_TXN;
+      const success = Array.from({ length: Math.min(KEYS_PER_TXN, keys - first) }, (_, at) =>
         op.put(keyOf(first + at), "x".repeat(100)),
       );
       await client.txn({ success });

@@ -5,14 +5,14 @@ export async function load(
   seconds: number,
 ): Promise<number[]> {
   const untilMs = performance.now() + seconds * 1000;
-  const tookMs: number[] = [];
+  const latenciesMs: number[] = [];
   const repeat = async (client: number): Promise<void> => {
     while (performance.now() < untilMs) {
       const beganMs = performance.now();
       await request(client);
-      tookMs.push(performance.now() - beganMs);
+      latenciesMs.push(performance.now() - beganMs);
     }
   };
   await Promise.all(Array.from({ length: clients }, (_, client) => repeat(client)));
-  return tookMs.sort((a, b) => a - b);
+  return latenciesMs.sort((a, b) => a - b);
 }

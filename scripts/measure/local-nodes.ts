@@ -7,7 +7,7 @@ import type { NodeStatus } from "@quorate/wire";
 import { QuorateClient } from "@quorate/client/lib";
 
 const SIGNALS = ["SIGINT", "SIGTERM"] as const;
-const execFileBeside = promisify(execFile);
+const execFileAsync = promisify(execFile);
 
 /** A local three-node cluster of a built clone, for measurements. */
 export class LocalNodes {
@@ -15,7 +15,7 @@ export class LocalNodes {
   readonly client: QuorateClient;
   readonly #clone: string;
   readonly #stateHome = mkdtempSync(join(tmpdir(), "quorate-measure-"));
-  readonly #interrupted = (): void => void this.remove().finally(() => process.exit(1));
+  readonly #onInterrupt = (): void => void this.remove().finally(() => process.exit(1));
 
   /** With `isSecure`, the nodes require TLS and authentication, and `client` is the admin. */
   constructor(clone: string, basePort: number, isSecure = false, upFlags: readonly string[] = []) {
@@ -26,7 +26,7 @@ export class LocalNodes {
       credentials: join(this.#stateHome, "quorate/measure/cluster.key"),
     };
     this.client = new QuorateClient({ endpoints: this.endpoints, timeoutMs: 30_000, ...access });
-    for (const signal of SIGNALS) process.once(signal, this.#interrupted);
+    for (const signal of SIGNALS) process.once(signal, this.#onInterrupt);
   }
 
   /** The status of each node, in the order of `endpoints`. */
@@ -47,8 +47,8 @@ export class LocalNodes {
   }
 
   /** Like `run`, but asynchronous. */
-  async runBeside(...args: readonly string[]): Promise<string> {
-    return (await execFileBeside(this.#program, args, { env: this.#env })).stdout;
+  async runAsync(...args: readonly string[]): Promise<string> {
+    return (await execFileAsync(this.#program, args, { env: this.#env })).stdout;
   }
 
   get #program(): string {
@@ -60,7 +60,7 @@ export class LocalNodes {
   }
 
   async remove(): Promise<void> {
-    for (const signal of SIGNALS) process.off(signal, this.#interrupted);
+    for (const signal of SIGNALS) process.off(signal, this.#onInterrupt);
     await this.client.close();
     this.run("down", "--purge", "-y");
     rmSync(this.#stateHome, { recursive: true, force: true });

@@ -5,13 +5,13 @@ import type { NodeStatus } from "@quorate/wire";
 import { op, QuorateClient } from "@quorate/client/lib";
 import { Daemon } from "@quorate/testkit/daemon";
 import { eventually } from "@quorate/testkit/eventually";
-import { whenThisProcessEnds } from "@quorate/testkit/own-end";
+import { onProcessExit } from "@quorate/testkit/process-exit";
 import { memoryBytes, processorUs } from "../bench/costs.ts";
 import { median } from "../bench/report.ts";
 import { MemoryCgroup } from "../exhaustion/memory-cgroup.ts";
 
 interface SizingOptions {
-  /** Of the quota, for the keys that are overwritten. */
+  /** The fraction of the quota that is filled by the keys that are overwritten. */
   readonly liveShare: number;
   /** Each node's memory limit, or 0 for none. */
   readonly limitBytes: number;
@@ -21,7 +21,7 @@ interface SizingOptions {
 export interface SizingResult {
   readonly keys: number;
   readonly emptyBytes: number;
-  /** Of the leader, a follower, and the follower that received a snapshot. */
+  /** The peak memory of the leader, a follower, and the follower that received a snapshot. */
   readonly peakBytes: readonly number[];
   readonly restartedBytes: number;
   /** The largest size that any data directory reached. */
@@ -38,8 +38,11 @@ const TRANSACTION_BYTES = 256 * 1024;
 /** Enough for the leader to compact the log that the frozen follower needs. */
 const OVERWRITTEN_MIN_BYTES = 64 * 1024 * 1024;
 const DEADLINE_MS = 300_000;
-/** Starts `quorated` as a program, so that it sets the flags of Node.js that save memory. */
-export const AS_PROGRAM: readonly string[] = ["sh", "-c", 'QUORATE_NODEJS=$0 exec "$@"'];
+/**
+ * A command prefix that starts `quorated` through its launcher, which sets the Node.js flags that
+ * save memory.
+ */
+export const LAUNCHER_PREFIX: readonly string[] = ["sh", "-c", 'QUORATE_NODEJS=$0 exec "$@"'];
 
 export async function measureSizing(
   quotaBytes: number,
@@ -58,7 +61,7 @@ export async function measureSizing(
     (id) => new MemoryCgroup(`quorate-sizing-${process.pid}-${id}`, limitBytes),
   );
   const nodes = ids.map((id, at) => {
-    const commandPrefix = limits[at]?.commandPrefix ?? AS_PROGRAM;
+    const commandPrefix = limits[at]?.commandPrefix ?? LAUNCHER_PREFIX;
     const files = { dataDirectory: join(folder, id), logFile: join(folder, `${id}.log`) };
     const address = `127.0.0.1:${basePort + at}`;
     return new Daemon({ ...files, id, address, flags, commandPrefix });
@@ -68,7 +71,7 @@ export async function measureSizing(
     node.launch({ flags: ["--bootstrap"] });
   }
   const remove = (): void => rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
-  const forget = whenThisProcessEnds(remove);
+  const removeExitHook = onProcessExit(remove);
   let diskBytes = 0;
   const sampler = setInterval(() => {
     diskBytes = Math.max(diskBytes, ...nodes.map(diskBytesOf));
@@ -76,14 +79,14 @@ export async function measureSizing(
   try {
     return { ...(await run(nodes, quotaBytes, valueBytes, liveShare)), diskBytes };
   } catch (error) {
-    for (const node of nodes) process.stderr.write(`${node.lastWords}\n`);
+    for (const node of nodes) process.stderr.write(`${node.outputTail}\n`);
     throw error;
   } finally {
     clearInterval(sampler);
     await Promise.all(nodes.map((node) => node.end()));
     for (const limit of limits) limit.remove();
     remove();
-    forget();
+    removeExitHook();
   }
 }
 
@@ -103,7 +106,7 @@ async function run(
   const endpoints = nodes.map(({ address }) => address);
   await using client = new QuorateClient({ endpoints, timeoutMs: DEADLINE_MS });
   await client.txn({ success: [] });
-  const { leaderId } = await statusOnce(nodes[0], (status) => status.leaderId !== null);
+  const { leaderId } = await waitForStatus(nodes[0], (status) => status.leaderId !== null);
   const leader = nodes.find(({ id }) => id === leaderId);
   const [follower, frozen] = nodes.filter((node) => node !== leader);
   if (leader === undefined || follower === undefined || frozen === undefined) {
@@ -120,23 +123,23 @@ async function run(
   await write(client, valueBytes, [0, keys], overwrites);
   frozen.resume();
   await write(client, valueBytes, [keys, Math.floor((0.99 * quotaBytes) / pairBytes)]);
-  const { commitIndex, keyCount } = await statusOnce(leader, () => true);
-  const hasAll = (status: NodeStatus): boolean => status.lastApplied >= commitIndex;
-  for (const node of [follower, frozen]) await statusOnce(node, hasAll);
+  const { commitIndex, keyCount } = await waitForStatus(leader, () => true);
+  const isCaughtUp = (status: NodeStatus): boolean => status.lastApplied >= commitIndex;
+  for (const node of [follower, frozen]) await waitForStatus(node, isCaughtUp);
   const peakBytes = [leader, follower, frozen].map((node) => memoryBytes(node.pid, "VmHWM"));
-  return { keys: keyCount, emptyBytes, peakBytes, ...(await restart(follower, hasAll)) };
+  return { keys: keyCount, emptyBytes, peakBytes, ...(await restart(follower, isCaughtUp)) };
 }
 
 async function restart(
   node: Daemon,
-  hasAll: (status: NodeStatus) => boolean,
+  isCaughtUp: (status: NodeStatus) => boolean,
 ): Promise<Pick<SizingResult, "restartedBytes" | "restartMs" | "restartCpuMs">> {
   const [tookMs, cpuMs]: [number[], number[]] = [[], []];
   while (tookMs.length < 3) {
     await node.end();
     const beganMs = performance.now();
     node.launch();
-    await statusOnce(node, hasAll);
+    await waitForStatus(node, isCaughtUp);
     tookMs.push(performance.now() - beganMs);
     cpuMs.push(processorUs(node.pid) / 1000);
   }
@@ -144,7 +147,7 @@ async function restart(
   return { restartedBytes, restartMs: median(tookMs), restartCpuMs: median(cpuMs) };
 }
 
-/** Makes `count` puts, which go round the keys numbered from `first` to before `end`. */
+/** Makes `count` puts, cycling through the keys numbered from `first` up to but not including `end`. */
 async function write(
   client: QuorateClient,
   valueBytes: number,
@@ -169,15 +172,15 @@ async function write(
 }
 
 /** The node's first status for which `isWanted` holds. */
-async function statusOnce(
+async function waitForStatus(
   node: Daemon | undefined,
   isWanted: (status: NodeStatus) => boolean,
 ): Promise<NodeStatus> {
   const address = node?.address ?? "";
   await using client = new QuorateClient({ endpoints: [address] });
-  const ask = async (): Promise<NodeStatus | null> => {
+  const poll = async (): Promise<NodeStatus | null> => {
     const status = await client.status(address).catch(() => null);
     return status !== null && isWanted(status) ? status : null;
   };
-  return await eventually(`the expected state of ${address}`, ask, DEADLINE_MS, 20);
+  return await eventually(`the expected state of ${address}`, poll, DEADLINE_MS, 20);
 }

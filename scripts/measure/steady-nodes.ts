@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { QuorateClient } from "@quorate/client/lib";
 import { Daemon } from "@quorate/testkit/daemon";
-import { whenThisProcessEnds } from "@quorate/testkit/own-end";
-import { AS_PROGRAM } from "./sizing-run.ts";
+import { onProcessExit } from "@quorate/testkit/process-exit";
+import { LAUNCHER_PREFIX } from "./sizing-run.ts";
 
 const FLAGS = [
   "--cluster-id=measure",
@@ -21,7 +21,7 @@ export class SteadyNodes {
   readonly client: QuorateClient;
   readonly #nodes: readonly Daemon[];
   readonly #folder = mkdtempSync(join(tmpdir(), "quorate-steady-"));
-  readonly #forget: () => void;
+  readonly #removeExitHook: () => void;
 
   constructor(basePort: number) {
     this.#nodes = ["n1", "n2", "n3"].map(
@@ -32,15 +32,15 @@ export class SteadyNodes {
           dataDirectory: join(this.#folder, id),
           logFile: join(this.#folder, `${id}.log`),
           flags: FLAGS,
-          commandPrefix: AS_PROGRAM,
-          onUnexpectedEnd: () => void process.stderr.write(`${this.#nodes[at]?.lastWords}\n`),
+          commandPrefix: LAUNCHER_PREFIX,
+          onUnexpectedEnd: () => void process.stderr.write(`${this.#nodes[at]?.outputTail}\n`),
         }),
     );
     for (const node of this.#nodes) {
       node.members = this.#nodes.map(({ id, address }) => `${id}=${address}`).join();
       node.launch({ flags: ["--bootstrap"] });
     }
-    this.#forget = whenThisProcessEnds(() => this.#removeFolder());
+    this.#removeExitHook = onProcessExit(() => this.#removeFolder());
     this.endpoints = this.#nodes.map(({ address }) => address);
     this.client = new QuorateClient({ endpoints: this.endpoints, timeoutMs: 30_000 });
   }
@@ -53,6 +53,6 @@ export class SteadyNodes {
     await this.client.close();
     await Promise.all(this.#nodes.map((node) => node.end()));
     this.#removeFolder();
-    this.#forget();
+    this.#removeExitHook();
   }
 }

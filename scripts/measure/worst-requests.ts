@@ -26,7 +26,7 @@ const span = (from: number, to: number, length?: number): KeyRange => ({
 });
 const scattered = (at: number): number => Math.imul(at, 0x9e3779b1) >>> 8;
 
-function put(key: Uint8Array, value: Uint8Array = NO_BYTES, more = {}): Operation {
+function put(key: Uint8Array, value: Uint8Array = NO_BYTES, overrides = {}): Operation {
   return {
     kind: "put",
     key,
@@ -35,11 +35,14 @@ function put(key: Uint8Array, value: Uint8Array = NO_BYTES, more = {}): Operatio
     ignoreValue: false,
     ignoreLease: false,
     prevKv: false,
-    ...more,
+    ...overrides,
   };
 }
 
-function read(range: KeyRange, more: Partial<RangeSelection> = {}): Operation & RangeSelection {
+function read(
+  range: KeyRange,
+  overrides: Partial<RangeSelection> = {},
+): Operation & RangeSelection {
   const order = { sortOrder: "none", sortTarget: "key", revision: 0, limit: 0 } as const;
   const filters = {
     minModRevision: 0,
@@ -54,7 +57,7 @@ function read(range: KeyRange, more: Partial<RangeSelection> = {}): Operation & 
     ...filters,
     keysOnly: false,
     countOnly: false,
-    ...more,
+    ...overrides,
   };
 }
 
@@ -75,7 +78,7 @@ const txn = (steps: readonly Operation[]): KvCommand => ({
   transaction: nested(steps),
 });
 
-function cpuMsOf(run: () => void): number {
+function measureCpuMs(run: () => void): number {
   const before = process.threadCpuUsage();
   run();
   const { user, system } = process.threadCpuUsage(before);
@@ -105,7 +108,7 @@ class Store {
       }
     };
     while (outcome.kind === "") {
-      const turnMs = cpuMsOf(turn);
+      const turnMs = measureCpuMs(turn);
       outcome.longestMs = Math.max(outcome.longestMs, turnMs);
       outcome.totalMs += turnMs;
     }
@@ -125,7 +128,7 @@ class Store {
         : null;
     const { kind, longestMs, totalMs } =
       typeof action === "function"
-        ? { kind: "", longestMs: cpuMsOf(action), totalMs: 0 }
+        ? { kind: "", longestMs: measureCpuMs(action), totalMs: 0 }
         : this.apply(action, clusterTimeMs);
     const percent = (100 * (work ?? 0)) / LIMITS.transactionWork.value;
     const total = work === null ? "" : `; ${totalMs.toFixed(0)} ms in all, ${percent.toFixed(0)}%`;
@@ -246,14 +249,14 @@ const STORES: Readonly<Record<string, (store: Store) => void>> = {
     );
   },
   access(store) {
-    const changing = (make: (at: number) => AccessChange): KvCommand => ({
+    const accessBatch = (make: (at: number) => AccessChange): KvCommand => ({
       kind: "changeAccess",
       changes: times(1000, make),
     });
-    store.apply(changing((at) => ({ kind: "addUser", user: `u${at}`, password: null })));
-    store.apply(changing((at) => ({ kind: "addRole", role: `r${at}` })));
+    store.apply(accessBatch((at) => ({ kind: "addUser", user: `u${at}`, password: null })));
+    store.apply(accessBatch((at) => ({ kind: "addRole", role: `r${at}` })));
     const permit = (from: number): KvCommand =>
-      changing((at) => ({
+      accessBatch((at) => ({
         kind: "grantPermission",
         role: "r0",
         permission: { type: "read", key: keyAt(scattered(from + at), 256), rangeEnd: NO_BYTES },
@@ -261,11 +264,11 @@ const STORES: Readonly<Record<string, (store: Store) => void>> = {
     for (const from of [0, 1000, 2000]) store.apply(permit(from));
     store.measure("grant the last 1,000 of 4,000 permissions", permit(3000));
     for (let role = 0; role < 7; role++) {
-      store.apply(changing((at) => ({ kind: "grantRole", user: `u${at}`, role: `r${role}` })));
+      store.apply(accessBatch((at) => ({ kind: "grantRole", user: `u${at}`, role: `r${role}` })));
     }
     store.measure(
       "grant 1,000 roles to one user",
-      changing((at) => ({ kind: "grantRole", user: "u0", role: `r${at}` })),
+      accessBatch((at) => ({ kind: "grantRole", user: "u0", role: `r${at}` })),
     );
     const credential = { kind: "externalCertificate", serial: "1" } as const;
     store.measure("the rights of 1,000 users", () =>
@@ -275,7 +278,7 @@ const STORES: Readonly<Record<string, (store: Store) => void>> = {
     );
     store.measure(
       "delete 1,000 roles",
-      changing((at) => ({ kind: "deleteRole", role: `r${999 - at}` })),
+      accessBatch((at) => ({ kind: "deleteRole", role: `r${999 - at}` })),
     );
   },
 };

@@ -9,13 +9,18 @@ interface Sample {
   readonly value: readonly [number, string];
 }
 
-/** Polls until `missing` finds nothing. It returns what is not yet so, which becomes the error. */
-export async function untilNone(missing: () => Promise<readonly string[]>): Promise<void> {
+/**
+ * Polls until `findUnmet` returns no unmet conditions. On a timeout, the remaining ones become the
+ * error.
+ */
+export async function waitForConditions(
+  findUnmet: () => Promise<readonly string[]>,
+): Promise<void> {
   const deadlineMs = performance.now() + WAIT_MS;
   for (;;) {
-    const found = await missing().catch((error: unknown) => [String(error)]);
-    if (found.length === 0) return;
-    assert.ok(performance.now() < deadlineMs, `still after ${WAIT_MS} ms:\n${found.join("\n")}`);
+    const unmet = await findUnmet().catch((error: unknown) => [String(error)]);
+    if (unmet.length === 0) return;
+    assert.ok(performance.now() < deadlineMs, `still after ${WAIT_MS} ms:\n${unmet.join("\n")}`);
     await pause(1000);
   }
 }
@@ -37,7 +42,7 @@ export class Prometheus {
 
   /** Waits until exactly these alerts fire, each given as its name and its peer or instance. */
   async untilFiring(...expected: readonly string[]): Promise<void> {
-    await untilNone(async () => {
+    await waitForConditions(async () => {
       const firing = (await this.query('ALERTS{alertstate="firing"}')).map(({ metric }) =>
         [metric["alertname"], metric["peer"] ?? metric["instance"] ?? []].flat().join(" "),
       );

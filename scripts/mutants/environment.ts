@@ -6,29 +6,32 @@ import { pathToFileURL } from "node:url";
 import type { Mutant } from "./mutant.ts";
 import { temporaryRoot } from "../test/temporary-root.ts";
 
-/** Tells `preload.ts` what to break. */
+/** The environment variable that passes the mutation to `preload.ts`. */
 export const MUTANT_VARIABLE = "QUORATE_MUTANT";
-/** The file in which `preload.ts` says that it did. */
-export const PROOF_VARIABLE = "QUORATE_MUTANT_PROOF";
+/**
+ * The environment variable that names the file in which `preload.ts` reports whether it applied the
+ * mutation.
+ */
+export const STATUS_FILE_VARIABLE = "QUORATE_MUTANT_PROOF";
 
-/** What `preload.ts` says there; anything else is why it could not. */
+/** The line that `preload.ts` writes on success. Any other line is an error message. */
 export const APPLIED = "applied";
 
 export const ROOT: string = join(import.meta.dirname, "../..");
 
 const PRELOAD = pathToFileURL(join(import.meta.dirname, "preload.ts")).href;
 
-/** Of the environments that are open: what ends this process early leaves none behind. */
+/** The temporary folders of open environments, which are removed even if this process exits early. */
 const FOLDERS = new Set<string>();
 process.on("exit", () => {
   for (const folder of FOLDERS) rmSync(folder, { recursive: true, force: true });
 });
 
 /**
- * An environment in which every process, and every thread of one, runs from the sources with
- * `mutant` in them (null: with nothing broken), and what comes of it.
+ * Environment variables that make every process and thread run from the sources with `mutant`
+ * applied (null: unmodified). It also reports whether the mutation was applied.
  */
-export class TryEnvironment {
+export class MutantEnvironment {
   readonly variables: NodeJS.ProcessEnv;
   readonly #folder: string;
 
@@ -42,20 +45,23 @@ export class TryEnvironment {
       NODE_OPTIONS: `--conditions=@quorate/source --import=${PRELOAD}`,
       // Stripping the types takes longer than most tests. Node validates an entry against its source.
       NODE_COMPILE_CACHE: join(ROOT, ".quorate", "compiled"),
-      // The daemons that system tests start run from what was built otherwise.
+      // Otherwise the daemons that system tests start would run the built files.
       QUORATE_FROM_SOURCES: "1",
       ...change,
     };
   }
 
-  static async open(mutant: Mutant | null): Promise<TryEnvironment> {
+  static async open(mutant: Mutant | null): Promise<MutantEnvironment> {
     const folder = await mkdtemp(join(tmpdir(), "quorate-mutant-"));
     FOLDERS.add(folder);
-    return new TryEnvironment(mutant, folder);
+    return new MutantEnvironment(mutant, folder);
   }
 
-  /** Why the break was not made, or null: none of the processes may have loaded its file. */
-  async whyUnfit(): Promise<string | null> {
+  /**
+   * Returns why the mutation was not applied, for example because no process loaded its file. Null
+   * if it was.
+   */
+  async checkApplied(): Promise<string | null> {
     const text = await readFile(join(this.#folder, "proof"), "utf8").catch(() => "");
     const lines = text.split("\n");
     const fault = lines.find((line) => line !== "" && line !== APPLIED) ?? null;
@@ -68,11 +74,11 @@ export class TryEnvironment {
   }
 }
 
-function changeVariables(mutant: Mutant, proof: string): Record<string, string> {
+function changeVariables(mutant: Mutant, statusFile: string): Record<string, string> {
   const url = pathToFileURL(join(ROOT, mutant.file)).href;
   const { find, replace } = mutant;
   return {
     [MUTANT_VARIABLE]: JSON.stringify({ url, find, replace }),
-    [PROOF_VARIABLE]: proof,
+    [STATUS_FILE_VARIABLE]: statusFile,
   };
 }

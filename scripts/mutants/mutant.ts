@@ -1,20 +1,20 @@
 /**
- * One deliberate break of one place. It is made in memory, while the file is loaded: see
+ * A deliberate bug at one place in the source. It is applied in memory when the file is loaded: see
  * `preload.ts`.
  */
 export interface Mutant {
   /**
-   * The rule or row of docs/internals/raft-rules.md that it breaks: its tests must notice it. Those of the
-   * store have no numbers: each says its test.
+   * The rule or scenario of docs/internals/raft-rules.md that it violates, whose tests must catch
+   * it. The store's rules have no numbers, so each such mutant sets `test`.
    */
   readonly rule: number | `S${string}` | "store";
-  /** What is wrong with it, in lower case, with hyphens. */
+  /** Describes the bug, in lower case with hyphens. */
   readonly name: string;
-  /** From the root of the repository. */
+  /** The path from the root of the repository. */
   readonly file: string;
   /** Text that occurs exactly once in the file. */
   readonly find: string;
   readonly replace: string;
-  /** The test file that must notice it; default: the tests of the rule. */
+  /** The test file that must catch it. Default: the tests of the rule. */
   readonly test?: string;
 }

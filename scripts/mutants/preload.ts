@@ -1,9 +1,9 @@
-// Loaded before everything else into every process and thread that a broken source is tried in.
-// It changes the text of one file while that is loaded; nothing on the disk changes.
+// Preloaded into every process and thread that runs with a mutant. It rewrites the text of one file
+// as it is loaded; nothing on disk changes.
 import { appendFileSync, existsSync } from "node:fs";
 import { registerHooks, stripTypeScriptTypes } from "node:module";
 import { fileURLToPath } from "node:url";
-import { APPLIED, MUTANT_VARIABLE, PROOF_VARIABLE } from "./environment.ts";
+import { APPLIED, MUTANT_VARIABLE, STATUS_FILE_VARIABLE } from "./environment.ts";
 
 interface Change {
   readonly url: string;
@@ -11,7 +11,10 @@ interface Change {
   readonly replace: string;
 }
 
-/** What is built runs from its source instead: the break is in the source. */
+/**
+ * Matches built files. They are redirected to their sources, because the mutation applies to the
+ * source.
+ */
 const BUILT = /\/packages\/(?<name>\w+)\/dist\/(?<path>[^?]+)\.js$/u;
 
 /** The bundles that an application imports, and their sources. */
@@ -26,40 +29,40 @@ function urlOf(path: string): string {
   return new URL(`../../${path}`, import.meta.url).href;
 }
 
-function note(line: string): void {
-  const proof = process.env[PROOF_VARIABLE];
-  if (proof !== undefined) appendFileSync(proof, `${line}\n`);
+function reportStatus(line: string): void {
+  const statusFile = process.env[STATUS_FILE_VARIABLE];
+  if (statusFile !== undefined) appendFileSync(statusFile, `${line}\n`);
 }
 
-function sourceOf(url: string): string | null {
+function findSourceUrl(url: string): string | null {
   const match = BUILT.exec(url);
   if (match === null) return BUNDLED.get(url) ?? null;
   const source = url.replace(BUILT, "/packages/$<name>/src/$<path>.ts");
   return existsSync(fileURLToPath(source)) ? source : null;
 }
 
-function changed(text: string, { find, replace, url }: Change): string {
+function mutate(text: string, { find, replace, url }: Change): string {
   const count = text.split(find).length - 1;
   if (count !== 1) {
-    note(`the text to be broken occurs ${count} times`);
+    reportStatus(`the text to be broken occurs ${count} times`);
     throw new Error(`the text to be broken occurs ${count} times in ${url}: ${find}`);
   }
-  const broken = text.replace(find, () => replace);
+  const mutated = text.replace(find, () => replace);
   try {
-    stripTypeScriptTypes(broken);
+    stripTypeScriptTypes(mutated);
   } catch (error) {
-    note(`the broken text is no TypeScript: ${String(error)}`.replaceAll("\n", " "));
+    reportStatus(`the broken text is no TypeScript: ${String(error)}`.replaceAll("\n", " "));
     throw error;
   }
-  note(APPLIED);
-  return broken;
+  reportStatus(APPLIED);
+  return mutated;
 }
 
 function apply(change: Change): void {
   registerHooks({
     resolve: (specifier, context, next) => {
       const resolved = next(specifier, context);
-      const source = sourceOf(resolved.url);
+      const source = findSourceUrl(resolved.url);
       return source === null ? resolved : { ...resolved, url: source, format: "module-typescript" };
     },
     load: (url, context, next) => {
@@ -67,10 +70,10 @@ function apply(change: Change): void {
       if (url !== change.url) return loaded;
       const { source } = loaded;
       const text = typeof source === "string" ? source : Buffer.from(source as Buffer).toString();
-      return { ...loaded, source: changed(text, change) };
+      return { ...loaded, source: mutate(text, change) };
     },
   });
 }
 
-const given = process.env[MUTANT_VARIABLE];
-if (given !== undefined) apply(JSON.parse(given) as Change);
+const changeJson = process.env[MUTANT_VARIABLE];
+if (changeJson !== undefined) apply(JSON.parse(changeJson) as Change);

@@ -3,63 +3,73 @@ import { run } from "node:test";
 import type { TestEvent } from "node:test/reporters";
 import type { TestRef } from "../rules/rule-tests.ts";
 import { HEAP_FLAGS } from "../test/heap-flags.ts";
-import { ROOT, TryEnvironment } from "./environment.ts";
+import { ROOT, MutantEnvironment } from "./environment.ts";
 import type { Mutant } from "./mutant.ts";
 
-/** What the tests made of a break. */
-export type Attempt =
+/** The result of running the tests against a mutant. */
+export type MutantResult =
   | { readonly kind: "caught"; readonly by: string }
   | { readonly kind: "missed" }
-  /** It proves nothing: the break was not made, or not there. */
+  /**
+   * The run proves nothing: the mutation was not applied, no test matched, or the test also fails
+   * without it.
+   */
   | { readonly kind: "unfit"; readonly why: string };
 
-/** A test that takes longer with a break in it has noticed it. */
+/** If a test file takes longer than this with a mutant, the mutant counts as caught. */
 const FILE_MAX_MS = 120_000;
 
-/** What failed may leave something open that keeps its file from ending. */
-const AFTER_RED_MS = 3000;
+/**
+ * A failed test may leave a handle open that keeps its process alive, so the run is aborted after
+ * this long.
+ */
+const FAILURE_GRACE_MS = 3000;
 
 /** Tests that have passed without a mutant. Many mutants are caught by the same one. */
-const GREEN = new Set<string>();
+const KNOWN_PASSING = new Set<string>();
 
 interface TestRun {
-  /** The title of the first red test; the file where it failed as a whole. */
-  readonly red: string | null;
+  /** The title of the first failed test, or the file's path if the file failed as a whole. */
+  readonly failedTest: string | null;
   readonly passed: number;
 }
 
 /**
- * Runs tests with `mutant` in what they test, one file after the other, until one is red. One that
- * is red without the mutant as well proves nothing.
+ * Runs the tests with `mutant` applied, one file at a time, until one fails. A test that also fails
+ * without the mutant proves nothing.
  */
-export async function tryMutant(mutant: Mutant, tests: readonly TestRef[]): Promise<Attempt> {
-  const environment = await TryEnvironment.open(mutant);
+export async function tryMutant(mutant: Mutant, tests: readonly TestRef[]): Promise<MutantResult> {
+  const environment = await MutantEnvironment.open(mutant);
   let passed = 0;
   try {
     for (const [file, titles] of byFile(tests)) {
       const result = await runFile(file, titles, environment);
       passed += result.passed;
-      const { red } = result;
-      if (red === null) continue;
-      const by = `${file} "${red}"`;
-      // A file that failed as a whole has no such test: what ran in it runs again.
-      const again = red === file ? titles : [titlePattern(red)];
-      const why = await environment.whyUnfit();
+      const { failedTest } = result;
+      if (failedTest === null) continue;
+      const by = `${file} "${failedTest}"`;
+      // If the file failed as a whole, there is no single test to rerun, so the same selection runs
+      // again.
+      const rerunTitles = failedTest === file ? titles : [titlePattern(failedTest)];
+      const why = await environment.checkApplied();
       if (why !== null) return { kind: "unfit", why };
-      if (!GREEN.has(by) && !(await isGreenWithout(file, again))) {
+      if (!KNOWN_PASSING.has(by) && !(await passesWithoutMutant(file, rerunTitles))) {
         return { kind: "unfit", why: `${by} is red anyway` };
       }
-      if (red !== file) GREEN.add(by);
+      if (failedTest !== file) KNOWN_PASSING.add(by);
       return { kind: "caught", by };
     }
-    const why = passed === 0 ? "no test has such a title" : await environment.whyUnfit();
+    const why = passed === 0 ? "no test has such a title" : await environment.checkApplied();
     return why === null ? { kind: "missed" } : { kind: "unfit", why };
   } finally {
     await environment.close();
   }
 }
 
-/** Quick files first, each with the titles that are asked for; none: all. */
+/**
+ * Groups the title patterns by file, with fast files first. An empty list selects all tests of a
+ * file.
+ */
 function byFile(tests: readonly TestRef[]): readonly (readonly [string, readonly string[]])[] {
   const files = new Map<string, string[]>();
   for (const { file, title } of tests) {
@@ -72,17 +82,17 @@ function byFile(tests: readonly TestRef[]): readonly (readonly [string, readonly
   return [...files].sort(([one], [other]) => isSlow(one) - isSlow(other));
 }
 
-/** Matches a title as it stands in the source: `${…}` stands for anything. */
+/** A pattern for a title as written in the source, in which `${…}` matches anything. */
 export function titlePattern(title: string): string {
   const parts = title.split(/\$\{(?:[^{}]|\{[^}]*\})*\}/u);
   return `^${parts.map((part) => part.replaceAll(/[$()*+.?[\\\]^{|}/]/gu, "\\$&")).join(".*")}$`;
 }
 
-async function isGreenWithout(file: string, titles: readonly string[]): Promise<boolean> {
-  const environment = await TryEnvironment.open(null);
+async function passesWithoutMutant(file: string, titles: readonly string[]): Promise<boolean> {
+  const environment = await MutantEnvironment.open(null);
   try {
-    const { red, passed } = await runFile(file, titles, environment);
-    return red === null && passed > 0;
+    const { failedTest, passed } = await runFile(file, titles, environment);
+    return failedTest === null && passed > 0;
   } finally {
     await environment.close();
   }
@@ -91,7 +101,7 @@ async function isGreenWithout(file: string, titles: readonly string[]): Promise<
 async function runFile(
   file: string,
   titles: readonly string[],
-  environment: TryEnvironment,
+  environment: MutantEnvironment,
 ): Promise<TestRun> {
   const stop = new AbortController();
   const stream = run({
@@ -104,13 +114,13 @@ async function runFile(
     ...(titles.length === 0 ? {} : { testNamePatterns: titles.map((one) => new RegExp(one, "u")) }),
   });
   const isFile = (name: string): boolean => resolve(ROOT, name) === join(ROOT, file);
-  let red: string | null = null;
+  let failedTest: string | null = null;
   let passed = 0;
   for await (const { type, data } of stream as AsyncIterable<TestEvent>) {
     if (type === "test:pass" && data.skip === undefined && !isFile(data.name)) passed += 1;
-    if (type !== "test:fail" || red !== null) continue;
-    red = isFile(data.name) ? file : data.name;
-    setTimeout(() => stop.abort(), AFTER_RED_MS).unref();
+    if (type !== "test:fail" || failedTest !== null) continue;
+    failedTest = isFile(data.name) ? file : data.name;
+    setTimeout(() => stop.abort(), FAILURE_GRACE_MS).unref();
   }
-  return { red, passed };
+  return { failedTest, passed };
 }

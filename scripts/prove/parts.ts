@@ -1,15 +1,18 @@
-/** The command line, isolation and temporary folders of the proofs that run outside programs. */
+/**
+ * The command line, isolation and temporary folders of the proofs (long end-to-end checks) that run
+ * third-party programs.
+ */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { inspect } from "node:util";
 import {
   findIsolation,
-  isInside,
-  leaveOutside,
-  onOutsideStop,
-  runInside,
-  settleInside,
+  isIsolated,
+  disconnectFromParent,
+  onParentStop,
+  runIsolated,
+  setUpNamespaces,
 } from "../chaos/isolation.ts";
 import { report } from "../deploy/terminal.ts";
 import { INTERRUPTED, readOptions } from "../terminal/read-options.ts";
@@ -45,14 +48,14 @@ export async function proveParts(proof: Proof): Promise<number> {
   }
   const stop = (): never => process.exit(INTERRUPTED);
   process.on("SIGINT", stop).on("SIGTERM", stop);
-  if (isInside()) {
-    onOutsideStop(stop);
-    await settleInside();
+  if (isIsolated()) {
+    onParentStop(stop);
+    await setUpNamespaces();
   } else {
     const { found, why } = await findIsolation();
     if (found !== null) {
       prepare?.(positionals.length > 0 ? positionals : Object.keys(parts));
-      return await runInside(found, script).exitCode;
+      return await runIsolated(found, script).exitCode;
     }
     report("skipped", why);
     await requireFreePorts(basePort, PORTS_MAX);
@@ -64,7 +67,7 @@ export async function proveParts(proof: Proof): Promise<number> {
     const label = `${basename(script, ".ts")}-${name}`;
     exitCode = Math.max(exitCode, await proveInFolder(label, (folder) => prove(folder, basePort)));
   }
-  leaveOutside();
+  disconnectFromParent();
   return exitCode;
 }
 

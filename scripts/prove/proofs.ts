@@ -2,25 +2,25 @@ import { findTests, tierOf } from "../test/test-files.ts";
 
 /** One way to run a proof. */
 interface Run {
-  /** What it usually takes on two cores. */
+  /** Its usual duration on two cores. */
   readonly minutes: number;
-  /** One of the scripts beside this folder, and its arguments. */
+  /** A file in scripts/, and its arguments. */
   readonly command: readonly string[];
 }
 
-/** What argues for the product, and takes minutes. */
+/** A correctness check that takes minutes, and so is not part of `npm test`. */
 export interface Proof {
   readonly name: string;
-  readonly what: string;
+  readonly description: string;
   readonly whole: Run;
-  /** Some of it, drawn by `seed`. Absent: it needs a quiet machine, or downloads. */
+  /** A shorter run, selected by `seed`. Absent if the proof needs an idle machine, or downloads. */
   readonly part?: (seed: string) => Run;
-  /** Whether its part leaves cores idle, so that the simulator runs beside it. */
+  /** Whether the shorter run leaves cores idle, so that the simulator can run at the same time. */
   readonly isPartLight?: boolean;
 }
 
 /** Tests that have a long form (`npm test -- --long`), as parts of their paths. */
-export const LONG: readonly string[] = [
+export const LONG_TESTS: readonly string[] = [
   "power-cut",
   "founding/runs",
   "recovery/runs",
@@ -49,14 +49,14 @@ export const LONG: readonly string[] = [
 ];
 
 /** The test files that plant bugs. */
-export const BUGS: readonly string[] = (await findTests()).filter(
+export const PLANTED_BUG_TESTS: readonly string[] = (await findTests()).filter(
   (file) => tierOf(file) === "proof",
 );
 
 export const PROOFS: readonly Proof[] = [
   {
     name: "simulate",
-    what: "1,000 simulated clusters under every fault; all invariants after every event",
+    description: "1,000 simulated clusters under every fault; all invariants after every event",
     whole: { minutes: 12, command: ["simulate.ts", "--seeds", "1000"] },
     part: (seed) => ({
       minutes: 2.5,
@@ -65,7 +65,8 @@ export const PROOFS: readonly Proof[] = [
   },
   {
     name: "applications",
-    what: "simulated programs keep their watches and locks while clusters are rebuilt and restored",
+    description:
+      "simulated programs keep their watches and locks while clusters are rebuilt and restored",
     whole: { minutes: 45, command: ["simulate.ts", "--applications", "--seeds", "300"] },
     part: (seed) => ({
       minutes: 5,
@@ -74,7 +75,8 @@ export const PROOFS: readonly Proof[] = [
   },
   {
     name: "permissions",
-    what: "simulated users get exactly what the log permits, while permissions change and nodes fail",
+    description:
+      "simulated users get exactly what the log permits, while permissions change and nodes fail",
     whole: { minutes: 5, command: ["simulate.ts", "--permissions", "--seeds", "300"] },
     part: (seed) => ({
       minutes: 0.5,
@@ -83,7 +85,8 @@ export const PROOFS: readonly Proof[] = [
   },
   {
     name: "etcd-sessions",
-    what: "simulated clients of etcd's API have each write applied at most once, while nodes fail",
+    description:
+      "simulated clients of etcd's API have each write applied at most once, while nodes fail",
     whole: { minutes: 4, command: ["simulate.ts", "--etcd", "--seeds", "300"] },
     part: (seed) => ({
       minutes: 0.3,
@@ -92,73 +95,87 @@ export const PROOFS: readonly Proof[] = [
   },
   {
     name: "fuzz",
-    what: "the parsers of external input survive mutated bytes, at a cost proportional to their size",
+    description:
+      "the parsers of external input survive mutated bytes, at a cost proportional to their size",
     whole: { minutes: 5, command: ["fuzz.ts", "--minutes", "5"] },
     part: (seed) => ({ minutes: 0.8, command: ["fuzz.ts", "--minutes", "0.75", "--seed", seed] }),
   },
   {
     name: "chaos",
     isPartLight: true,
-    what: "real processes under every fault that this machine allows; the history is checked",
+    description:
+      "real processes under every fault that this machine allows; the history is checked",
     whole: { minutes: 11, command: ["chaos.ts", "--minutes", "10"] },
     part: (seed) => ({ minutes: 3.5, command: ["chaos.ts", "--minutes", "3", "--seed", seed] }),
   },
   {
     name: "exhaustion",
-    what: "greedy clients neither kill nor stall three full nodes under a memory limit of 512 MiB",
+    description:
+      "greedy clients neither kill nor stall three full nodes under a memory limit of 512 MiB",
     whole: { minutes: 2.5, command: ["exhaustion.ts"] },
   },
   {
     name: "large-state",
-    what: "an application of 500 MB: snapshots cost no election, and a new member needs only one",
+    description:
+      "an application of 500 MB: snapshots cost no election, and a new member needs only one",
     whole: { minutes: 3, command: ["test.ts", "--long", "large-application"] },
   },
   {
     name: "long",
-    what: "the tests that have a long form: power cuts, large states, the course's labs, the stories",
-    whole: { minutes: 25, command: ["test.ts", "--long", ...LONG] },
-    part: (seed) => ({ minutes: 1, command: ["test.ts", "--long", pick(LONG, seed)] }),
+    description:
+      "the tests that have a long form: power cuts, large states, the course's labs, the stories",
+    whole: { minutes: 25, command: ["test.ts", "--long", ...LONG_TESTS] },
+    part: (seed) => ({ minutes: 1, command: ["test.ts", "--long", pick(LONG_TESTS, seed)] }),
   },
   {
     name: "manual",
-    what: "the manual's commands work twice in a row, with the lab's stories and quorate verify",
+    description:
+      "the manual's commands work twice in a row, with the lab's stories and quorate verify",
     whole: { minutes: 8, command: ["test.ts", "--long", "manual-commands"] },
   },
   {
     name: "package",
-    what: "the installed packages work on Node.js 20, Bun and Deno, in Jest and Vitest, and bundled",
+    description:
+      "the installed packages work on Node.js 20, Bun and Deno, in Jest and Vitest, and bundled",
     whole: { minutes: 3, command: ["compatibility.ts"] },
   },
   {
     name: "deploy",
-    what: "real tools accept the files of quorate new; five hosts follow the deployment guide",
+    description:
+      "real tools accept the files of quorate new; five hosts follow the deployment guide",
     whole: { minutes: 24, command: ["deploy.ts"] },
   },
   {
     name: "archive",
-    what: "an archive in a real S3 server loses nothing while the archiver and the server are killed",
+    description:
+      "an archive in a real S3 server loses nothing while the archiver and the server are killed",
     whole: { minutes: 4, command: ["archive.ts"] },
   },
   {
     name: "monitoring",
-    what: "a real Prometheus accepts the metrics, fires the alerts, and answers the dashboard's queries",
+    description:
+      "a real Prometheus accepts the metrics, fires the alerts, and answers the dashboard's queries",
     whole: { minutes: 13, command: ["monitoring.ts"] },
   },
   {
     name: "etcd",
-    what: "programs that were written for etcd run on Quorate, each through a killed leader",
+    description: "programs that were written for etcd run on Quorate, each through a killed leader",
     whole: { minutes: 8, command: ["etcd.ts"] },
   },
   {
     name: "bugs",
     isPartLight: true,
-    what: "the simulator and the fuzzer find bugs that are planted in the product",
+    description: "the simulator and the fuzzer find bugs that are planted in the product",
     whole: { minutes: 18, command: ["test.ts", "--long", "/proof/"] },
-    part: (seed) => ({ minutes: 1.5, command: ["test.ts", "--long", pick(BUGS, seed)] }),
+    part: (seed) => ({
+      minutes: 1.5,
+      command: ["test.ts", "--long", pick(PLANTED_BUG_TESTS, seed)],
+    }),
   },
   {
     name: "mutants",
-    what: "a test fails for each broken Raft rule, past bug and disabled safeguard of a command",
+    description:
+      "a test fails for each broken Raft rule, past bug and disabled safeguard of a command",
     whole: { minutes: 14, command: ["mutants.ts"] },
     part: (seed) => ({
       minutes: 0.5,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { tagsIn } from "./rule-tests.ts";
-import { draftFrom } from "./rules-document.ts";
+import { parseRuleTags } from "./rule-tests.ts";
+import { updateDocument } from "./rules-document.ts";
 
 const DOCUMENT = `# Rules
 
@@ -27,7 +27,7 @@ const TESTS = new Map([
 const placeOf = (symbol: string, file: string): string => (symbol === "vote" ? "src/new.ts" : file);
 
 test("rules document: each rule gets links to its test files and to the current location of its code", () => {
-  const { text, faults } = draftFrom(DOCUMENT, TESTS, placeOf);
+  const { text, faults } = updateDocument(DOCUMENT, TESTS, placeOf);
   const tests = "- Tests: [raft/vote](../../packages/node/test/raft/vote.test.ts)";
   assert.deepEqual(faults, []);
   assert.equal(
@@ -36,31 +36,31 @@ test("rules document: each rule gets links to its test files and to the current 
       .replace("old.ts", "new.ts")
       .replace("It dies.", `It dies.\n  ${tests}`),
   );
-  assert.equal(draftFrom(text, TESTS, placeOf).text, text);
+  assert.equal(updateDocument(text, TESTS, placeOf).text, text);
 });
 
 test("rules document: a link that wraps to the next line is not duplicated on regeneration", () => {
   const file = `packages/node/test/clients/${"long-".repeat(8)}name.test.ts`;
   const tests = new Map([...TESTS, ["1", [{ ...TEST, file }]]]);
-  const { text } = draftFrom(DOCUMENT, tests, placeOf);
+  const { text } = updateDocument(DOCUMENT, tests, placeOf);
   assert.match(text, /- Tests:\n/u);
-  assert.equal(draftFrom(text, tests, placeOf).text, text);
+  assert.equal(updateDocument(text, tests, placeOf).text, text);
 });
 
 test("rules document: a rule without tests or code, and a test tagged with an unknown rule, are reported", () => {
   const faultsOf = (document: string, tests = TESTS): number =>
-    draftFrom(document, tests, placeOf).faults.length;
+    updateDocument(document, tests, placeOf).faults.length;
   assert.equal(faultsOf(DOCUMENT.replace("   - Not yet: a test.\n", "")), 1);
   assert.equal(faultsOf(DOCUMENT.replace("Kept by", "See")), 1);
   assert.equal(faultsOf(DOCUMENT.replace("2. Terms", "1. Terms")), 1);
   assert.equal(faultsOf(DOCUMENT, new Map([...TESTS, ["65", [TEST]]])), 1);
-  assert.equal(draftFrom(DOCUMENT, TESTS, () => null).faults.length, 2);
+  assert.equal(updateDocument(DOCUMENT, TESTS, () => null).faults.length, 2);
 });
 
 test("rules document: a tag applies to the test on the next line, or otherwise to the whole file", () => {
   const tag = "// Rules: ";
   const source = `${tag}4, S5\ntest(\n  \`Vote: \${one} "x"\`, f);\n${tag}40\ncontract("x", f);\n`;
-  assert.deepEqual(tagsIn(source), [
+  assert.deepEqual(parseRuleTags(source), [
     { names: ["4", "S5"], title: 'Vote: ${one} "x"' },
     { names: ["40"], title: null },
   ]);

@@ -7,24 +7,24 @@ const FOLDER = "docs/internals";
 const DOCUMENT = join(FOLDER, "raft-rules.md");
 const WIDTH = 100;
 
-/** The beginning of a rule (`4. `) or of a row (`- **S8d** `), up to the next one or a heading. */
+/** Matches a rule (`4. `) or a scenario (`- **S8d** `), up to the next one or a heading. */
 const ITEM =
   /^(?:(?<rule>\d+)\. |- \*\*(?<row>S\d+[a-z]?)\*\* )[^]*?(?=\n+(?:\d+\. |- \*\*S|#|$(?![^])))/gmu;
 const TESTS = /\n *- Tests:.*(?:\n {4,}(?!- ).*)*/gu;
 const SYMBOL = /\[`(?<symbol>[^`]+)`\]\((?<target>[^)]+)\)/gu;
 
-/** The document as it has to be, and what only a person can mend. */
-interface Draft {
+/** The regenerated document, and the problems that must be fixed by hand. */
+interface UpdatedDocument {
   readonly text: string;
   readonly faults: readonly string[];
 }
 
-/** Writes the tests of each item below it, and lets the links to what keeps it follow the code. */
-export function draftFrom(
+/** Lists each item's tests below it, and updates its links to the code that enforces it. */
+export function updateDocument(
   document: string,
   tests: ReadonlyMap<string, readonly TestRef[]>,
-  placeOf: (symbol: string, file: string) => string | null,
-): Draft {
+  locateSymbol: (symbol: string, file: string) => string | null,
+): UpdatedDocument {
   const faults: string[] = [];
   const names = new Set<string>();
   const text = document.replace(ITEM, (item: string, ...rest: unknown[]) => {
@@ -32,18 +32,20 @@ export function draftFrom(
     const name = rule ?? row ?? "";
     if (names.has(name)) faults.push(`${name} stands there twice`);
     names.add(name);
-    const own = tests.get(name) ?? [];
+    const itemTests = tests.get(name) ?? [];
     const plain = item.replace(TESTS, "");
-    if (own.length === 0 && !plain.includes("- Not yet: ")) faults.push(`${name} has no test`);
+    if (itemTests.length === 0 && !plain.includes("- Not yet: ")) {
+      faults.push(`${name} has no test`);
+    }
     if (rule !== undefined && !/- (?:Kept by|Not yet:) /u.test(plain)) {
       faults.push(`nothing keeps ${name}`);
     }
     const linked = plain.replace(SYMBOL, (link, symbol: string, target: string) => {
-      const file = placeOf(symbol, join(FOLDER, target));
+      const file = locateSymbol(symbol, join(FOLDER, target));
       if (file === null) faults.push(`${name}: where is ${symbol}?`);
       return file === null ? link : `[\`${symbol}\`](${relative(FOLDER, file)})`;
     });
-    return `${linked}${testLines(own, rule === undefined ? 2 : rule.length + 2)}`;
+    return `${linked}${testLines(itemTests, rule === undefined ? 2 : rule.length + 2)}`;
   });
   for (const [name, [test]] of tests) {
     if (!names.has(name)) faults.push(`${test?.file ?? ""}: there is no rule ${name}`);
@@ -83,29 +85,29 @@ async function readSources(): Promise<ReadonlyMap<string, string>> {
   return sources;
 }
 
-async function draft(): Promise<{ readonly document: string } & Draft> {
+async function regenerate(): Promise<{ readonly document: string } & UpdatedDocument> {
   const document = await readFile(DOCUMENT, "utf8");
   const sources = await readSources();
-  const placeOf = (symbol: string, file: string): string | null => {
+  const locateSymbol = (symbol: string, file: string): string | null => {
     if (declares(sources.get(file) ?? "", symbol)) return file;
     const found = [...sources].filter(([, source]) => declares(source, symbol));
     const [[moved] = [null]] = found;
-    const namesake = found.find(([one]) => basename(one) === basename(file))?.[0];
-    return namesake ?? (found.length === 1 ? moved : null);
+    const sameNamedFile = found.find(([one]) => basename(one) === basename(file))?.[0];
+    return sameNamedFile ?? (found.length === 1 ? moved : null);
   };
-  return { document, ...draftFrom(document, await readRuleTests(), placeOf) };
+  return { document, ...updateDocument(document, await readRuleTests(), locateSymbol) };
 }
 
-/** What is wrong with docs/internals/raft-rules.md. */
+/** Returns the problems of docs/internals/raft-rules.md, one per line. */
 export async function checkRules(): Promise<string> {
-  const { document, text, faults } = await draft();
+  const { document, text, faults } = await regenerate();
   const outdated = document === text ? [] : ["the tests or the code have moved on: npm run fix"];
   return [...faults, ...outdated].map((fault) => `${DOCUMENT}: ${fault}`).join("\n");
 }
 
 /** Brings docs/internals/raft-rules.md up to date; resolves to what is left to do by hand. */
 export async function writeRules(): Promise<string> {
-  const { document, text, faults } = await draft();
+  const { document, text, faults } = await regenerate();
   if (document !== text) await writeFile(DOCUMENT, text);
   return faults.map((fault) => `${DOCUMENT}: ${fault}`).join("\n");
 }

@@ -1,7 +1,7 @@
 import { availableParallelism } from "node:os";
 import type { Dispensable, PlanOverrides, SizeName } from "@quorate/sim";
 import { DISPENSABLE, isDispensable, isFabric, isStorageKind, SIZE_MINIMA } from "@quorate/sim";
-import { minutesOf, parseOptions, UsageError, wholeNumber } from "../terminal/read-options.ts";
+import { parseMinutes, parseOptions, UsageError, wholeNumber } from "../terminal/read-options.ts";
 
 export const HELP = `Usage: npm run simulate -- [options]
 
@@ -43,7 +43,7 @@ export interface Arguments {
   readonly verbose: boolean;
   readonly from: number;
   readonly seeds: number;
-  /** Instead of {@link Arguments.seeds}, or null. */
+  /** If not null, run for this long instead of for {@link Arguments.seeds} seeds. */
   readonly minutes: number | null;
   readonly workers: number;
   readonly shrink: boolean;
@@ -58,9 +58,9 @@ const FLAG = { type: "boolean", default: false } as const;
 export function parseArguments(args: readonly string[]): Arguments {
   const { values } = parse(args);
   const { help, verbose, shrink, json, canary } = values;
-  const seed = numberOf("seed", values.seed, 0);
-  const minutes = values.minutes === undefined ? null : minutesOf(values.minutes);
-  const seeds = numberOf("seeds", values.seeds, 1);
+  const seed = parseNumberOption("seed", values.seed, 0);
+  const minutes = values.minutes === undefined ? null : parseMinutes(values.minutes);
+  const seeds = parseNumberOption("seeds", values.seeds, 1);
   if (verbose && seed === null) throw new UsageError("--verbose goes with --seed");
   if (verbose && json) throw new UsageError("--verbose does not go with --json");
   if ([seed, minutes, seeds].filter((given) => given !== null).length > 1) {
@@ -79,9 +79,9 @@ export function parseArguments(args: readonly string[]): Arguments {
     seed,
     minutes,
     seeds: seeds ?? 1000,
-    from: numberOf("from", values.from, 0) ?? firstSeed,
-    workers: numberOf("workers", values.workers, 1) ?? availableParallelism(),
-    overrides: overridesOf(values),
+    from: parseNumberOption("from", values.from, 0) ?? firstSeed,
+    workers: parseNumberOption("workers", values.workers, 1) ?? availableParallelism(),
+    overrides: parseOverrides(values),
   };
 }
 
@@ -116,13 +116,13 @@ function parse(args: readonly string[]) {
 
 type Values = ReturnType<typeof parse>["values"];
 
-function overridesOf(values: Values): PlanOverrides {
+function parseOverrides(values: Values): PlanOverrides {
   const sizes: Partial<Record<SizeName, number>> = {};
   for (const name of Object.keys(SIZE_MINIMA) as SizeName[]) {
-    const size = numberOf(name, values[name], SIZE_MINIMA[name]);
+    const size = parseNumberOption(name, values[name], SIZE_MINIMA[name]);
     if (size !== null) sizes[name] = size;
   }
-  const without = dispensables(values.without);
+  const without = parseWithoutOption(values.without);
   const { fabric, storage } = values;
   if (fabric !== undefined && !isFabric(fabric)) {
     throw new UsageError(`--fabric is ${fabric}, not messages, streams or thin`);
@@ -141,7 +141,7 @@ function overridesOf(values: Values): PlanOverrides {
   };
 }
 
-function dispensables(text: string | undefined): Dispensable[] {
+function parseWithoutOption(text: string | undefined): Dispensable[] {
   return (text ?? "")
     .split(",")
     .filter((name) => name !== "")
@@ -151,11 +151,11 @@ function dispensables(text: string | undefined): Dispensable[] {
     });
 }
 
-function numberOf(name: string, text: string | undefined, min: number): number | null {
+function parseNumberOption(name: string, text: string | undefined, min: number): number | null {
   return text === undefined ? null : wholeNumber(name, text, min);
 }
 
-/** As a block of the help text. */
+/** Formats the names as an indented, wrapped block for the help text. */
 function wrap(names: readonly string[]): string {
   const lines = [""];
   for (const name of names) {

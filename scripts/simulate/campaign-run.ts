@@ -2,26 +2,29 @@ import type { FailedSeed, PlanOverrides, SeedOutcome } from "@quorate/sim";
 import { Campaign } from "@quorate/sim";
 import type { SeedPool } from "./seed-pool.ts";
 
-/** Of so many seeds one is run twice, and the first two of every campaign. */
-const TWICE_EVERY = 100;
-const TWICE_AT_FIRST = 2;
-/** A second run comes so many seeds after the first: what a thread remembers must not matter. */
-const APART_SEEDS = 8;
-/** A campaign that fails this often has told enough. */
+/** To check determinism, one seed in this many is run twice, as are the first two of every campaign. */
+const REPEAT_EVERY = 100;
+const REPEAT_FIRST = 2;
+/**
+ * The second run starts this many seeds after the first, to expose state that leaks between runs on
+ * a thread.
+ */
+const REPEAT_GAP_SEEDS = 8;
+/** A campaign stops after this many failures. */
 const FAILURES_MAX = 10;
 
 export interface CampaignOptions {
   readonly from: number;
   readonly seeds: number;
-  /** Instead of {@link CampaignOptions.seeds}, or null. */
+  /** If not null, run for this long instead of for {@link CampaignOptions.seeds} seeds. */
   readonly minutes: number | null;
   readonly overrides: PlanOverrides;
   readonly canary: boolean;
-  /** What the checks did not see that was put before them: see `blindSpots`. */
+  /** The canaries (planted bugs) that the checkers failed to detect. */
   readonly blind: readonly string[];
   readonly onFailure: (failed: FailedSeed) => void;
   /** Called with a seed whose second run differs from its first. */
-  readonly onUnequal: (seed: number) => void;
+  readonly onNondeterminism: (seed: number) => void;
 }
 
 interface Repeat {
@@ -29,7 +32,7 @@ interface Repeat {
   readonly first: SeedOutcome;
 }
 
-/** Many seeds, some of them twice, and what they have shown so far. */
+/** Runs many seeds, some of them twice, and collects the results. */
 export class CampaignRun {
   readonly campaign: Campaign = new Campaign();
   /** Seeds that gave two different histories. */
@@ -48,18 +51,18 @@ export class CampaignRun {
     this.#pool = pool;
   }
 
-  /** Resolves when all has run, or enough has failed. */
+  /** Resolves when all seeds have run, or too many have failed. */
   async run(): Promise<void> {
-    await Promise.all(Array.from({ length: this.#pool.size }, () => this.#runLane()));
+    await Promise.all(Array.from({ length: this.#pool.size }, () => this.#runWorker()));
     this.stop();
   }
 
-  /** The figures do not change any more. */
+  /** Freezes the results and the timers. */
   stop(): void {
     this.#end ??= this.#times();
   }
 
-  /** Seeds that were run twice. */
+  /** The number of seeds that were run twice. */
   get pairs(): number {
     return this.#pairs;
   }
@@ -68,17 +71,17 @@ export class CampaignRun {
     return (this.#end ?? this.#times()).elapsedMs;
   }
 
-  /** The time of all cores together. */
+  /** The CPU time, summed over all cores. */
   get cpuMs(): number {
     return (this.#end ?? this.#times()).cpuMs;
   }
 
-  /** Simulated hours for one hour of one core. */
+  /** Simulated hours per core-hour. */
   get speed(): number {
     return this.campaign.simulatedMs / this.cpuMs;
   }
 
-  /** Until all has run, if it goes on like this; null: nobody knows yet. */
+  /** The estimated time left at the current rate. Null until the first seed has finished. */
   get remainingMs(): number | null {
     const { minutes, seeds } = this.#options;
     if (minutes !== null) return Math.max(0, minutes * 60_000 - this.elapsedMs);
@@ -86,38 +89,41 @@ export class CampaignRun {
     return seedCount === 0 ? null : (this.elapsedMs / seedCount) * (seeds - seedCount);
   }
 
-  /** Whether nothing at all speaks against the sources. */
-  get holds(): boolean {
+  /** Whether there was no failure, nondeterminism, missing coverage or missed canary. */
+  get passed(): boolean {
     const { failures } = this.campaign;
     const { blind } = this.#options;
-    const faults = [failures, this.unequalSeeds, this.vacuous(), blind];
+    const faults = [failures, this.unequalSeeds, this.missingCoverage(), blind];
     return faults.every(({ length }) => length === 0);
   }
 
-  /** What never happened; what was left out on purpose makes nothing vacuous. */
-  vacuous(): readonly string[] {
-    const isWhole = Object.keys(this.#options.overrides).length === 0;
-    return isWhole ? this.campaign.vacuousMarks() : [];
+  /**
+   * The coverage marks that were never reached. Empty if there are overrides, which leave things
+   * out on purpose.
+   */
+  missingCoverage(): readonly string[] {
+    const hasNoOverrides = Object.keys(this.#options.overrides).length === 0;
+    return hasNoOverrides ? this.campaign.vacuousMarks() : [];
   }
 
-  async #runLane(): Promise<void> {
+  async #runWorker(): Promise<void> {
     while (this.#end === null && this.campaign.failures.length < FAILURES_MAX) {
       const repeat = this.#takeRepeat();
       if (repeat !== null) await this.#runAgain(repeat.first);
-      else if (this.#goesOn()) await this.#runNext();
+      else if (this.#hasMoreSeeds()) await this.#runNext();
       else return;
     }
   }
 
-  #goesOn(): boolean {
+  #hasMoreSeeds(): boolean {
     const { minutes, seeds } = this.#options;
     return minutes === null ? this.#started < seeds : this.elapsedMs < minutes * 60_000;
   }
 
   #takeRepeat(): Repeat | null {
     const [oldest] = this.#repeats;
-    const isDue = oldest !== undefined && this.#started - oldest.offset >= APART_SEEDS;
-    return isDue || !this.#goesOn() ? (this.#repeats.shift() ?? null) : null;
+    const isDue = oldest !== undefined && this.#started - oldest.offset >= REPEAT_GAP_SEEDS;
+    return isDue || !this.#hasMoreSeeds() ? (this.#repeats.shift() ?? null) : null;
   }
 
   async #runNext(): Promise<void> {
@@ -127,8 +133,8 @@ export class CampaignRun {
     if (this.#end !== null) return;
     this.campaign.add(first);
     if (first.failure !== null) onFailure({ seed: first.seed, ...first.failure });
-    const isTwice = offset < TWICE_AT_FIRST || offset % TWICE_EVERY === 0;
-    if (isTwice) this.#repeats.push({ offset, first });
+    const shouldRepeat = offset < REPEAT_FIRST || offset % REPEAT_EVERY === 0;
+    if (shouldRepeat) this.#repeats.push({ offset, first });
   }
 
   async #runAgain(first: SeedOutcome): Promise<void> {
@@ -137,7 +143,7 @@ export class CampaignRun {
     this.#pairs++;
     if (traceHash === first.traceHash) return;
     this.unequalSeeds.push(first.seed);
-    this.#options.onUnequal(first.seed);
+    this.#options.onNondeterminism(first.seed);
   }
 
   #runSeed(seed: number): Promise<SeedOutcome> {

@@ -2,15 +2,15 @@ import type { FailureOrigin, SeedOutcome, Shrunk, SimulationFailure } from "@quo
 import { CANARIES, describeFailure, EFFECTIVE_SEEDS_MIN, replayCommand } from "@quorate/sim";
 import type { CampaignRun } from "./campaign-run.ts";
 
-/** What a report tells beside the figures. */
+/** The information in a report apart from the statistics. */
 export interface ReportContext {
   readonly from: number;
   readonly workers: number;
   readonly isInterrupted: boolean;
   readonly origin: FailureOrigin;
-  /** The first failure made small, if that was asked for. */
+  /** The first failure after shrinking, with `--shrink`. */
   readonly shrunk: Shrunk | null;
-  /** Canaries that the checks did not see; null: none were tried. */
+  /** The canaries (planted bugs) that the checkers failed to detect. Null if none were run. */
   readonly blind: readonly string[] | null;
   /** The folder with the failures and their sources, or null. */
   readonly savedIn: string | null;
@@ -25,7 +25,7 @@ export function progressLine(run: CampaignRun, seeds: number | null): string {
     `${hours(campaign.simulatedMs)} simulated h`,
     `${run.speed.toFixed(0)} h per core-hour`,
     `${failures.length + run.unequalSeeds.length} failures`,
-    `${remainingMs === null ? "?" : clock(remainingMs)} left`,
+    `${remainingMs === null ? "?" : formatMinutes(remainingMs)} left`,
   ];
   return parts.join(" · ");
 }
@@ -52,8 +52,10 @@ export function campaignText(run: CampaignRun, context: ReportContext): string {
   for (const seed of unequalSeeds) {
     lines.push(`seed ${seed} gave two different histories: ${replayCommand(seed, context.origin)}`);
   }
-  const vacuous = run.vacuous();
-  if (vacuous.length > 0) lines.push(`proves too little: never happened: ${vacuous.join(", ")}`);
+  const uncovered = run.missingCoverage();
+  if (uncovered.length > 0) {
+    lines.push(`proves too little: never happened: ${uncovered.join(", ")}`);
+  }
   const [first, ...others] = failures;
   for (const { seed, invariant } of others) lines.push(`seed ${seed} broke "${invariant}"`);
   if (first !== undefined) lines.push(describeFailure(first.seed, first, context.origin));
@@ -62,12 +64,12 @@ export function campaignText(run: CampaignRun, context: ReportContext): string {
   }
   if (context.savedIn !== null) lines.push(`saved in ${context.savedIn}`);
   if (isInterrupted) lines.push("interrupted");
-  lines.push(run.holds ? "every invariant held" : "FAILED");
+  lines.push(run.passed ? "every invariant held" : "FAILED");
   return lines.join("\n");
 }
 
-function canaryLines(blind: readonly string[]): string[] {
-  if (blind.length > 0) return blind.map((what) => `blind: ${what}`);
+function canaryLines(missed: readonly string[]): string[] {
+  if (missed.length > 0) return missed.map((what) => `blind: ${what}`);
   return [`${CANARIES.length} canaries, each with one broken part: each was seen for what it is`];
 }
 
@@ -79,7 +81,7 @@ export function campaignJson(run: CampaignRun, context: ReportContext): string {
     replay: replayCommand(failed.seed, origin),
   }));
   return JSON.stringify({
-    ok: run.holds && !isInterrupted,
+    ok: run.passed && !isInterrupted,
     interrupted: isInterrupted,
     commit: origin.commit ?? null,
     savedIn: context.savedIn,
@@ -94,7 +96,7 @@ export function campaignJson(run: CampaignRun, context: ReportContext): string {
     pairs,
     unequalSeeds,
     coverage: campaign.coverage,
-    vacuous: run.vacuous(),
+    vacuous: run.missingCoverage(),
     canaries: context.blind === null ? 0 : CANARIES.length,
     blind: context.blind ?? [],
     failures,
@@ -150,7 +152,7 @@ function seconds(ms: number): string {
   return `${(ms / 1000).toFixed(1)} s`;
 }
 
-function clock(ms: number): string {
+function formatMinutes(ms: number): string {
   const whole = Math.round(ms / 1000);
   return `${Math.floor(whole / 60)}:${String(whole % 60).padStart(2, "0")}`;
 }

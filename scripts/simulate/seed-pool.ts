@@ -5,13 +5,13 @@ import type { PlanOverrides, SeedOutcome } from "@quorate/sim";
 export interface SeedJob {
   readonly seed: number;
   readonly overrides: PlanOverrides;
-  /** With a planted bug. */
+  /** Whether to plant a bug that the run must detect. */
   readonly canary: boolean;
 }
 
-/** A seed takes a fraction of a second: one that takes this long does not end at all. */
+/** A seed takes a fraction of a second, so one that takes this long is considered hung. */
 const SEED_LIMIT_MS = 300_000;
-/** Most of what a run allocates is garbage at once: the larger, the less is copied. */
+/** Most of a run's allocations are short-lived, so a larger young generation means less copying. */
 const YOUNG_GENERATION_MB = 96;
 
 /** Threads that run seeds. A seed that hangs or kills its thread is an outcome like any other. */
@@ -24,7 +24,7 @@ export class SeedPool {
     this.size = size;
   }
 
-  /** Resolves to what the run has shown. At most {@link SeedPool.size} run at a time. */
+  /** Runs one seed on an idle thread. At most {@link SeedPool.size} run at a time. */
   async run(job: SeedJob): Promise<SeedOutcome> {
     const thread = this.#idle.pop() ?? new SeedThread();
     this.#all.add(thread);
@@ -34,7 +34,7 @@ export class SeedPool {
     return outcome;
   }
 
-  /** Ends all threads at once, whatever they run. */
+  /** Terminates all threads, even those that are running a seed. */
   async close(): Promise<void> {
     await Promise.all([...this.#all].map((thread) => thread.end()));
   }

@@ -7,7 +7,7 @@ import type { TestContext } from "node:test";
 import { test } from "node:test";
 import { makeSimulationFolder, removeOwnSimulationFolders, simulate } from "@quorate/sim";
 import { until } from "@quorate/testkit/eventually";
-import { TryEnvironment } from "../mutants/environment.ts";
+import { MutantEnvironment } from "../mutants/environment.ts";
 import { UsageError } from "../terminal/read-options.ts";
 import { script } from "../terminal/run-script.ts";
 import { parseArguments } from "./arguments.ts";
@@ -48,7 +48,7 @@ test("simulate: Ctrl-C prints what was found so far and exits 130", async (t) =>
 });
 
 test("simulate: a seed that crashes its worker thread is saved with the commit and the replay command", async (t) => {
-  const environment = await TryEnvironment.open({
+  const environment = await MutantEnvironment.open({
     rule: "store",
     name: "thread-exits",
     file: "scripts/simulate/worker.ts",

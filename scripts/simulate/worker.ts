@@ -1,4 +1,4 @@
-/** Runs seeds for the command, one at a time, beside it: a terminal stays alive meanwhile. */
+/** Runs seeds one at a time on a worker thread, so that the main thread stays responsive. */
 import { parentPort } from "node:worker_threads";
 import { CANARY, simulate } from "@quorate/sim";
 import type { SeedJob } from "./seed-pool.ts";
@@ -7,7 +7,7 @@ parentPort?.on("message", ({ seed, overrides, canary }: SeedJob) => {
   void run(seed, { overrides, ...(canary ? { parts: CANARY } : {}) });
 });
 
-async function run(...given: Parameters<typeof simulate>): Promise<void> {
-  const result = await simulate(...given);
+async function run(...args: Parameters<typeof simulate>): Promise<void> {
+  const result = await simulate(...args);
   parentPort?.postMessage({ ...result, coverage: result.coverage.toJSON() });
 }

@@ -1,10 +1,13 @@
-/** Imported by each command for what it does: `npm run … | head` is no failure of the command. */
+/**
+ * Each script imports this for its side effect: a closed pipe, as in `npm run … | head`, is not a
+ * failure.
+ */
 process.stdout.on("error", endQuietlyOnClosedPipe);
 process.stderr.on("error", endQuietlyOnClosedPipe);
 
 let isEnding = false;
 
-/** Nobody reads any more: what runs ends as after Ctrl-C, and what only prints is done. */
+/** Treats a closed pipe like Ctrl-C. A script without a SIGINT handler just exits. */
 function endQuietlyOnClosedPipe(error: NodeJS.ErrnoException): void {
   if (error.code !== "EPIPE") throw error;
   if (isEnding) return;

@@ -1,7 +1,7 @@
 const PROGRESS_INTERVAL_MS = 250;
 const CLEAR_LINE = "\r\u001b[K";
 
-/** One line on a terminal that is written over and over; nothing anywhere else. */
+/** A status line that is redrawn in place. It is shown only if stderr is a terminal. */
 export class ProgressLine {
   readonly #stream = process.stderr;
   #timer: NodeJS.Timeout | null = null;
@@ -21,7 +21,7 @@ export class ProgressLine {
     this.#stream.write(CLEAR_LINE);
   }
 
-  /** Above the line. */
+  /** Prints `text` above the status line. */
   print(text: string): void {
     this.#stream.write(`${this.#timer === null ? "" : CLEAR_LINE}${text}\n`);
   }

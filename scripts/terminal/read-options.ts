@@ -57,7 +57,7 @@ export function wholeNumber(name: string, text: string, min: number, max = Infin
 }
 
 /** The value of `--minutes`. A timer cannot wait much longer than the maximum. @throws UsageError */
-export function minutesOf(text: string): number {
+export function parseMinutes(text: string): number {
   const value = Number(text);
   if (value > 0 && value <= 30_000) return value;
   throw new UsageError(`--minutes is ${text}, not a number above 0 and up to 30000`);

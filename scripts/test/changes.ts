@@ -11,11 +11,11 @@ async function git(...args: string[]): Promise<string[]> {
 }
 
 /**
- * The files that differ from those of `commit`, what is not committed too. Null: from where this
- * branch left the one that it follows, or from the newest commit where it follows none.
+ * The files that differ from `commit`, including uncommitted and untracked ones. If it is null,
+ * compares with the merge base of the upstream branch, or with HEAD if there is no upstream.
  */
 export async function filesChangedSince(commit: string | null): Promise<string[]> {
-  const base = commit ?? (await whereThisBranchBegan());
+  const base = commit ?? (await findMergeBase());
   const [changed, added] = await Promise.all([
     git("diff", "-z", "--name-only", "--no-renames", base, "--"),
     git("ls-files", "-z", "--others", "--exclude-standard"),
@@ -23,7 +23,7 @@ export async function filesChangedSince(commit: string | null): Promise<string[]
   return [...new Set([...changed, ...added])];
 }
 
-async function whereThisBranchBegan(): Promise<string> {
+async function findMergeBase(): Promise<string> {
   try {
     const [base = "HEAD"] = await git("merge-base", "HEAD", "@{upstream}");
     return base.trim();

@@ -30,7 +30,7 @@ export function saveDurations(path: string, measured: Durations): void {
     .sort(([, one], [, other]) => other - one)
     .map(([file, seconds]) => `${seconds.toFixed(1)}\t${tierOf(file)}\t${file}\n`);
   // Another run may read it at the same time.
-  const unfinished = `${path}.${process.pid}`;
-  writeFileSync(unfinished, lines.join(""));
-  renameSync(unfinished, path);
+  const tempPath = `${path}.${process.pid}`;
+  writeFileSync(tempPath, lines.join(""));
+  renameSync(tempPath, path);
 }

@@ -38,7 +38,7 @@ test("shared test process: reports a file that fails to load and a file that exi
   assert.equal(events.unloadable, 1);
   const end = ended("test:fail", ofFile("scripts/test/shared-process.ts"), { type: "test" });
   assert.equal(events.translate(end), null);
-  const [failure] = events.earlyEnds(events.unfinished);
+  const [failure] = events.earlyExitFailures(events.unfinished);
   assert.ok(failure?.type === "test:fail");
   assert.match(failure.data.name, /was ended in other\.test\.ts$/u);
 });

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import type { TestEvent } from "node:test/reporters";
 
-/** Runs several test files, each as a suite of its name. */
+/** The script that runs several test files, each as a suite named after the file. */
 export const SHARED_PROCESS: string = join(import.meta.dirname, "shared-process.ts");
 
 type Failure = Extract<TestEvent, { type: "test:fail" }>;
@@ -9,7 +9,7 @@ type Failure = Extract<TestEvent, { type: "test:fail" }>;
 /** Rewrites the events of shared processes, as if each file had run in a process of its own. */
 export class SharedEvents {
   readonly #unfinished: Set<string>;
-  readonly #earlyEnds: Failure[] = [];
+  readonly #earlyExits: Failure[] = [];
   #suites = 0;
   #unloadable = 0;
 
@@ -22,17 +22,17 @@ export class SharedEvents {
     return [...this.#unfinished];
   }
 
-  /** The suites that stood for files: the runner has counted them. */
+  /** The number of suites that only wrap a file. The runner has included them in its count. */
   get suites(): number {
     return this.#suites;
   }
 
-  /** Files that failed before they had a test: the runner has not counted them. */
+  /** The number of files that failed before defining a test. The runner has not counted them. */
   get unloadable(): number {
     return this.#unloadable;
   }
 
-  /** The event of a process that runs one file; null: there would be none. */
+  /** Converts an event to the one that a single-file process would emit. Null if it would emit none. */
   translate(event: TestEvent): TestEvent | null {
     const { type, data } = event;
     if (data === undefined) return event;
@@ -42,7 +42,7 @@ export class SharedEvents {
     if (!("file" in data) || data.file !== SHARED_PROCESS) return event;
     // Only these show why a process failed outside its tests.
     if (type === "test:stderr" || type === "test:diagnostic") return event;
-    if (type === "test:fail" && data.details.type !== "suite") this.#earlyEnds.push(event);
+    if (type === "test:fail" && data.details.type !== "suite") this.#earlyExits.push(event);
     if ((type !== "test:pass" && type !== "test:fail") || data.details.type !== "suite") {
       return null;
     }
@@ -54,10 +54,10 @@ export class SharedEvents {
   }
 
   /** A failure for each process that ended early, naming the files that were running. */
-  earlyEnds(begun: readonly string[]): TestEvent[] {
-    const where = begun.length === 0 ? "after its files" : `in ${begun.join(" or ")}`;
+  earlyExitFailures(runningFiles: readonly string[]): TestEvent[] {
+    const where = runningFiles.length === 0 ? "after its files" : `in ${runningFiles.join(" or ")}`;
     const name = `a process was ended ${where}`;
-    return this.#earlyEnds.map(({ type, data }) => ({ type, data: { ...data, name } }));
+    return this.#earlyExits.map(({ type, data }) => ({ type, data: { ...data, name } }));
   }
 }
 

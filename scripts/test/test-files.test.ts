@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { BUGS, LONG } from "../prove/proofs.ts";
+import { PLANTED_BUG_TESTS, LONG_TESTS } from "../prove/proofs.ts";
 import { longestFirst, readDurations, saveDurations } from "./durations.ts";
 import { findTests, isSystemTest, tierOf } from "./test-files.ts";
 
@@ -23,7 +23,9 @@ test("test tiers: npm test includes exactly three system test files", async () =
 
 test("proofs: every path filter matches at least one test file", async () => {
   const files = await findTests();
-  for (const part of [...LONG, ...BUGS]) assert.ok(files.join("\n").includes(part), part);
+  for (const part of [...LONG_TESTS, ...PLANTED_BUG_TESTS]) {
+    assert.ok(files.join("\n").includes(part), part);
+  }
 });
 
 test("test durations: files are ordered longest first, by their last duration or else by their kind", () => {

@@ -21,7 +21,10 @@ const TIERS: readonly (readonly [RegExp, Tier])[] = [
 ];
 
 const TEST_FILES = ["packages/*/test/**/*.test.ts", "scripts/**/*.test.ts"];
-/** Code that changes its process for other tests, measures what they leave in it, or needs new threads. */
+/**
+ * Matches code that changes process-wide state, measures state that other tests would affect, or
+ * needs new threads.
+ */
 const OWN_PROCESS =
   /process\.(?:chdir|exit|memoryUsage|on)\(|process\.env\S* \??\??= |delete process\.env|once\("worker"|mock\.timers|countAllocations\(/u;
 

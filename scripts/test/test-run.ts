@@ -29,7 +29,7 @@ export interface TestRunOptions {
   readonly onFailure?: (failure: Extract<TestEvent, { type: "test:fail" }>["data"]) => void;
 }
 
-interface Timed {
+interface TestTiming {
   readonly title: string;
   readonly file: string;
   readonly durationMs: number;
@@ -40,46 +40,47 @@ export class TestRun {
   readonly #options: TestRunOptions;
   readonly #reporter = new spec();
   readonly #counts = new Map<string, number>();
-  readonly #timed: Timed[] = [];
+  readonly #timings: TestTiming[] = [];
   readonly #durations = new Map<string, number>();
-  #end: TestEvent | null = null;
+  #summaryEvent: TestEvent | null = null;
 
   constructor(options: TestRunOptions) {
     this.#options = options;
     this.#reporter.pipe(process.stdout, { end: false });
   }
 
-  /** Of the files that ran to their end. */
+  /** The durations of the files that ran to completion. */
   get durations(): Durations {
     return this.#durations;
   }
 
   /**
-   * Runs the files in order, `lanes` at a time. Each lane starts with those that are `apart`, in a
-   * process each, and then becomes a shared process for the others, so no lane waits for another.
+   * Runs the files in order, `concurrency` at a time. Each worker first runs isolated files, each
+   * in its own process, and then starts a shared process for the rest, so no worker waits for
+   * another.
    */
   async run(
     files: readonly string[],
-    lanes: number,
-    isApart: (file: string) => boolean,
+    concurrency: number,
+    isIsolated: (file: string) => boolean,
   ): Promise<void> {
     const { temporaryFolderOf } = this.#options;
-    const apart = files.filter((file) => isApart(file));
-    const others = files.filter((file) => !apart.includes(file));
+    const isolated = files.filter((file) => isIsolated(file));
+    const others = files.filter((file) => !isolated.includes(file));
     const queue = FileQueue.create(
       others.map((file) => ({ file, temporaryFolder: temporaryFolderOf(file) })),
     );
     const shared = new SharedEvents(others);
     let sharedProcesses = 0;
-    const runLane = async (): Promise<void> => {
-      for (let file = apart.shift(); file !== undefined; file = apart.shift()) {
-        await this.#runApart(file);
+    const runWorker = async (): Promise<void> => {
+      for (let file = isolated.shift(); file !== undefined; file = isolated.shift()) {
+        await this.#runIsolated(file);
       }
       if (sharedProcesses === others.length) return;
       sharedProcesses += 1;
       await this.#runProcess(SHARED_PROCESS, [queue.folder], (event) => shared.translate(event));
     };
-    await Promise.all(Array.from({ length: lanes }, runLane));
+    await Promise.all(Array.from({ length: concurrency }, runWorker));
 
     this.#add("suites", -shared.suites);
     this.#add("fail", shared.unloadable);
@@ -87,12 +88,12 @@ export class TestRun {
     rmSync(queue.folder, { recursive: true });
     for (const [file, seconds] of taken) if (seconds !== null) this.#durations.set(file, seconds);
     const { unfinished } = shared;
-    const begun = unfinished.filter((file) => taken.has(file));
-    for (const event of shared.earlyEnds(begun)) this.#take(event);
-    if (unfinished.length > 0) await this.run(unfinished, lanes, () => true);
+    const started = unfinished.filter((file) => taken.has(file));
+    for (const event of shared.earlyExitFailures(started)) this.#handleEvent(event);
+    if (unfinished.length > 0) await this.run(unfinished, concurrency, () => true);
   }
 
-  async #runApart(file: string): Promise<void> {
+  async #runIsolated(file: string): Promise<void> {
     const beganMs = performance.now();
     await this.#runProcess(file, [], (event) => event);
     if (this.#options.interrupted.aborted) return;
@@ -115,26 +116,26 @@ export class TestRun {
       signal: interrupted,
       ...(name === null ? {} : { testNamePatterns: name }),
     }) as AsyncIterable<TestEvent>;
-    // The reporter needs a test and its subtests without another lane's events between them.
-    const held: TestEvent[] = [];
+    // The reporter needs a test and its subtests without another process's events between them.
+    const buffered: TestEvent[] = [];
     let openTests = 0;
-    for await (const given of events) {
-      const event = translate(given);
+    for await (const rawEvent of events) {
+      const event = translate(rawEvent);
       if (event === null) continue;
-      held.push(event);
+      buffered.push(event);
       if (event.type === "test:start") openTests += 1;
       if (event.type === "test:pass" || event.type === "test:fail") openTests -= 1;
       if (openTests > 0) continue;
       openTests = 0;
-      for (const one of held.splice(0)) this.#take(one);
+      for (const one of buffered.splice(0)) this.#handleEvent(one);
     }
-    for (const one of held) this.#take(one);
+    for (const one of buffered) this.#handleEvent(one);
   }
 
   /** Repeats the failures, lists the slowest tests and the totals, and returns the exit code. */
   async close(): Promise<number> {
     const shown = finished(this.#reporter);
-    if (this.#end !== null) this.#reporter.write(this.#end);
+    if (this.#summaryEvent !== null) this.#reporter.write(this.#summaryEvent);
     for (const line of this.#slowest()) this.#print(line);
     this.#counts.set("duration_ms", performance.now());
     for (const [key, value] of this.#counts) this.#print(`${key} ${Number(value.toFixed(0))}`);
@@ -145,8 +146,8 @@ export class TestRun {
     return failed === 0 && this.#count("tests") > 0 ? 0 : 1;
   }
 
-  #take(event: TestEvent): void {
-    const count = countOf(event);
+  #handleEvent(event: TestEvent): void {
+    const count = parseTotal(event);
     if (count !== null) {
       this.#add(count.key, count.value);
       return;
@@ -154,13 +155,13 @@ export class TestRun {
     const { type, data } = event;
     // This event makes the reporter repeat the failures.
     if (type === "test:summary" && data.file === undefined) {
-      this.#end = event;
+      this.#summaryEvent = event;
       return;
     }
     if (type === "test:fail" && !this.#options.interrupted.aborted) this.#options.onFailure?.(data);
     if ((type === "test:pass" || type === "test:fail") && data.nesting === 0) {
       const { name, file = "", details } = data;
-      this.#timed.push({ title: name, file, durationMs: details.duration_ms });
+      this.#timings.push({ title: name, file, durationMs: details.duration_ms });
     }
     this.#reporter.write(event);
   }
@@ -174,7 +175,7 @@ export class TestRun {
   }
 
   #slowest(): string[] {
-    const timed = this.#timed.toSorted((one, other) => other.durationMs - one.durationMs);
+    const timed = this.#timings.toSorted((one, other) => other.durationMs - one.durationMs);
     const lines = timed.slice(0, SLOWEST).map(({ title, file, durationMs }) => {
       const seconds = (durationMs / 1000).toFixed(1).padStart(6);
       return `${seconds} s  ${title}   ${file.replace(`${process.cwd()}/`, "")}`;
@@ -187,7 +188,7 @@ export class TestRun {
   }
 }
 
-function countOf({ type, data }: TestEvent): { key: string; value: number } | null {
+function parseTotal({ type, data }: TestEvent): { key: string; value: number } | null {
   const match = type === "test:diagnostic" && data.nesting === 0 ? COUNT.exec(data.message) : null;
   const [, key, value] = match ?? [];
   return key === undefined ? null : { key, value: Number(value) };

@@ -8,17 +8,17 @@ export type Command = CommandLine["program"];
 /** The `quorate` program with all of its subcommands and options. */
 export async function commandProgram(): Promise<Command> {
   const { promise, resolve } = Promise.withResolvers<Command>();
-  const nowhere = { write: () => true };
-  const surroundings = {
+  const nullOutput = { write: () => true };
+  const context = {
     stdin: Readable.from([]),
-    stdout: nowhere,
-    stderr: nowhere,
+    stdout: nullOutput,
+    stderr: nullOutput,
     environment: {},
     commandPrefix: "quorate",
     script: "quorate",
     interrupts: { claim: () => new AbortController().signal, leaveToCommand: () => undefined },
   };
-  await runCommandLine(["--version"], surroundings, async (line) => {
+  await runCommandLine(["--version"], context, async (line) => {
     await addAllCommands(line);
     resolve(line.program);
   });

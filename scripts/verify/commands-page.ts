@@ -24,7 +24,7 @@ ${groups.map(({ title, commands }) => `- **${title}:** ${commands.map(link).join
 
 ## Shared flags
 
-${[...itemsOf(program).values()].join("\n")}
+${[...helpLines(program).values()].join("\n")}
 
 ## Common arguments and flags
 
@@ -54,19 +54,21 @@ ${Object.values(EXIT_CODES)
   .map(({ code, meaning }) => `| ${code} | ${meaning} |`)
   .join("\n")}
 
-${groups.flatMap(({ title, commands }) => [`## ${title}`, ...commands.map((one) => sectionOf(one, "quorate", new Set(common)))]).join("\n\n")}`;
+${groups.flatMap(({ title, commands }) => [`## ${title}`, ...commands.map((one) => formatSection(one, "quorate", new Set(common)))]).join("\n\n")}`;
 }
 
 /** The lines that several commands share, at most one for each term. */
 function commonItems(program: Command): string[] {
   const itemsBelow = (command: Command): [string, string][] => [
-    ...itemsOf(command),
+    ...helpLines(command),
     ...subcommandsOf(command).flatMap(itemsBelow),
   ];
   const commands = subcommandsOf(program).map(itemsBelow);
-  const usersOf = (line: string): number =>
+  const countCommandsWith = (line: string): number =>
     commands.filter((items) => items.some(([, other]) => other === line)).length;
-  const common = new Map(commands.flat().filter(([, line]) => usersOf(line) >= COMMON_MIN));
+  const common = new Map(
+    commands.flat().filter(([, line]) => countCommandsWith(line) >= COMMON_MIN),
+  );
   return [...common.values()].sort();
 }
 
@@ -74,23 +76,23 @@ function commonItems(program: Command): string[] {
  * A command's heading, purpose, arguments and flags, followed by those of its subcommands.
  * @param shown the lines that the reader has met, which are not repeated.
  */
-function sectionOf(command: Command, parent: string, shown: Set<string>): string {
+function formatSection(command: Command, parent: string, shown: Set<string>): string {
   const path = `${parent} ${command.name()}`;
   const summary = command.summary().replace(/^./u, (first) => first.toUpperCase());
   const purpose = command.description() === "" ? `${summary}.` : command.description();
   const aliases = command.aliases().map((alias) => ` Alias: \`${alias}\`.`);
   let usage = command.usage().replace(/^\[options\] ?(?:\[command\])?/u, "");
   const lines: string[] = [];
-  for (const [term, line] of itemsOf(command)) {
+  for (const [term, line] of helpLines(command)) {
     if (!shown.has(line)) lines.push(line);
     else if (term.startsWith("-")) usage = `${usage} [${term.replace(/^-\w, /u, "")}]`.trim();
     shown.add(line);
   }
   return [
     `${command.parent?.parent === null ? "###" : "####"} ${path}`,
-    `${usage === "" ? "" : `\`${usage}\`: `}${prose(purpose)}${aliases.join("")}`,
+    `${usage === "" ? "" : `\`${usage}\`: `}${markCode(purpose)}${aliases.join("")}`,
     lines.join("\n"),
-    ...subcommandsOf(command).map((child) => sectionOf(child, path, shown)),
+    ...subcommandsOf(command).map((child) => formatSection(child, path, shown)),
   ].join("\n\n");
 }
 
@@ -101,7 +103,7 @@ function subcommandsOf(command: Command): Command[] {
 }
 
 /** The line that explains each argument and flag. */
-function itemsOf(command: Command): Map<string, string> {
+function helpLines(command: Command): Map<string, string> {
   const help = command.createHelp();
   const items = new Map([
     ...command.registeredArguments
@@ -114,12 +116,12 @@ function itemsOf(command: Command): Map<string, string> {
   for (const [term, text] of items) {
     items.set(
       term,
-      `- \`${term}\`: ${prose(text.replace(' (default: "")', "").replaceAll('"', ""))}`,
+      `- \`${term}\`: ${markCode(text.replace(' (default: "")', "").replaceAll('"', ""))}`,
     );
   }
   return items;
 }
 
-function prose(text: string): string {
+function markCode(text: string): string {
   return text.replaceAll(CODE, (code) => (code.startsWith("`") ? code : `\`${code}\``));
 }

@@ -36,7 +36,7 @@ const ALLOWED = "export const majority: number = Math.floor(3 / 2) + 1;\n";
  * Tests the core's isolation. Under a copy of the core's lint and compiler settings, every file
  * that uses something forbidden must be rejected.
  */
-export async function checkCoreWall(): Promise<string> {
+export async function checkCoreIsolation(): Promise<string> {
   // Inside the work tree, so that Node's types would be found if the settings allowed them.
   const scratch = join(".quorate", `core-wall-${process.pid}`);
   const folder = join(scratch, CORE);
@@ -44,20 +44,20 @@ export async function checkCoreWall(): Promise<string> {
     await mkdir(folder, { recursive: true });
     await cp(".oxlintrc.json", join(scratch, ".oxlintrc.json"));
     await cp(LINT_RULES, join(scratch, LINT_RULES), { recursive: true });
-    await writeFile(join(folder, "tsconfig.json"), wallSettings(folder));
+    await writeFile(join(folder, "tsconfig.json"), coreTsconfig(folder));
     await writeFile(join(folder, "allowed.ts"), ALLOWED);
     for (const [name, { code }] of Object.entries(FORBIDDEN)) {
       await writeFile(join(folder, `${name}.ts`), `${code}\nexport {};\n`);
     }
     const printed = { lint: await lint(scratch), types: await compile(folder) };
-    return faultsIn(printed).join("\n");
+    return findProblems(printed).join("\n");
   } finally {
     await rm(scratch, { recursive: true, force: true });
   }
 }
 
 /** The core's own settings, without output and without other projects. */
-function wallSettings(folder: string): string {
+function coreTsconfig(folder: string): string {
   return JSON.stringify({
     extends: relative(folder, join(CORE, "tsconfig.json")),
     compilerOptions: { composite: false, noEmit: true, rootDir: "." },
@@ -66,11 +66,11 @@ function wallSettings(folder: string): string {
   });
 }
 
-function faultsIn(printed: Readonly<Record<"lint" | "types", string>>): string[] {
+function findProblems(printed: Readonly<Record<"lint" | "types", string>>): string[] {
   const faults: string[] = [];
   for (const [name, { wall, code }] of Object.entries(FORBIDDEN)) {
-    const stopped = printed[wall].includes(`/${name}.ts`);
-    if (!stopped) faults.push(`${wall} does not reject this in the core: ${code}`);
+    const isRejected = printed[wall].includes(`/${name}.ts`);
+    if (!isRejected) faults.push(`${wall} does not reject this in the core: ${code}`);
   }
   for (const wall of ["lint", "types"] as const) {
     if (printed[wall].includes("/allowed.ts")) {

@@ -19,14 +19,14 @@ export async function checkDocuments(): Promise<string> {
     const titles = headingsOf(text).filter(({ depth }) => depth === 1).length;
     if (titles !== 1) faults.push(`${file}: ${titles} titles (lines with one #); expected 1`);
     for (const { line, target } of linksOf(text)) {
-      const fault = await faultOfLink(file, target);
+      const fault = await checkLink(file, target);
       if (fault !== null) faults.push(`${file}:${line}: ${fault}`);
     }
   }
   return faults.join("\n");
 }
 
-async function faultOfLink(file: string, target: string): Promise<string | null> {
+async function checkLink(file: string, target: string): Promise<string | null> {
   if (EXTERNAL.test(target)) return null;
   const [path = "", anchor = ""] = decodeURIComponent(target).split("#");
   const wanted = path === "" ? file : normalize(join(dirname(file), path));
@@ -37,7 +37,7 @@ async function faultOfLink(file: string, target: string): Promise<string | null>
 }
 
 /** The lines outside fenced code, numbered from 1. */
-function* proseOf(text: string): Generator<{ line: number; content: string }> {
+function* proseLines(text: string): Generator<{ line: number; content: string }> {
   let fence: string | null = null;
   for (const [offset, content] of text.split("\n").entries()) {
     const mark = /^\s*(```+|~~~+)/u.exec(content)?.[1] ?? null;
@@ -49,7 +49,7 @@ function* proseOf(text: string): Generator<{ line: number; content: string }> {
 
 /** The links of a Markdown text, outside code. */
 export function linksOf(text: string): { line: number; target: string }[] {
-  return [...proseOf(text)].flatMap(({ line, content }) =>
+  return [...proseLines(text)].flatMap(({ line, content }) =>
     [...content.replace(/`[^`]*`/gu, "").matchAll(LINK)].map(([, target = ""]) => ({
       line,
       target,
@@ -58,7 +58,7 @@ export function linksOf(text: string): { line: number; target: string }[] {
 }
 
 function headingsOf(text: string): { depth: number; title: string }[] {
-  return [...proseOf(text)].flatMap(({ content }) => {
+  return [...proseLines(text)].flatMap(({ content }) => {
     const [, marks, title] = HEADING.exec(content) ?? [];
     return marks === undefined || title === undefined ? [] : [{ depth: marks.length, title }];
   });

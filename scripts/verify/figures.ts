@@ -31,7 +31,7 @@ export function mismatchedFigures(readme: string, performance: string): string[]
   const prose = readme.replace(/\s+/gu, " ");
   return FIGURES.flatMap(({ words, row, column }) => {
     const claimed = new RegExp(`(${NUMBER}) ${words}`, "u").exec(prose)?.[1];
-    const measured = new RegExp(NUMBER, "u").exec(cellOf(performance, row, column) ?? "")?.[0];
+    const measured = new RegExp(NUMBER, "u").exec(findCell(performance, row, column) ?? "")?.[0];
     if (claimed === undefined) return [`${README}: no figure for "${words}"`];
     if (measured === undefined) return [`${PERFORMANCE}: no figure for "${row}" in "${column}"`];
     if (claimed === measured) return [];
@@ -39,16 +39,16 @@ export function mismatchedFigures(readme: string, performance: string): string[]
   });
 }
 
-function cellOf(markdown: string, row: string, column: string): string | undefined {
+function findCell(markdown: string, row: string, column: string): string | undefined {
   for (const [table] of markdown.matchAll(/(?:^\|.*\n?)+/gmu)) {
-    const [heading = [], ...rows] = table.split("\n").map(cellsOf);
+    const [heading = [], ...rows] = table.split("\n").map(splitCells);
     const cell = rows.find(([first]) => first === row)?.[heading.indexOf(column)];
     if (cell !== undefined) return cell;
   }
   return undefined;
 }
 
-function cellsOf(line: string): string[] {
+function splitCells(line: string): string[] {
   return line
     .split("|")
     .slice(1, -1)

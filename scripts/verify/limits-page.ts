@@ -12,7 +12,7 @@ const HEAD = "| what | limit | native protocol | etcd API |\n| - | - | - | - |";
 export function limitsPage(): string {
   const lines = [...readFileSync(TABLE, "utf8").matchAll(HEADING_OR_ROW)].map(({ groups }) =>
     groups?.["heading"] === undefined
-      ? rowOf(ROWS[groups?.["name"] as keyof typeof LIMITS])
+      ? formatRow(ROWS[groups?.["name"] as keyof typeof LIMITS])
       : `\n${groups["heading"]}\n\n${HEAD}`,
   );
   return `# Limits
@@ -28,12 +28,12 @@ Lower limits apply [during an upgrade](../../CHANGELOG.md#upgrading-from-02) fro
 ${lines.join("\n")}`;
 }
 
-function rowOf({ value, isMinimum, unit, meaning, beyond }: Limit): string {
-  const amount = `${isMinimum === true ? "at least " : ""}${amountOf(value, unit)}`;
-  return `| ${meaning} | ${amount} | ${outcomeOf(beyond.native)} | ${outcomeOf(beyond.etcd ?? beyond.grpc ?? beyond.json)} |`;
+function formatRow({ value, isMinimum, unit, meaning, beyond }: Limit): string {
+  const amount = `${isMinimum === true ? "at least " : ""}${formatAmount(value, unit)}`;
+  return `| ${meaning} | ${amount} | ${formatOutcome(beyond.native)} | ${formatOutcome(beyond.etcd ?? beyond.grpc ?? beyond.json)} |`;
 }
 
-function amountOf(value: number, unit: string): string {
+function formatAmount(value: number, unit: string): string {
   const [mib, kib] = [value / 1024 ** 2, value / 1024];
   if (unit === "bytes" && Number.isInteger(2 * mib)) return `${mib} MiB`;
   if (unit === "bytes" && value > 8192 && value % 1024 === 0) {
@@ -43,6 +43,6 @@ function amountOf(value: number, unit: string): string {
   return `${value.toLocaleString("en")} ${unit}`;
 }
 
-function outcomeOf(outcome: string = "-"): string {
+function formatOutcome(outcome: string = "-"): string {
   return /^-|^(?:disconnects|waits)$| /u.test(outcome) ? outcome : `\`${outcome}\``;
 }

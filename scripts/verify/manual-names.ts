@@ -1,6 +1,6 @@
 /** Checks that every command, flag, setting and environment variable in the manual exists. */
 import { readFileSync } from "node:fs";
-import { variableOf } from "../../packages/node/src/config/environment.ts";
+import { variableName } from "../../packages/node/src/config/environment.ts";
 import { SETTINGS } from "../../packages/node/src/config/settings.ts";
 import { type Command, commandProgram } from "./command-program.ts";
 import { listSources } from "./sources.ts";
@@ -22,10 +22,10 @@ const DAEMON_FLAGS = [...Object.keys(SETTINGS), "config", "check-config", "versi
   (key) => `--${key}`,
 );
 
-const DAEMON_VARIABLES = [...Object.keys(SETTINGS), "config"].map(variableOf);
+const DAEMON_VARIABLES = [...Object.keys(SETTINGS), "config"].map(variableName);
 
 /** Names of other programs that the manual mentions. */
-const FOREIGN = {
+const THIRD_PARTY_NAMES = {
   node: [
     "--import",
     "--conditions",
@@ -85,7 +85,7 @@ export async function collectNames(): Promise<Names> {
 
 /** One `line: message` for each name in the code of a Markdown text that does not exist. */
 export function unknownNames(markdown: string, names: Names): string[] {
-  const foreign = Object.values(FOREIGN).flat();
+  const foreign = Object.values(THIRD_PARTY_NAMES).flat();
   const commands = withSubcommands(names.program);
   const anyFlag = new Set(
     [foreign, DAEMON_FLAGS, ...commands.map(flagsOfCommand), ...names.scripts.values()].flat(),
@@ -98,9 +98,9 @@ export function unknownNames(markdown: string, names: Names): string[] {
     name in SETTINGS ||
     commands.some((command) => command.name() === name) ||
     names.code.includes(`"${name}"`);
-  return codeOf(markdown).flatMap(({ line, text }) => {
+  return extractCode(markdown).flatMap(({ line, text }) => {
     const inCalls = [...text.matchAll(CALL)].flatMap(({ groups = {} }) =>
-      faultsOfCall(groups["program"] ?? "", groups["rest"] ?? "", names),
+      checkInvocation(groups["program"] ?? "", groups["rest"] ?? "", names),
     );
     const keys = [...text.matchAll(SETTING_KEY)].map(({ groups }) => groups?.["key"] ?? "");
     const unknown = [
@@ -115,15 +115,15 @@ export function unknownNames(markdown: string, names: Names): string[] {
 }
 
 /** A flag must belong to the command that it is shown with. */
-function faultsOfCall(program: string, rest: string, names: Names): string[] {
-  const lacking = (owner: string, known: readonly string[], args: string): string[] =>
+function checkInvocation(program: string, rest: string, names: Names): string[] {
+  const unknownFlags = (owner: string, known: readonly string[], args: string): string[] =>
     (args.match(FLAG) ?? [])
       .filter((flag) => !known.includes(flag))
       .map((flag) => `${owner} has no ${flag}`);
-  if (program === "quorated") return lacking(program, DAEMON_FLAGS, rest);
+  if (program === "quorated") return unknownFlags(program, DAEMON_FLAGS, rest);
   if (program !== "quorate") {
     const flags = names.scripts.get(program.replace(/^npm (?:run )?/u, ""));
-    return flags === undefined ? [`there is no ${program}`] : lacking(program, flags, rest);
+    return flags === undefined ? [`there is no ${program}`] : unknownFlags(program, flags, rest);
   }
   // What follows "--" belongs to the program that the command starts.
   const [args = ""] = rest.split(" -- ");
@@ -138,7 +138,7 @@ function faultsOfCall(program: string, rest: string, names: Names): string[] {
     path = `${path} ${word}`;
     known.push(...flagsOfCommand(child));
   }
-  return lacking(path, known, args);
+  return unknownFlags(path, known, args);
 }
 
 function flagsOfCommand(command: Command): string[] {
@@ -150,7 +150,7 @@ function withSubcommands(command: Command): Command[] {
 }
 
 /** Each line of a fenced block, and each code span, which may be wrapped over two lines. */
-function codeOf(markdown: string): { line: number; text: string }[] {
+function extractCode(markdown: string): { line: number; text: string }[] {
   return [...markdown.matchAll(/^ *```.*?\n(?<block>.*?)^ *```$|`(?<span>[^`]+)`/gmsu)].flatMap(
     ({ groups = {}, index }) => {
       const line = markdown.slice(0, index).split("\n").length;

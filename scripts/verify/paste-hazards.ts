@@ -1,4 +1,7 @@
-/** Finds shell syntax that an interactive bash and a stock zsh would not both take as it is meant. */
+/**
+ * Finds shell syntax that would not work as intended when pasted into an interactive bash or a
+ * stock zsh.
+ */
 
 export interface Hazard {
   /** From 0. */

@@ -17,7 +17,7 @@ const SOURCE =
   /^(?:packages\/(?:cli|node)\/src\/(?!lab\/|dash\/).*|scripts\/[\w-]+)(?<!\.test)\.(?:ts|mjs)$/u;
 const FENCED = /^[ >]*(`{3,}|~{3,}) *(\w*).*\n([^]*?)^[ >]*\1/gmu;
 const SHELLS: ReadonlySet<string> = new Set(["sh", "bash", "zsh", "shell"]);
-/** `admin` is the variable that holds the admin's way to run quorate. */
+/** `admin` is the template variable that holds the command that runs quorate as the admin. */
 const PROGRAM = String.raw`(?:\w+=\S* )*(?:quorated?|npm|npx|docker|kubectl|ssh|scp|curl|etcdctl|consul|jq|gzip|zcat|esbuild|sudo|admin|AS_ADMIN) `;
 const TO_LINE_END = String.raw`(?:.*\\\n)*.*`;
 const IN_OTHER_BLOCK = new RegExp(String.raw`(?:(?<=^ *\$ )|^${PROGRAM})${TO_LINE_END}`, "gmu");

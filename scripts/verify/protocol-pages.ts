@@ -32,14 +32,19 @@ for (const layout of LAYOUTS) for (const inner of structuresIn(layout)) LAYOUTS.
 export function protocolPages(): [page: string, text: string][] {
   const pages = PAGES.map((page) => [page, readFileSync(page, "utf8")] as const);
   const markers = pages.flatMap(([, text]) => [...text.matchAll(SECTION)]);
-  const placed = new Set(markers.flatMap(([, , , names = ""]) => names.split(", ").flatMap(named)));
-  const place = (layout: Layout): boolean => placed.size < placed.add(layout).size;
+  const placed = new Set(
+    markers.flatMap(([, , , names = ""]) => names.split(", ").flatMap(findLayouts)),
+  );
+  const placeIfNew = (layout: Layout): boolean => placed.size < placed.add(layout).size;
   const section = (_: string, marker: string, kind: string, names: string): string => {
     const listed = names
       .split(", ")
-      .flatMap((name) => [...named(name), ...repliesTo(name).flatMap(named).filter(place)]);
+      .flatMap((name) => [
+        ...findLayouts(name),
+        ...repliesTo(name).flatMap(findLayouts).filter(placeIfNew),
+      ]);
     const all = [...listed];
-    for (const layout of all) all.push(...structuresIn(layout).filter(place));
+    for (const layout of all) all.push(...structuresIn(layout).filter(placeIfNew));
     const tables =
       kind === "fields"
         ? [...listed.map(fieldTable), ...layoutTables(all.slice(listed.length))]
@@ -58,7 +63,7 @@ export function protocolPages(): [page: string, text: string][] {
 }
 
 /** The variants of a structure share its name. */
-function named(name: string): Layout[] {
+function findLayouts(name: string): Layout[] {
   const layouts = [...LAYOUTS].filter((layout) => layout.name === name);
   if (layouts.length === 0) throw new Error(`a protocol page names ${name}, which is not declared`);
   return layouts;
@@ -77,13 +82,15 @@ function layoutTables(layouts: readonly Layout[]): string[] {
   const structures: string[][] = [];
   for (const { name, form, schema } of layouts) {
     const fields = Object.entries(schema)
-      .map(([key, field]) => `${nameOf(key, field)} (${typeOf(field)})`.replace(" (integer)", ""))
+      .map(([key, field]) =>
+        `${formatFieldName(key, field)} (${formatFieldType(field)})`.replace(" (integer)", ""),
+      )
       .join(", ");
     const code = CODES.get(name);
     const level = REQUESTS.get(name)?.level;
     const since = level === undefined ? "" : `, level ${level}`;
     if (code === undefined) structures.push([name, form, fields]);
-    else messages.push([`\`${name}\``, code + since, fields, ...rulesOf(name)]);
+    else messages.push([`\`${name}\``, code + since, fields, ...requestCells(name)]);
   }
   return [
     table(["message", "code", "fields", "reply", "permission"], messages),
@@ -91,7 +98,7 @@ function layoutTables(layouts: readonly Layout[]): string[] {
   ];
 }
 
-function rulesOf(name: string): string[] {
+function requestCells(name: string): string[] {
   const request = REQUESTS.get(name);
   if (request === undefined) return [];
   const replies = repliesTo(name);
@@ -99,12 +106,12 @@ function rulesOf(name: string): string[] {
 }
 
 function fieldTable({ name, form, schema }: Layout): string {
-  const comments = commentsOf(name);
+  const comments = readFieldComments(name);
   const code = CODES.get(name);
   const rows = Object.entries(schema).map(([key, field], at) => [
     form === "map" ? "" : String(code === undefined ? at : at + 1),
-    nameOf(key, field),
-    typeOf(field),
+    formatFieldName(key, field),
+    formatFieldType(field),
     (comments.get(key) ?? "")
       .replaceAll(/\{@link (\S+)\}/gu, "`$1`")
       .replaceAll(/\b(n)ull\b/giu, "$1il")
@@ -117,12 +124,12 @@ function fieldTable({ name, form, schema }: Layout): string {
   );
 }
 
-function nameOf(key: string, field: Field<unknown>): string {
+function formatFieldName(key: string, field: Field<unknown>): string {
   return "absent" in field ? `${key}?` : key;
 }
 
 /** Gives a default only if it is not the usual one, which the page explains under "Values". */
-function typeOf(field: Field<unknown>): string {
+function formatFieldType(field: Field<unknown>): string {
   if (!("absent" in field)) return field.label;
   // A missing number without a default, such as a disk's free bytes, is not 0.
   if (field.absent === undefined) return field.label.replace(/^integer$/u, "$&; absent: not set");
@@ -132,7 +139,7 @@ function typeOf(field: Field<unknown>): string {
 }
 
 /** The comments of the fields in the call that declares `name`. */
-function commentsOf(name: string): Map<string, string> {
+function readFieldComments(name: string): Map<string, string> {
   const comments = new Map<string, string>();
   for (const module of globSync(SOURCES).map(moduleAt)) {
     if (!module.text.includes(`"${name}",`)) continue;

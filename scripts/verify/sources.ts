@@ -10,7 +10,7 @@ export async function listSources(): Promise<string[]> {
   return [...new Set(stdout.split("\0"))].filter((file) => file !== "" && existsSync(file)).sort();
 }
 
-/** A ZIP download is no repository, and a container may lack git. */
+/** Lists the files without git: a ZIP download is not a repository, and a container may lack git. */
 function listUnpacked(): string[] {
   const exclude = ["**/node_modules", "**/dist", "**/*.{tsbuildinfo,log,tgz}"];
   return globSync(["**", ".*", ".{changeset,ci,github}/**"], { exclude })

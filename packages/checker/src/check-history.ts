@@ -3,7 +3,7 @@ import { compileHistory } from "./model/compile-history.ts";
 import { describeOperation } from "./report/describe-operation.ts";
 import type { History } from "./format/operation.ts";
 import { smallestWindow } from "./search/smallest-window.ts";
-import { findPositionAgainstTime, findRevisionAgainstTime } from "./checks/time-order.ts";
+import { checkPositionOrder, checkRevisionOrder } from "./checks/time-order.ts";
 import type {
   CheckOptions,
   Tier,
@@ -12,8 +12,8 @@ import type {
   Verdict,
   Violation,
 } from "./format/verdict.ts";
-import { violationOf, windowViolation } from "./checks/violations.ts";
-import { findDirtyStart, findPhantom, findVoid } from "./checks/void-history.ts";
+import { createViolation, windowViolation } from "./checks/violations.ts";
+import { findDirtyStart, findPhantom, checkUsable } from "./checks/void-history.ts";
 import { findWatchFault } from "./checks/watch-streams.ts";
 import { checkWitness, logPosition, revisionPosition } from "./checks/witness.ts";
 import { checkZones } from "./checks/zones.ts";
@@ -41,8 +41,8 @@ const MEMO_SLOTS_MIN: number = 2 ** 18;
 export function checkHistory(history: History, options: CheckOptions = {}): Verdict {
   const compiled = compileHistory(history);
   const usePositions = options.usePositions ?? true;
-  const isVoid = findVoid(compiled, usePositions);
-  if (isVoid !== null) return isVoid;
+  const voidVerdict = checkUsable(compiled, usePositions);
+  if (voidVerdict !== null) return voidVerdict;
   return new Check(history, compiled, options).run(usePositions);
 }
 
@@ -63,21 +63,21 @@ class Check {
   run(usePositions: boolean): Verdict {
     const compiled = this.#compiled;
     for (const partition of compiled.partitions) {
-      const wrong = this.#findPhantom(partition);
-      if (wrong !== null) return wrong;
+      const phantom = this.#findPhantom(partition);
+      if (phantom !== null) return phantom;
     }
-    const lie = usePositions ? findPositionAgainstTime(compiled) : null;
-    if (lie !== null) return lie;
-    const open: Partition[] = [];
+    const misordered = usePositions ? checkPositionOrder(compiled) : null;
+    if (misordered !== null) return misordered;
+    const undecided: Partition[] = [];
     for (const partition of compiled.partitions) {
       const verdict = this.#decideCheaply(partition, usePositions);
-      if (verdict === null) open.push(partition);
+      if (verdict === null) undecided.push(partition);
       else if (verdict !== "order") return verdict;
     }
-    const searched = searchInTurns(compiled, open, this.#budget);
+    const searched = searchRoundRobin(compiled, undecided, this.#budget);
     if (searched.violation !== null) return searched.violation;
-    const rest = findRevisionAgainstTime(compiled) ?? this.#checkWatches();
-    if (rest !== null) return rest;
+    const violation = checkRevisionOrder(compiled) ?? this.#checkWatches();
+    if (violation !== null) return violation;
     if (searched.undecided.length > 0) return this.#unknown(searched.why, searched.undecided);
     for (const tier of TIERS) this.#count(tier, searched.decidedBy[tier] ?? 0);
     return this.#linearizable();
@@ -92,8 +92,8 @@ class Check {
     const compiled = this.#compiled;
     const phantom = findPhantom(compiled, partition);
     if (phantom === -1) return null;
-    const isDirty = findDirtyStart(compiled, partition, phantom);
-    if (isDirty !== null) return isDirty;
+    const dirtyStart = findDirtyStart(compiled, partition, phantom);
+    if (dirtyStart !== null) return dirtyStart;
     const window = { rows: [phantom], culprit: phantom, best: [], startsAnywhere: false };
     return windowViolation(compiled, partition, window, "zones");
   }
@@ -107,11 +107,11 @@ class Check {
       usePositions ? 0 : 1,
     )) {
       const witness = checkWitness(compiled, partition, positionOf);
-      if (witness.kind === "order") return this.#decided("witness");
+      if (witness.kind === "order") return this.#recordDecision("witness");
       if (witness.kind === "none" && suspect === -1) suspect = witness.suspect;
     }
     const zones = checkZones(compiled, partition);
-    if (zones.kind === "order") return this.#decided("zones");
+    if (zones.kind === "order") return this.#recordDecision("zones");
     if (zones.kind === "none") {
       const window = smallestWindow(compiled, partition, { rows: zones.rows });
       if (window !== null) return windowViolation(compiled, partition, window, "zones");
@@ -121,9 +121,9 @@ class Check {
     return window === null ? null : windowViolation(compiled, partition, window, "witness");
   }
 
-  #decided(tier: Tier): "order" {
+  #recordDecision(tier: Tier): "order" {
     this.#count(tier, 1);
-    this.#budget.decided();
+    this.#budget.recordDecision();
     return "order";
   }
 
@@ -136,7 +136,7 @@ class Check {
     }
     const { problem, explanation, keys, operations } = fault;
     const base = { tier: "watch" as const, problem, explanation, rows: [], culprit: null };
-    const violation = violationOf(this.#compiled, base);
+    const violation = createViolation(this.#compiled, base);
     const culprit = operations.at(-1) ?? null;
     return { ...violation, keys, window: operations, culprit };
   }
@@ -187,7 +187,7 @@ class Check {
 }
 
 /** The outcome of the searches. */
-interface ContestResult {
+interface SearchResult {
   readonly violation: Violation | null;
   /** How many partitions each tier decided. */
   readonly decidedBy: Readonly<Partial<Record<Tier, number>>>;
@@ -200,39 +200,39 @@ interface ContestResult {
  * Decides partitions by search. Both algorithms run on each partition in round-robin slices that
  * grow every round, so that a hard key cannot hide a violation on an easy one.
  */
-function searchInTurns(
+function searchRoundRobin(
   compiled: CompiledHistory,
   partitions: readonly Partition[],
   budget: CheckBudget,
-): ContestResult {
+): SearchResult {
   const slots = memoSlots(partitions.length);
-  let left = partitions.map((partition) => new Contender(compiled, partition, slots));
+  let active = partitions.map((partition) => new PartitionSearch(compiled, partition, slots));
   const decidedBy: Partial<Record<Tier, number>> = {};
-  const stuck: Contender[] = [];
+  const stuck: PartitionSearch[] = [];
   let slice = FIRST_SLICE_STEPS;
-  while (left.length > 0 && budget.exhausted() === null) {
-    const next: Contender[] = [];
-    for (const contender of left) {
-      const isOver = budget.exhausted() !== null;
-      const tier = isOver ? null : contender.advance(slice, budget);
-      if (contender.violation !== null) {
-        return { violation: contender.violation, decidedBy, undecided: [], why: "steps" };
+  while (active.length > 0 && budget.exhausted() === null) {
+    const next: PartitionSearch[] = [];
+    for (const search of active) {
+      const isExhausted = budget.exhausted() !== null;
+      const tier = isExhausted ? null : search.advance(slice, budget);
+      if (search.violation !== null) {
+        return { violation: search.violation, decidedBy, undecided: [], why: "steps" };
       }
       if (tier !== null) {
         decidedBy[tier] = (decidedBy[tier] ?? 0) + 1;
-        budget.decided();
-      } else if (contender.stuck === null) next.push(contender);
-      else stuck.push(contender);
+        budget.recordDecision();
+      } else if (search.stopReason === null) next.push(search);
+      else stuck.push(search);
     }
-    left = next;
+    active = next;
     slice = Math.min(SLICE_STEPS_MAX, slice * 2);
   }
-  const undecided = [...stuck, ...left].map(({ partition }) => partition);
-  const why = left.length > 0 ? budget.exhausted() : stuck[0]?.stuck;
+  const undecided = [...stuck, ...active].map(({ partition }) => partition);
+  const why = active.length > 0 ? budget.exhausted() : stuck[0]?.stopReason;
   return { violation: null, decidedBy, undecided, why: why ?? "steps" };
 }
 
-/** Concurrent searches share the memory budget of two. */
+/** The memo size of each search. All searches together get the memory of two full-size memos. */
 function memoSlots(partitions: number): number {
   let slots = MEMO_SLOTS_MAX;
   for (let share = partitions; share > 2 && slots > MEMO_SLOTS_MIN; share /= 2) slots /= 2;
@@ -240,11 +240,11 @@ function memoSlots(partitions: number): number {
 }
 
 /** One partition, and both searches on it. */
-class Contender {
+class PartitionSearch {
   readonly partition: Partition;
   violation: Violation | null = null;
   /** Why neither search can continue, or null if one can. */
-  stuck: UnknownWhy | null = null;
+  stopReason: UnknownWhy | null = null;
   readonly #compiled: CompiledHistory;
   readonly #slots: number;
   #search: OrderSearch | null = null;
@@ -263,19 +263,19 @@ class Contender {
       this.#search ??= new OrderSearch(this.#problem, { memo: this.#slots });
       const outcome = this.#run(this.#search, slice, budget);
       if (outcome === "order") return "search";
-      this.#note(outcome, this.#search, "search");
+      this.#handleOutcome(outcome, this.#search, "search");
     }
-    if (this.#hasMemory.justInTime && this.violation === null && this.stuck === null) {
+    if (this.#hasMemory.justInTime && this.violation === null && this.stopReason === null) {
       this.#justInTime ??= new JustInTimeSearch(this.#problem);
       const outcome = this.#run(this.#justInTime, slice, budget);
       if (outcome === "order") return "justInTime";
-      this.#note(outcome, this.#justInTime, "justInTime");
+      this.#handleOutcome(outcome, this.#justInTime, "justInTime");
     }
-    if (!this.#hasMemory.search && !this.#hasMemory.justInTime) this.stuck ??= "memory";
+    if (!this.#hasMemory.search && !this.#hasMemory.justInTime) this.stopReason ??= "memory";
     return null;
   }
 
-  #note(
+  #handleOutcome(
     outcome: SearchOutcome,
     search: OrderSearch | JustInTimeSearch,
     tier: "search" | "justInTime",
@@ -310,7 +310,7 @@ class Contender {
     const place = ~(events[search.furthest] ?? -1);
     const furthest = table.end[rows[place] ?? 0] ?? -Infinity;
     const window = smallestWindow(this.#compiled, this.partition, { furthest });
-    if (window === null) this.stuck = "unconfirmed";
+    if (window === null) this.stopReason = "unconfirmed";
     else this.violation = windowViolation(this.#compiled, this.partition, window, tier);
   }
 }
@@ -320,7 +320,7 @@ class CheckBudget {
   steps = 0;
   readonly #options: CheckOptions;
   readonly #now: () => number;
-  readonly #began: number;
+  readonly #startMs: number;
   readonly #partitions: number;
   #decided = 0;
 
@@ -328,7 +328,7 @@ class CheckBudget {
     this.#options = options;
     this.#partitions = partitions;
     this.#now = options.now ?? ((): number => performance.now());
-    this.#began = options.budgetMs === undefined ? 0 : this.#now();
+    this.#startMs = options.budgetMs === undefined ? 0 : this.#now();
   }
 
   spend(steps: number): void {
@@ -345,11 +345,11 @@ class CheckBudget {
   exhausted(): UnknownWhy | null {
     const { stepsMax = Infinity, budgetMs = Infinity } = this.#options;
     if (this.steps >= stepsMax) return "steps";
-    if (budgetMs !== Infinity && this.#now() - this.#began >= budgetMs) return "time";
+    if (budgetMs !== Infinity && this.#now() - this.#startMs >= budgetMs) return "time";
     return null;
   }
 
-  decided(): void {
+  recordDecision(): void {
     this.#decided++;
     this.#options.onProgress?.({
       partitions: this.#partitions,

@@ -5,9 +5,9 @@ import { checkHistory, formatVerdict } from "@quorate/checker";
 import type { HistoryHeader, Operation, Verdict, Violation } from "@quorate/checker";
 
 /**
- * A history as pictures in papers show it: `client call return operation`, a line each. `return`
- * is `?` where nobody knows, and `x` where the operation surely failed. Operations: `get k v`
- * (`-`: nothing), `put k v`, `del k`, `cas k old new ok|no`, and objects as JSON.
+ * Parses a history with one `client call return operation` per line. `return` is `?` if the outcome
+ * is unknown, and ends in `x` if the operation definitely failed. Operations: `get k v` (`-`:
+ * absent), `put k v`, `del k`, `cas k old new ok|no`, and objects as JSON.
  */
 function read(text: string): Operation[] {
   return text
@@ -54,13 +54,13 @@ function violation(verdict: Verdict): Violation {
   return verdict as Violation;
 }
 
-interface Known {
+interface KnownHistory {
   readonly name: string;
   readonly history: string;
   readonly isGood: boolean;
 }
 
-const KNOWN: readonly Known[] = [
+const KNOWN: readonly KnownHistory[] = [
   {
     name: "Herlihy & Wing 1990, register of H4: concurrent writes in either order",
     isGood: true,
@@ -338,7 +338,7 @@ const KNOWN: readonly Known[] = [
   },
 ];
 
-const DRAWN = `not linearizable: key x (shown by value lifetimes)
+const EXPECTED_REPORT = `not linearizable: key x (shown by value lifetimes)
 No order of these 3 operations respects real time and explains every result. The longest valid order is: put x = old → ok; get x → new. At that point x holds new. C's get x → old cannot be ordered.
 
      client  operation         call  return
@@ -375,7 +375,7 @@ test("violation report: draws a timeline of only the operations involved in the 
     B 10 20 get x new
     C 30 40 get x old
     D 12 41 get x new`);
-  assert.equal(formatVerdict(verdict), DRAWN);
+  assert.equal(formatVerdict(verdict), EXPECTED_REPORT);
 });
 
 test("a history is void if no operation completed, a client's calls overlap, or the store was not empty", () => {

@@ -8,19 +8,19 @@ import type {
 import { SeededRandom } from "@quorate/wire/random";
 
 /** Numbers from 0 to 1, the same for the same seed. */
-export function randomOf(seed: number): () => number {
+export function createRandom(seed: number): () => number {
   const random = new SeededRandom(String(seed));
   return () => random.unit();
 }
 
-export interface MadeOptions {
+export interface GeneratorOptions {
   readonly operations: number;
   readonly clients: number;
   readonly keys: number;
-  /** Values are drawn from so many; 0: every write has its own. */
+  /** The number of distinct values. With 0, every write has a unique value. */
   readonly values: number;
   readonly kinds: readonly HistoryOperationBody["kind"][];
-  /** Chance that an operation's end stays unknown. */
+  /** The probability that an operation's outcome is unknown. */
   readonly info: number;
   readonly revisions: boolean;
   readonly positions: boolean;
@@ -28,42 +28,42 @@ export interface MadeOptions {
   readonly conditions: boolean;
 }
 
-interface Held {
+interface StoredValue {
   readonly value: string;
   readonly revision: number;
 }
 
 /**
- * What a store that does one thing at a time answers to clients that come and go at random: every
- * operation takes effect at a moment between its call and its return.
+ * Generates the history of a sequential store with random concurrent clients. Every operation takes
+ * effect at one moment between its call and its return.
  */
-export class MadeStore {
+export class HistoryGenerator {
   readonly #random: () => number;
-  readonly #options: MadeOptions;
-  readonly #held = new Map<string, Held>();
+  readonly #options: GeneratorOptions;
+  readonly #held = new Map<string, StoredValue>();
   #revision = 0;
   #position = 0;
   #written = 0;
 
-  constructor(options: MadeOptions, random: () => number) {
+  constructor(options: GeneratorOptions, random: () => number) {
     this.#options = options;
     this.#random = random;
   }
 
-  /** A history that has an order. */
+  /** Returns a linearizable history. */
   run(): Operation[] {
     const { operations, clients, info } = this.#options;
     const random = this.#random;
     const nextCall = new Float64Array(clients);
     const names = Array.from({ length: clients }, (_, client) => `c${client}`);
-    interface Asked {
+    interface Invocation {
       readonly client: number;
       readonly name: string;
       readonly call: number;
       readonly at: number;
       readonly end: number;
     }
-    const asked: Asked[] = [];
+    const asked: Invocation[] = [];
     for (let count = 0; count < operations; count++) {
       const client = Math.floor(random() * clients);
       const call = Math.floor((nextCall[client] ?? 0) + random() * 10);
@@ -132,7 +132,7 @@ export class MadeStore {
     return `v${Math.floor(this.#random() * (values === 0 ? this.#written + 1 : values))}`;
   }
 
-  #guessRevision(held: Held | undefined): number {
+  #guessRevision(held: StoredValue | undefined): number {
     return this.#random() < 0.6
       ? (held?.revision ?? 0)
       : Math.floor(this.#random() * (this.#revision + 1));
@@ -229,8 +229,11 @@ export class MadeStore {
   }
 }
 
-/** A history with a fault in it, which may or may not leave it without an order. */
-export function spoil(operations: readonly Operation[], random: () => number): Operation[] {
+/** Injects one fault into a history. The result may or may not be linearizable. */
+export function corruptHistory(
+  operations: readonly Operation[],
+  random: () => number,
+): Operation[] {
   const spoilt = [...operations];
   const pick = (): number => Math.floor(random() * spoilt.length);
   const [at, other] = [pick(), pick()];
@@ -238,7 +241,7 @@ export function spoil(operations: readonly Operation[], random: () => number): O
   if (one === undefined || two === undefined) return spoilt;
   const chance = random();
   if (chance < 0.4) {
-    // Answers change places: a stale read, or a write that is told what another one did.
+    // Swap two results: a stale read, or a write that gets another write's result.
     if (shapeOf(one.op) === shapeOf(two.op) && one.outcome === "ok" && two.outcome === "ok") {
       spoilt[at] = { ...one, result: two.result } as Operation;
       spoilt[other] = { ...two, result: one.result } as Operation;
@@ -255,7 +258,7 @@ export function spoil(operations: readonly Operation[], random: () => number): O
   } else if (one.outcome === "ok" && "applied" in one.result) {
     spoilt[at] = { ...one, result: {} } as Operation;
   } else if (one.outcome === "info") {
-    // Somebody claims to know.
+    // An unknown outcome is recorded as a success.
     if (one.op.kind === "put") {
       spoilt[at] = { ...one, outcome: "ok", return: one.call + 5, result: {} } as Operation;
     }

@@ -4,8 +4,8 @@ import { test } from "node:test";
 import { checkHistory } from "@quorate/checker";
 import type { Operation, Verdict } from "@quorate/checker";
 
-import { MadeStore, randomOf, spoil } from "./made-histories.ts";
-import type { MadeOptions } from "./made-histories.ts";
+import { HistoryGenerator, createRandom, corruptHistory } from "./made-histories.ts";
+import type { GeneratorOptions } from "./made-histories.ts";
 import { hasOrder } from "./oracle.ts";
 
 const KINDS = [
@@ -18,7 +18,7 @@ const KINDS = [
   ["put", "range"],
 ] as const;
 
-function draw(random: () => number): MadeOptions {
+function randomOptions(random: () => number): GeneratorOptions {
   return {
     operations: 2 + Math.floor(random() * 7),
     clients: 1 + Math.floor(random() * 4),
@@ -36,7 +36,7 @@ function check(operations: readonly Operation[], usePositions = false): Verdict 
   return checkHistory({ header: { history: 1 }, operations }, { usePositions });
 }
 
-/** Whether any of the rest, together with all of the window, has an order. */
+/** Whether the window, together with some subset of `rest`, is linearizable. */
 function hasOrderWithSome(window: readonly Operation[], rest: readonly Operation[]): boolean {
   for (let mask = 0; mask < 1 << rest.length; mask++) {
     if (hasOrder([...window, ...rest.filter((_, at) => ((mask >> at) & 1) === 1)])) return true;
@@ -53,14 +53,14 @@ interface Tally {
   readonly windows: number[];
 }
 
-/** One history, made and perhaps spoilt, judged by the checker and by trying every order. */
-function judgeOne(seed: number, tally: Tally): void {
-  const random = randomOf(seed);
-  const options = draw(random);
-  let operations = new MadeStore(options, random).run();
+/** Generates a history, perhaps corrupts it, and compares the checker with brute force. */
+function checkSeed(seed: number, tally: Tally): void {
+  const random = createRandom(seed);
+  const options = randomOptions(random);
+  let operations = new HistoryGenerator(options, random).run();
   const isGood = random() < 0.3;
-  if (!isGood) operations = spoil(operations, random);
-  if (!isGood && random() < 0.5) operations = spoil(operations, random);
+  if (!isGood) operations = corruptHistory(operations, random);
+  if (!isGood && random() < 0.5) operations = corruptHistory(operations, random);
   const truth = hasOrder(operations);
   const show = `seed ${seed}\n${operations.map((one) => JSON.stringify(one)).join("\n")}`;
   assert.ok(truth || !isGood, `the oracle refuses what a store did: ${show}`);
@@ -95,10 +95,10 @@ const HISTORIES = process.env["QUORATE_LONG_TESTS"] === "1" ? 20_000 : 5000;
 
 test(`checker: agrees with brute force on ${HISTORIES} short histories, both valid and corrupted`, () => {
   const tally: Tally = { verdicts: {}, windows: [] };
-  for (let seed = 0; seed < HISTORIES; seed++) judgeOne(seed, tally);
+  for (let seed = 0; seed < HISTORIES; seed++) checkSeed(seed, tally);
   const { verdicts } = tally;
-  // A checker that always says yes, or always no, does not come here; nor do made histories that
-  // never leave a tier anything to do.
+  // These counts catch a checker that always gives the same verdict, and a generator that never
+  // exercises one of the tiers.
   for (const name of ["witness", "zones", "search"]) {
     assert.ok((verdicts[`linearizable ${name}`] ?? 0) > HISTORIES / 20, JSON.stringify(verdicts));
   }

@@ -8,20 +8,20 @@ import type {
   WriteAnswer,
 } from "@quorate/checker";
 
-/** `revision`: null: not known, but above `above`. */
-interface Held {
+/** A null `revision` is unknown, but greater than `above`. */
+interface StoredValue {
   readonly value: string | null;
   readonly revision: number | null;
   readonly above: number;
 }
 
-type Store = ReadonlyMap<string, Held>;
+type Store = ReadonlyMap<string, StoredValue>;
 
-const ABSENT: Held = { value: null, revision: null, above: 0 };
+const ABSENT: StoredValue = { value: null, revision: null, above: 0 };
 
 /**
- * Whether a history has an order, by trying all of them on a store of plain maps: slow, short, and
- * made of nothing that the checker is made of.
+ * Whether a history is linearizable, found by trying every order on plain maps. It is slow and
+ * short, and shares no code with the checker.
  */
 export function hasOrder(operations: readonly Operation[]): boolean {
   const placed = operations.filter(
@@ -43,14 +43,14 @@ function tryAll(left: readonly Operation[], store: Store): boolean {
   });
 }
 
-/** The stores that there may be after an operation at this moment. */
+/** The possible states of the store after the operation. */
 function outcomesOf(operation: Operation, store: Store): Store[] {
   const { op } = operation;
   const isKnown = operation.outcome === "ok";
   const result = isKnown ? operation.result : {};
   switch (op.kind) {
     case "get":
-      return seeing(store, text(op.key), result as GetAnswer);
+      return applyRead(store, text(op.key), result as GetAnswer);
     case "put":
     case "cas":
     case "delete": {
@@ -69,7 +69,7 @@ function outcomesOf(operation: Operation, store: Store): Store[] {
         if (answer.created !== undefined && answer.created !== (held.value === null)) return [];
         if (answer.deleted !== undefined && answer.deleted !== (held.value !== null)) return [];
         const value = op.kind === "delete" ? null : text(op.value);
-        return writing(known, text(op.key), value, answer.revision);
+        return applyWrite(known, text(op.key), value, answer.revision);
       });
     }
     case "txn": {
@@ -93,12 +93,12 @@ function outcomesOf(operation: Operation, store: Store): Store[] {
             written.set(key, step.kind === "put" ? text(step.value) : null);
           } else if (told !== undefined && "value" in told) {
             const own = written.get(key);
-            if (own === undefined) stores = stores.flatMap((one) => seeing(one, key, told));
+            if (own === undefined) stores = stores.flatMap((one) => applyRead(one, key, told));
             else if (own !== text(told.value)) stores = [];
           }
         });
         for (const [key, value] of written) {
-          stores = stores.flatMap((one) => writing(one, key, value, revision));
+          stores = stores.flatMap((one) => applyWrite(one, key, value, revision));
         }
         return stores;
       });
@@ -114,7 +114,7 @@ function outcomesOf(operation: Operation, store: Store): Store[] {
       if (wanted.join("\n") !== entries.map(({ key }) => text(key)).join("\n")) return [];
       let stores: Store[] = [store];
       for (const entry of entries) {
-        stores = stores.flatMap((one) => seeing(one, text(entry.key), entry));
+        stores = stores.flatMap((one) => applyRead(one, text(entry.key), entry));
       }
       return stores;
     }
@@ -129,11 +129,11 @@ function text(bytes: HistoryBytes | null): string | null {
   return bytes === null || typeof bytes === "string" ? bytes : `b64:${bytes.b64}`;
 }
 
-function at(store: Store, key: HistoryBytes): Held {
+function at(store: Store, key: HistoryBytes): StoredValue {
   return store.get(text(key)) ?? ABSENT;
 }
 
-function seeing(store: Store, key: string, { value, revision }: GetAnswer): Store[] {
+function applyRead(store: Store, key: string, { value, revision }: GetAnswer): Store[] {
   const held = store.get(key) ?? ABSENT;
   if (held.value !== text(value)) return [];
   if (value === null || revision === undefined) return [store];
@@ -142,7 +142,7 @@ function seeing(store: Store, key: string, { value, revision }: GetAnswer): Stor
   return [new Map(store).set(key, { ...held, revision })];
 }
 
-function writing(store: Store, key: string, value: string | null, revision?: number): Store[] {
+function applyWrite(store: Store, key: string, value: string | null, revision?: number): Store[] {
   const held = store.get(key) ?? ABSENT;
   const above = held.revision ?? held.above;
   if (value === null && held.value === null) {

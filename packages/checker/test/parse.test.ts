@@ -85,7 +85,7 @@ const HEADER: HistoryHeader = {
   initial: [{ key: "z", value: "1", revision: 1 }],
 };
 
-function written(operations: readonly Operation[], header?: HistoryHeader): string[] {
+function serialize(operations: readonly Operation[], header?: HistoryHeader): string[] {
   let text = "";
   const writer = new HistoryWriter((chunk) => (text += chunk), header);
   for (const operation of operations) writer.append(operation);
@@ -94,7 +94,7 @@ function written(operations: readonly Operation[], header?: HistoryHeader): stri
 }
 
 test("history: every kind of operation round-trips through the writer and the parser", async () => {
-  const history = await parseHistory(written(OPERATIONS, HEADER));
+  const history = await parseHistory(serialize(OPERATIONS, HEADER));
   assert.deepEqual(history, { header: HEADER, operations: OPERATIONS });
 });
 

@@ -5,15 +5,15 @@ import type { TestContext } from "node:test";
 import { checkHistory, formatVerdict } from "@quorate/checker";
 import type { Operation, Verdict } from "@quorate/checker";
 
-import { MadeStore, randomOf } from "./made-histories.ts";
-import type { MadeOptions } from "./made-histories.ts";
+import { HistoryGenerator, createRandom } from "./made-histories.ts";
+import type { GeneratorOptions } from "./made-histories.ts";
 
-/** More than a search of these histories needs, and far less than one that goes back and forth. */
-const STEPS_AN_OPERATION = 4;
+/** More than a search of these histories needs, and far less than heavy backtracking would. */
+const STEPS_PER_OPERATION = 4;
 
 /** A search that takes more steps ends undecided. */
 function check(context: TestContext, name: string, operations: readonly Operation[]): Verdict {
-  const stepsMax = STEPS_AN_OPERATION * operations.length;
+  const stepsMax = STEPS_PER_OPERATION * operations.length;
   const began = process.cpuUsage();
   const verdict = checkHistory({ header: { history: 1 }, operations }, { stepsMax });
   const { user, system } = process.cpuUsage(began);
@@ -27,7 +27,7 @@ function check(context: TestContext, name: string, operations: readonly Operatio
 const LONG = process.env["QUORATE_LONG_TESTS"] === "1";
 const OPERATIONS = LONG ? 100_000 : 30_000;
 
-const HUNDRED_KEYS: MadeOptions = {
+const HUNDRED_KEYS: GeneratorOptions = {
   operations: OPERATIONS,
   clients: 16,
   keys: 100,
@@ -39,7 +39,7 @@ const HUNDRED_KEYS: MadeOptions = {
   conditions: false,
 };
 
-const WORKLOADS: readonly (readonly [name: string, options: MadeOptions, tier: string])[] = [
+const WORKLOADS: readonly (readonly [name: string, options: GeneratorOptions, tier: string])[] = [
   ["with results only", HUNDRED_KEYS, "search"],
   ["reads and puts", { ...HUNDRED_KEYS, kinds: ["get", "put"] }, "zones"],
   ["with revisions", { ...HUNDRED_KEYS, info: 0.03, revisions: true, conditions: true }, "search"],
@@ -52,7 +52,7 @@ const WORKLOADS: readonly (readonly [name: string, options: MadeOptions, tier: s
 
 for (const [name, options, tier] of WORKLOADS) {
   test(`scale: ${OPERATIONS} operations on 100 keys are checked within a linear step budget: ${name}`, (context) => {
-    const operations = new MadeStore(options, randomOf(3)).run();
+    const operations = new HistoryGenerator(options, createRandom(3)).run();
     const good = check(context, name, operations);
     assert.ok(good.kind === "linearizable", formatVerdict(good));
     assert.equal(good.tier, tier);
@@ -66,8 +66,8 @@ for (const [name, options, tier] of WORKLOADS) {
 }
 
 test(`scale: ${OPERATIONS} reads and puts on one key are checked without log positions`, (context) => {
-  const options: MadeOptions = { ...HUNDRED_KEYS, keys: 1, kinds: ["get", "put"] };
-  const operations = new MadeStore(options, randomOf(7)).run();
+  const options: GeneratorOptions = { ...HUNDRED_KEYS, keys: 1, kinds: ["get", "put"] };
+  const operations = new HistoryGenerator(options, createRandom(7)).run();
   const verdict = check(context, "one key", operations);
   assert.ok(verdict.kind === "linearizable" && verdict.tier === "zones");
 });
@@ -77,7 +77,7 @@ test(
   { skip: !LONG },
   (context) => {
     const options = { ...HUNDRED_KEYS, operations: 1_000_000, positions: true };
-    const operations = new MadeStore(options, randomOf(7)).run();
+    const operations = new HistoryGenerator(options, createRandom(7)).run();
     const verdict = check(context, "a million", operations);
     assert.ok(verdict.kind === "linearizable", formatVerdict(verdict));
   },

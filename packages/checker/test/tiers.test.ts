@@ -10,8 +10,8 @@ import { OrderSearch } from "../src/search/order-search.ts";
 import { partitionProblem } from "../src/search/placement-problem.ts";
 import { checkWitness, logPosition, revisionPosition } from "../src/checks/witness.ts";
 import { checkZones } from "../src/checks/zones.ts";
-import { MadeStore, randomOf, spoil } from "./made-histories.ts";
-import type { MadeOptions } from "./made-histories.ts";
+import { HistoryGenerator, createRandom, corruptHistory } from "./made-histories.ts";
+import type { GeneratorOptions } from "./made-histories.ts";
 import { IS_SAMPLE, sampled } from "../../testkit/src/scale.ts";
 
 const STEPS_MAX = 300_000;
@@ -22,7 +22,7 @@ const KINDS = [
   ["get", "put", "delete", "txn", "range", "cas"],
 ] as const;
 
-function draw(random: () => number): MadeOptions {
+function randomOptions(random: () => number): GeneratorOptions {
   return {
     operations: 20 + Math.floor(random() * 80),
     clients: 2 + Math.floor(random() * 5),
@@ -36,8 +36,8 @@ function draw(random: () => number): MadeOptions {
   };
 }
 
-/** What every tier says of one group of keys: `order`, `none`, or nothing. */
-function judge(compiled: CompiledHistory, partition: Partition): Map<string, string> {
+/** Each tier's result for one group of keys: `order`, `none`, or undecided. */
+function runAllTiers(compiled: CompiledHistory, partition: Partition): Map<string, string> {
   const { table } = compiled;
   const problem = partitionProblem(compiled, partition);
   const said = new Map([
@@ -58,12 +58,12 @@ function judge(compiled: CompiledHistory, partition: Partition): Map<string, str
 test("checker: all algorithms that reach a verdict on a group of keys agree", () => {
   const tally: Record<string, number> = {};
   for (let seed = 0; seed < sampled(1_500); seed++) {
-    const random = randomOf(seed);
-    let operations: Operation[] = new MadeStore(draw(random), random).run();
-    if (random() < 0.7) operations = spoil(operations, random);
+    const random = createRandom(seed);
+    let operations: Operation[] = new HistoryGenerator(randomOptions(random), random).run();
+    if (random() < 0.7) operations = corruptHistory(operations, random);
     const compiled = compileHistory({ header: { history: 1 }, operations });
     for (const partition of compiled.partitions) {
-      const said = judge(compiled, partition);
+      const said = runAllTiers(compiled, partition);
       const definite = [...said].filter(([, one]) => one === "order" || one === "none");
       const verdicts = new Set(definite.map(([, one]) => one));
       assert.ok(verdicts.size <= 1, `seed ${seed}: ${JSON.stringify([...said])}`);
@@ -82,9 +82,9 @@ test("checker: all algorithms that reach a verdict on a group of keys agree", ()
 
 test("checker: a search resumed in small steps gives the same result as an uninterrupted search", () => {
   for (let seed = 0; seed < 200; seed++) {
-    const random = randomOf(seed);
-    let operations: Operation[] = new MadeStore(draw(random), random).run();
-    if (random() < 0.7) operations = spoil(operations, random);
+    const random = createRandom(seed);
+    let operations: Operation[] = new HistoryGenerator(randomOptions(random), random).run();
+    if (random() < 0.7) operations = corruptHistory(operations, random);
     const compiled = compileHistory({ header: { history: 1 }, operations });
     for (const partition of compiled.partitions) {
       const problem = partitionProblem(compiled, partition);

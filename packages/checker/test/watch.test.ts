@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { checkHistory, formatVerdict } from "@quorate/checker";
 import type { Operation, Verdict, WatchEvent } from "@quorate/checker";
 
-/** Five changes, one after the other, and what each was told: revisions 1 to 5. */
+/** Five sequential writes, which returned revisions 1 to 5. */
 const CHANGES: readonly Operation[] = [
   write(1, { kind: "put", key: "a", value: "1" }, {}),
   write(2, { kind: "put", key: "b", value: "2" }, {}),

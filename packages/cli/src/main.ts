@@ -3,7 +3,7 @@ import { runCommandLine } from "./commands/run-command-line.ts";
 import { exactArguments } from "./input/exact-arguments.ts";
 import { type ClosedPipeAction, closedPipeActionOf } from "./process/closed-pipe.ts";
 import { installInterrupts } from "./process/interrupts.ts";
-import { commandPrefixOf } from "./shell/command-prefix.ts";
+import { detectCommandPrefix } from "./shell/command-prefix.ts";
 
 let onClosedPipe: ClosedPipeAction = "finish";
 process.stdout.on("error", (error: Error) => {
@@ -37,7 +37,7 @@ process.exitCode = await runCommandLine(
     stdout: process.stdout,
     stderr: process.stderr,
     environment: process.env,
-    commandPrefix: commandPrefixOf({
+    commandPrefix: detectCommandPrefix({
       environment: process.env,
       workingDirectory: process.cwd(),
       script,

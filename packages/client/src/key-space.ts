@@ -6,8 +6,8 @@ import type {
   PutResult,
   RequestOptions,
 } from "./connection/client-options.ts";
-import { refuseSurplus } from "./arguments/misplaced-options.ts";
-import { partsWithin } from "./namespace/namespace.ts";
+import { rejectOptions } from "./arguments/misplaced-options.ts";
+import { namespaceDependencies } from "./namespace/namespace.ts";
 import type { Validator } from "./recipes/decoder.ts";
 import { expiresInMs } from "./recipes/expires-in.ts";
 import { JsonValues } from "./recipes/json-values.ts";
@@ -21,7 +21,7 @@ import type { Mirror, MirrorOptions } from "./recipes/mirror-types.ts";
 import { register, type RegisterOptions, type Registration } from "./recipes/registration.ts";
 import { revert } from "./revert/revert.ts";
 import type { RevertOptions, RevertResult } from "./revert/revert-types.ts";
-import { campaign, ElectionObserver, leaderOf, type Leadership } from "./locks/election.ts";
+import { campaign, ElectionObserver, getLeader, type Leadership } from "./locks/election.ts";
 import type { Keys } from "./values/keys.ts";
 import type { Lease, TimeToLive, TimeToLiveOptions } from "./store/lease.ts";
 import type { LeaseReference } from "./store/lease-argument.ts";
@@ -54,11 +54,11 @@ import { rethrowToCaller } from "./runtime/caller-stack.ts";
  * of the whole store.
  */
 export class KeySpace {
-  readonly #parts: LockParts;
+  readonly #deps: LockParts;
 
   /** Applications do not call this: they create a `QuorateClient`. */
-  constructor(parts: LockParts) {
-    this.#parts = parts;
+  constructor(deps: LockParts) {
+    this.#deps = deps;
   }
 
   /**
@@ -68,9 +68,9 @@ export class KeySpace {
    * @throws RequestError `invalid` or `tooLarge`.
    */
   namespace(prefix: ByteSource): KeySpace;
-  namespace(prefix: ByteSource, surplus?: unknown): KeySpace {
-    refuseSurplus(surplus, "pass them to each call, such as put(key, value, options)");
-    return new KeySpace(partsWithin(this.#parts, prefix));
+  namespace(prefix: ByteSource, extraArgument?: unknown): KeySpace {
+    rejectOptions(extraArgument, "pass them to each call, such as put(key, value, options)");
+    return new KeySpace(namespaceDependencies(this.#deps, prefix));
   }
 
   /**
@@ -81,19 +81,19 @@ export class KeySpace {
   json<Value = unknown, Input = Value>(
     validator?: Validator<Value, Input>,
   ): JsonValues<Value, Input>;
-  json(validator?: Validator<unknown>, surplus?: unknown): JsonValues<unknown> {
-    refuseSurplus(surplus, "pass them to each call, such as put(key, value, options)");
-    return new JsonValues(this.#parts, validator);
+  json(validator?: Validator<unknown>, extraArgument?: unknown): JsonValues<unknown> {
+    rejectOptions(extraArgument, "pass them to each call, such as put(key, value, options)");
+    return new JsonValues(this.#deps, validator);
   }
 
   /** Reads a key. */
   get(key: ByteSource, options?: OrDefault<GetOptions>): Promise<ValueResult> {
-    return orRejected(() => this.#parts.reads.get(key, options));
+    return orRejected(() => this.#deps.reads.get(key, options));
   }
 
   /** Reads a set of keys into memory. For a set that may not fit, use {@link range}. */
   list(keys: Keys, options: OrDefault<ListOptions> = {}): Promise<ListResult> {
-    return orRejected(() => this.#parts.reads.list(keys, options));
+    return orRejected(() => this.#deps.reads.list(keys, options));
   }
 
   /**
@@ -103,7 +103,7 @@ export class KeySpace {
    * @throws RequestError `invalid`.
    */
   range(keys: Keys, options: OrDefault<RangeOptions> = {}): RecordStream {
-    return this.#parts.reads.range(keys, options);
+    return this.#deps.reads.range(keys, options);
   }
 
   /**
@@ -113,7 +113,7 @@ export class KeySpace {
    * @throws RequestError `invalid`.
    */
   history(keys: Keys, options: OrDefault<HistoryOptions> = {}): HistoryStream {
-    return this.#parts.reads.history(keys, options);
+    return this.#deps.reads.history(keys, options);
   }
 
   /**
@@ -121,17 +121,17 @@ export class KeySpace {
    * `compacted` if the history does not reach that far back.
    */
   revisionAt(time: Date, options: OrDefault<RequestOptions> = {}): Promise<number> {
-    return orRejected(() => this.#parts.reads.revisionAt(time, options));
+    return orRejected(() => this.#deps.reads.revisionAt(time, options));
   }
 
   /** The time until a key expires: Infinity if it never does, and null if it does not exist. */
   expiresInMs(key: ByteSource, options: OrDefault<RequestOptions> = {}): Promise<number | null> {
-    return expiresInMs(this.#parts, key, options);
+    return expiresInMs(this.#deps, key, options);
   }
 
   /** Sets a key. With `ttlMs`, the cluster deletes it after that time. */
   put(key: ByteSource, value: ByteSource, options?: OrDefault<PutOptions>): Promise<PutResult> {
-    return orRejected(() => this.#parts.writes.put(key, value, options));
+    return orRejected(() => this.#deps.writes.put(key, value, options));
   }
 
   /** Sets a key only if it does not exist. Otherwise the result contains the current record. */
@@ -140,7 +140,7 @@ export class KeySpace {
     value: ByteSource,
     options: OrDefault<ConditionalPutOptions> = {},
   ): Promise<ConditionalPutResult> {
-    return orRejected(() => this.#parts.writes.putIf(null, key, value, options));
+    return orRejected(() => this.#deps.writes.putIf(null, key, value, options));
   }
 
   /**
@@ -153,17 +153,17 @@ export class KeySpace {
     since: UnchangedSince,
     options: OrDefault<ConditionalPutOptions> = {},
   ): Promise<ConditionalPutResult> {
-    return orRejected(() => this.#parts.writes.putIf(since, key, value, options));
+    return orRejected(() => this.#deps.writes.putIf(since, key, value, options));
   }
 
   /** Deletes a key. Does nothing if the key does not exist. */
   delete(key: ByteSource, options: OrDefault<DeleteOptions> = {}): Promise<DeleteResult> {
-    return orRejected(() => this.#parts.writes.delete(key, options));
+    return orRejected(() => this.#deps.writes.delete(key, options));
   }
 
   /** Deletes a set of keys atomically. */
   deleteRange(keys: Keys, options: OrDefault<DeleteRangeOptions> = {}): Promise<DeleteRangeResult> {
-    return orRejected(() => this.#parts.writes.deleteRange(keys, options));
+    return orRejected(() => this.#deps.writes.deleteRange(keys, options));
   }
 
   /**
@@ -179,7 +179,7 @@ export class KeySpace {
     transaction: Branches<Success, Failure>,
     options: OrDefault<RequestOptions> = {},
   ): Promise<TransactionResult<Success, Failure>> {
-    return orRejected(() => this.#parts.writes.txn(transaction, options));
+    return orRejected(() => this.#deps.writes.txn(transaction, options));
   }
 
   /**
@@ -190,7 +190,7 @@ export class KeySpace {
     run: (tx: Tx) => Result | Promise<Result>,
     options: OrDefault<TransactOptions> = {},
   ): Promise<Result> {
-    return transact(this.#parts, run, options);
+    return transact(this.#deps, run, options);
   }
 
   /**
@@ -199,7 +199,7 @@ export class KeySpace {
    * are written in parts. If it fails midway, call it again with the same `toRevision`.
    */
   revert(keys: Keys, options: RevertOptions): Promise<RevertResult> {
-    return revert(this.#parts, keys, options).catch(rethrowToCaller);
+    return revert(this.#deps, keys, options).catch(rethrowToCaller);
   }
 
   /**
@@ -207,14 +207,14 @@ export class KeySpace {
    * lease are deleted when it ends. The cluster raises a TTL below 2 s to 2 s.
    */
   grantLease(ttlMs: number, options: OrDefault<GrantLeaseOptions> = {}): Promise<Lease> {
-    return orRejected(() => this.#parts.leases.grant(ttlMs, options));
+    return orRejected(() => this.#deps.leases.grant(ttlMs, options));
   }
 
   /**
    * Revokes a lease and deletes its keys atomically. Also resolves if the lease has already ended.
    */
   revokeLease(lease: LeaseReference, options: OrDefault<RequestOptions> = {}): Promise<void> {
-    return orRejected(() => this.#parts.leases.revoke(lease, options));
+    return orRejected(() => this.#deps.leases.revoke(lease, options));
   }
 
   /** Renews a lease once. Resolves with its TTL in ms, or null if the lease has ended. */
@@ -222,7 +222,7 @@ export class KeySpace {
     lease: LeaseReference,
     options: OrDefault<RequestOptions> = {},
   ): Promise<number | null> {
-    return orRejected(() => this.#parts.leases.keepAlive(lease, options));
+    return orRejected(() => this.#deps.leases.keepAlive(lease, options));
   }
 
   /** Returns a lease's remaining time and, if requested, its keys. */
@@ -230,7 +230,7 @@ export class KeySpace {
     lease: LeaseReference,
     options: OrDefault<TimeToLiveOptions> = {},
   ): Promise<TimeToLive> {
-    return orRejected(() => this.#parts.leases.timeToLive(lease, options));
+    return orRejected(() => this.#deps.leases.timeToLive(lease, options));
   }
 
   /**
@@ -240,7 +240,7 @@ export class KeySpace {
    * @throws RequestError `invalid`, or `closed`.
    */
   watch(keys: Keys, options: OrDefault<WatchOptions> = {}): Watch {
-    return this.#parts.watches.watch(keys, options);
+    return this.#deps.watches.watch(keys, options);
   }
 
   /**
@@ -256,7 +256,7 @@ export class KeySpace {
     options: OrDefault<MirrorOptions<Value>>,
   ): Promise<Mirror<Value>>;
   mirror(keys: Keys, options: OrDefault<MirrorOptions> = {}): Promise<Mirror<unknown>> {
-    return mirror(this.#parts, keys, options).catch(rethrowToCaller);
+    return mirror(this.#deps, keys, options).catch(rethrowToCaller);
   }
 
   /** Lists this process as an instance of `service`, for as long as it lives. */
@@ -265,7 +265,7 @@ export class KeySpace {
     value: ByteSource,
     options: OrDefault<RegisterOptions> = {},
   ): Promise<Registration> {
-    return register(this.#parts, service, value, options).catch(rethrowToCaller);
+    return register(this.#deps, service, value, options).catch(rethrowToCaller);
   }
 
   /**
@@ -281,7 +281,7 @@ export class KeySpace {
     options: OrDefault<MirrorOptions<Value>>,
   ): Promise<Discovery<Value>>;
   discover(service: string, options: OrDefault<MirrorOptions> = {}): Promise<Discovery<unknown>> {
-    return discover(this.#parts, service, options).catch(rethrowToCaller);
+    return discover(this.#deps, service, options).catch(rethrowToCaller);
   }
 
   /**
@@ -289,12 +289,12 @@ export class KeySpace {
    * `name/LEASE-ID`, as etcd's clients do; other keys under the name are ignored.
    */
   lock(name: ByteSource, options: OrDefault<LockOptions> = {}): Promise<Lock> {
-    return lock(this.#parts, name, options);
+    return lock(this.#deps, name, options);
   }
 
   /** Takes the lock `name` if it is free. Otherwise resolves with null, and leaves no key behind. */
   tryLock(name: ByteSource, options: OrDefault<LockOptions> = {}): Promise<Lock | null> {
-    return tryLock(this.#parts, name, options).catch(rethrowToCaller);
+    return tryLock(this.#deps, name, options).catch(rethrowToCaller);
   }
 
   /**
@@ -306,7 +306,7 @@ export class KeySpace {
     work: HeldWork<Result>,
     options: OrDefault<LockOptions> = {},
   ): Promise<Result> {
-    return withLock(this.#parts, name, work, options);
+    return withLock(this.#deps, name, work, options);
   }
 
   /**
@@ -315,9 +315,9 @@ export class KeySpace {
    * @throws RequestError `invalid` or `tooLarge`.
    */
   semaphore(name: ByteSource, limit: number): Semaphore;
-  semaphore(name: ByteSource, limit: number, surplus?: unknown): Semaphore {
-    refuseSurplus(surplus, "pass them to acquire, tryAcquire or withPermit");
-    return createSemaphore(this.#parts, name, limit);
+  semaphore(name: ByteSource, limit: number, extraArgument?: unknown): Semaphore {
+    rejectOptions(extraArgument, "pass them to acquire, tryAcquire or withPermit");
+    return createSemaphore(this.#deps, name, limit);
   }
 
   /** Waits until this client wins the election `name`. Observers see `value`. */
@@ -326,7 +326,7 @@ export class KeySpace {
     value: ByteSource,
     options: OrDefault<LockOptions> = {},
   ): Promise<Leadership> {
-    return campaign(this.#parts, name, value, options);
+    return campaign(this.#deps, name, value, options);
   }
 
   /**
@@ -341,12 +341,12 @@ export class KeySpace {
     work: LeaderWork,
     options: OrDefault<LeadOptions> = {},
   ): Promise<void> {
-    return lead(this.#parts, { name, value }, work, options).catch(rethrowToCaller);
+    return lead(this.#deps, { name, value }, work, options).catch(rethrowToCaller);
   }
 
   /** Returns the key and value of the leader of the election `name`, or null if it has none. */
   leader(name: ByteSource, options: OrDefault<RequestOptions> = {}): Promise<StoredRecord | null> {
-    return leaderOf(this.#parts, name, options);
+    return getLeader(this.#deps, name, options);
   }
 
   /**
@@ -359,6 +359,6 @@ export class KeySpace {
     name: ByteSource,
     options: OrDefault<Pick<WatchOptions, "signal" | "onDisconnect">> = {},
   ): AsyncIterableIterator<StoredRecord> & AsyncDisposable {
-    return new ElectionObserver(this.#parts, name, options);
+    return new ElectionObserver(this.#deps, name, options);
   }
 }

@@ -1,7 +1,8 @@
 /**
- * The library before bundling, which shares its classes with the other packages' wire. They import it as
- * `@quorate/client/lib` and `/credentials`. The manifest has one pattern for both, which leads here when
- * sources are run, because it must not name a file that the published package lacks.
+ * The unbundled library, which uses the same `@quorate/wire` classes as the other packages. They
+ * import it as `@quorate/client/lib` and `/credentials`. package.json has one export pattern for
+ * both, which resolves to this file when running from source, because it must not name a file that
+ * the published package lacks.
  */
 export * from "./credentials.ts";
 export * from "./index.ts";

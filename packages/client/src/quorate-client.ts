@@ -21,7 +21,7 @@ import {
 } from "./application/application-client.ts";
 import type { ApplicationTypes } from "./application/application-types.ts";
 import { Auth } from "./admin/auth.ts";
-import { CALLS_OF } from "./backup/read-entries.ts";
+import { CALLS_BY_CLIENT } from "./backup/read-entries.ts";
 import { BackupSaver, type BackupTarget, type SaveBackupOptions } from "./backup/save-backup.ts";
 import type { ByteSource } from "./arguments/byte-argument.ts";
 import { type CallRequest, callRequest } from "./connection/call-request.ts";
@@ -32,7 +32,7 @@ import {
   faultsTtlArgument,
   nodeIdArgument,
 } from "./admin/change-argument.ts";
-import { CHANGE_OPTION_MISREADINGS, CLIENT_MISREADINGS } from "./arguments/foreign-options.ts";
+import { CHANGE_OPTION_RULES, CLIENT_RULES } from "./arguments/foreign-options.ts";
 import { InFlightCalls } from "./connection/in-flight-calls.ts";
 import { CallRunner, orRejected } from "./connection/client-calls.ts";
 import type {
@@ -56,7 +56,7 @@ import { NodeInspector } from "./admin/node-inspector.ts";
 import { NodeSearch } from "./connection/node-search.ts";
 import { TtlLeases } from "./store/ttl-leases.ts";
 import { ClientDialer } from "./security/client-dialer.ts";
-import { securityOf } from "./security/client-security.ts";
+import { resolveCredentials } from "./security/client-security.ts";
 import { untilNewMembers } from "./admin/member-change.ts";
 import { limitsLeft } from "./store/call-scope.ts";
 import { awaitDisposal } from "./store/disposal.ts";
@@ -70,7 +70,7 @@ import { Writes } from "./store/writes.ts";
 import {
   handlersArgument,
   LinkSubscription,
-  streamSettingsOf,
+  parseStreamSettings,
   type SubscribeOptions,
   type Subscription,
   type SubscriptionHandlers,
@@ -121,15 +121,15 @@ const CHANGE_OPTIONS = [...LIMIT_OPTIONS, "expectedConfigurationIndex", "force",
 export class QuorateClient extends KeySpace {
   readonly #nodes: KnownNodes;
   readonly #calls: CallRunner;
-  readonly #parts: LockParts;
+  readonly #deps: LockParts;
 
   /** @param platform the network, clock and random source. Only a simulator needs to pass it. */
   constructor(
     options: OrDefault<QuorateClientOptions> = {},
     platform: ClientPlatform = systemPlatform,
   ) {
-    const passed = new PassedOptions(options, CLIENT_OPTIONS, CLIENT_MISREADINGS);
-    const security = securityOf(passed, platform);
+    const passed = new PassedOptions(options, CLIENT_OPTIONS, CLIENT_RULES);
+    const security = resolveCredentials(passed, platform);
     const credentials = security?.();
     const listed = credentials?.endpoints.length === 0 ? null : credentials?.endpoints;
     const endpoints = endpointsArgument(passed.get("endpoints") ?? listed ?? null);
@@ -158,21 +158,25 @@ export class QuorateClient extends KeySpace {
     const members = new MemberSync(nodes, platform.stack);
     const context = { platform, nodes, search, members, inFlight };
     const sessions = passed.flag("sessions", true);
-    const isPaced = passed.get("timeoutMs") === null;
-    const calls: CallRunner = new CallRunner(context, { timeoutMs, isPaced, sessions });
+    const isDefaultTimeout = passed.get("timeoutMs") === null;
+    const calls: CallRunner = new CallRunner(context, {
+      timeoutMs,
+      isPaced: isDefaultTimeout,
+      sessions,
+    });
     const leases: LeaseCalls = new LeaseCalls(calls);
-    const parts = {
+    const deps = {
       calls,
       reads: new Reads(calls),
       writes: new Writes(calls, new TtlLeases(calls)),
       watches: new Watches(calls),
       leases,
     };
-    super(parts);
+    super(deps);
     this.#nodes = nodes;
     this.#calls = calls;
-    this.#parts = parts;
-    CALLS_OF.set(this, calls);
+    this.#deps = deps;
+    CALLS_BY_CLIENT.set(this, calls);
   }
 
   /** All endpoints that were configured or discovered so far. */
@@ -199,7 +203,7 @@ export class QuorateClient extends KeySpace {
    * above 1 MiB or no longer remembered: then it fails with `invalid` and the outcome `unknown`.
    */
   apply(command: ByteSource, options: OrDefault<RequestOptions> = {}): Promise<Uint8Array> {
-    return orRejected(() => this.#parts.writes.apply(command, options));
+    return orRejected(() => this.#deps.writes.apply(command, options));
   }
 
   /**
@@ -213,7 +217,7 @@ export class QuorateClient extends KeySpace {
 
   /** Discards the history before `revision`, which becomes the oldest readable revision. */
   compact(revision: number, options: OrDefault<RequestOptions> = {}): Promise<CompactResult> {
-    return orRejected(() => this.#parts.writes.compact(revision, options));
+    return orRejected(() => this.#deps.writes.compact(revision, options));
   }
 
   /**
@@ -227,7 +231,7 @@ export class QuorateClient extends KeySpace {
 
   /** Lists all leases in the cluster, soonest to expire first. */
   leases(options: OrDefault<RequestOptions> = {}): Promise<readonly LeaseId[]> {
-    return orRejected(() => this.#parts.leases.list(options));
+    return orRejected(() => this.#deps.leases.list(options));
   }
 
   /**
@@ -296,7 +300,7 @@ export class QuorateClient extends KeySpace {
   ): Promise<ChangeMembersResult> {
     return orRejected(async () => {
       const checked = changeArgument(change, options);
-      const passed = new PassedOptions(options, CHANGE_OPTIONS, CHANGE_OPTION_MISREADINGS);
+      const passed = new PassedOptions(options, CHANGE_OPTIONS, CHANGE_OPTION_RULES);
       const expectedConfigurationIndex = passed.count("expectedConfigurationIndex", 0);
       const flags = { force: passed.flag("force", false), dryRun: passed.flag("dryRun", false) };
       const request = callRequest("ChangeMembers", {
@@ -331,10 +335,10 @@ export class QuorateClient extends KeySpace {
     return orRejected(() => {
       const pinnedTo = endpointArgument("endpoint", endpoint);
       const faults = faultsArgument(rules);
-      const lastingMs = faults.length === 0 ? 0 : faultsTtlArgument(ttlMs);
+      const durationMs = faults.length === 0 ? 0 : faultsTtlArgument(ttlMs);
       const request = callRequest("SetFaults", {
         verb: "fault injection",
-        fields: () => ({ rules: faults, ttlMs: lastingMs }),
+        fields: () => ({ rules: faults, ttlMs: durationMs }),
         read: (reply) => reply.ttlMs,
       });
       const passed = new PassedOptions(options, REQUEST_OPTIONS);
@@ -381,7 +385,7 @@ export class QuorateClient extends KeySpace {
   ): Subscription {
     const address = endpointArgument("endpoint", endpoint);
     const checked = handlersArgument(handlers);
-    const settings = streamSettingsOf(options);
+    const settings = parseStreamSettings(options);
     return new LinkSubscription(this.#nodes.link(address), this.#calls, checked, settings);
   }
 

@@ -6,12 +6,12 @@ import type { ClientRequest } from "@quorate/wire";
 import { type ByteSource, QuorateClient, RequestError } from "@quorate/client/lib";
 import { cluster, type ScriptedCluster } from "./scripted-node.ts";
 
-interface Group {
+interface Fixture {
   readonly client: QuorateClient;
   readonly nodes: ScriptedCluster;
 }
 
-async function groupOf(t: TestContext, sessions = false): Promise<Group> {
+async function setUp(t: TestContext, sessions = false): Promise<Fixture> {
   const nodes = await cluster(t, 1);
   const client = new QuorateClient({ endpoints: nodes.endpoints, sessions });
   t.after(() => client.close());
@@ -34,7 +34,7 @@ async function refusalOf(call: () => unknown): Promise<RequestError> {
   assert.fail("it was taken");
 }
 
-function newestPut({ nodes }: Group): Extract<ClientRequest, { type: "Put" }> {
+function newestPut({ nodes }: Fixture): Extract<ClientRequest, { type: "Put" }> {
   const put = nodes.node(0).requests.findLast(({ type }) => type === "Put");
   assert.ok(put?.type === "Put");
   return put;
@@ -43,7 +43,7 @@ function newestPut({ nodes }: Group): Extract<ClientRequest, { type: "Put" }> {
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
 
 test("put sends only the viewed bytes of a typed array or DataView, and all bytes of an ArrayBuffer", async (t) => {
-  const group = await groupOf(t);
+  const group = await setUp(t);
   const memory = Uint8Array.from([9, 1, 2, 3, 4, 5, 6, 7]).buffer;
   const shared = new SharedArrayBuffer(2);
   new Uint8Array(shared).set([1, 2]);
@@ -72,7 +72,7 @@ test("put sends only the viewed bytes of a typed array or DataView, and all byte
 });
 
 test("put copies its arguments, so changing them after the call does not affect the request", async (t) => {
-  const group = await groupOf(t);
+  const group = await setUp(t);
   const bytes = Buffer.alloc(100_000, 1);
   const options = { ifRevision: 1 };
 
@@ -87,7 +87,7 @@ test("put copies its arguments, so changing them after the call does not affect 
 });
 
 test("a key or value of the wrong type or with a detached buffer is rejected, naming the argument", async (t) => {
-  const { client, nodes } = await groupOf(t);
+  const { client, nodes } = await setUp(t);
   const gone = new Uint8Array(4);
   structuredClone(gone.buffer, { transfer: [gone.buffer] });
   const buffer = new ArrayBuffer(8, { maxByteLength: 8 });
@@ -111,7 +111,7 @@ test("a key or value of the wrong type or with a detached buffer is rejected, na
 });
 
 test("apply: an oversized command fails with tooLarge, and the message gives the command size limit", async (t) => {
-  const { client } = await groupOf(t);
+  const { client } = await setUp(t);
   await assert.rejects(client.apply(new Uint8Array(1536 * 1024 + 1)), {
     code: "tooLarge",
     message: "a command has at most 1572864 bytes, this one has 1572865",
@@ -119,7 +119,7 @@ test("apply: an oversized command fails with tooLarge, and the message gives the
 });
 
 test("invalid options are rejected before anything is sent, and the connection stays usable", async (t) => {
-  const { client, nodes } = await groupOf(t);
+  const { client, nodes } = await setUp(t);
   await client.put("k", "v");
   const sent = nodes.node(0).requests.length;
   const endpoint = nodes.node(0).address;
@@ -190,7 +190,7 @@ test("invalid options are rejected before anything is sent, and the connection s
 });
 
 test("subscribe rejects invalid options when it is called", async (t) => {
-  const { client, nodes } = await groupOf(t);
+  const { client, nodes } = await setUp(t);
   const ignore = (): void => undefined;
   const handlers = {
     onState: ignore,
@@ -219,7 +219,7 @@ test("subscribe rejects invalid options when it is called", async (t) => {
 });
 
 test("a null option means the default, and one options object works for both reads and writes", async (t) => {
-  const { client, nodes } = await groupOf(t);
+  const { client, nodes } = await setUp(t);
   const shared = { timeoutMs: 5000, consistency: "stale", maxStalenessMs: Infinity } as const;
   await client.put("k", "v", shared);
   await client.get("k", shared);
@@ -238,7 +238,7 @@ test("a null option means the default, and one options object works for both rea
 });
 
 test("unrelated application fields in an options object are ignored", async (t) => {
-  const { nodes } = await groupOf(t);
+  const { nodes } = await setUp(t);
   const settings = { endpoints: [nodes.node(0).address], name: "billing", retries: 3, ttl: 60 };
   const client = new QuorateClient(settings);
   t.after(() => client.close());
@@ -276,7 +276,7 @@ test("endpoints are trimmed, and a malformed endpoint is rejected with a hint", 
 });
 
 test("a client without endpoints rejects a put until a call has given it a node's address", async (t) => {
-  const { nodes } = await groupOf(t);
+  const { nodes } = await setUp(t);
   const client = new QuorateClient({ endpoints: [] });
   t.after(() => client.close());
   assert.match(
@@ -289,7 +289,7 @@ test("a client without endpoints rejects a put until a call has given it a node'
 
 for (const timeoutMs of [Infinity, 30 * 24 * 3_600_000]) {
   test(`a write with timeoutMs ${timeoutMs} waits for a late reply instead of timing out`, async (t) => {
-    const { client, nodes } = await groupOf(t, true);
+    const { client, nodes } = await setUp(t, true);
     const node = nodes.node(0);
     await client.put("k", "v");
     const late = Promise.withResolvers<void>();

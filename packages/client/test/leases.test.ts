@@ -9,19 +9,19 @@ import { cluster, type Reaction, refusal, type ScriptedCluster } from "./scripte
 
 const TTL_MS = 60_000;
 
-interface Granting {
+interface LeaseFixture {
   readonly group: ScriptedCluster;
   readonly client: QuorateClient;
   /** Time passes for the client, as if its process had been stopped. */
   readonly stop: (forMs: number) => void;
 }
 
-/** Nodes that grant leases for `ttlMs`, and meet keep-alives as the test says. */
-async function granting(
+/** Nodes that grant leases for `ttlMs`, and answer keep-alives with `keep`. */
+async function setUp(
   t: TestContext,
   ttlMs: number,
   keep: (requestId: number, leaseId: string) => Reaction = () => "silence",
-): Promise<Granting> {
+): Promise<LeaseFixture> {
   const group = await cluster(t);
   const react = (request: ClientRequest): Reaction | null => {
     const { requestId, type } = request;
@@ -45,7 +45,7 @@ async function granting(
   return { group, client, stop: (forMs) => (stoppedMs += forMs) };
 }
 
-async function lossOf({ signal }: Lease): Promise<string> {
+async function awaitLoss({ signal }: Lease): Promise<string> {
   if (!signal.aborted) await once(signal, "abort");
   const reason: unknown = signal.reason;
   assert.ok(reason instanceof RequestError);
@@ -55,7 +55,7 @@ async function lossOf({ signal }: Lease): Promise<string> {
 test("lease: the client sends one keep-alive at a time until a node reports the lease as expired", async (t) => {
   let unanswered = 0;
   let answered = 0;
-  const { client } = await granting(t, 1500, (requestId, leaseId) => {
+  const { client } = await setUp(t, 1500, (requestId, leaseId) => {
     unanswered += 1;
     assert.equal(unanswered, 1);
     setImmediate(() => (unanswered -= 1));
@@ -65,19 +65,19 @@ test("lease: the client sends one keep-alive at a time until a node reports the 
   });
   const lease = await client.grantLease(1500);
   assert.match(lease.id, /^[1-7][0-9a-f]{15}$/u);
-  assert.equal(await lossOf(lease), "leaseNotFound");
+  assert.equal(await awaitLoss(lease), "leaseNotFound");
   assert.equal(answered, 5);
 });
 
 test("lease: counts as lost after its TTL if keep-alives get no reply", async (t) => {
-  const { client, group } = await granting(t, 200);
+  const { client, group } = await setUp(t, 200);
   const lease = await client.grantLease(200);
-  assert.equal(await lossOf(lease), "leaseNotFound");
+  assert.equal(await awaitLoss(lease), "leaseNotFound");
   assert.ok(group.node(0).count("LeaseKeepAlive") > 0);
 });
 
 test("lease: after a process pause longer than the TTL, the lease's signal reads as aborted at once", async (t) => {
-  const { client, stop } = await granting(t, TTL_MS);
+  const { client, stop } = await setUp(t, TTL_MS);
   const lease = await client.grantLease(TTL_MS);
   stop(TTL_MS / 2);
   assert.equal(lease.signal.aborted, false);
@@ -86,7 +86,7 @@ test("lease: after a process pause longer than the TTL, the lease's signal reads
 });
 
 test("lease: the TTL counts from the first grant attempt, not from a retry", async (t) => {
-  const { client, group, stop } = await granting(t, TTL_MS);
+  const { client, group, stop } = await setUp(t, TTL_MS);
   const [leader] = group.nodes;
   assert.ok(leader !== undefined);
   const answer = leader.react;
@@ -102,7 +102,7 @@ test("lease: the TTL counts from the first grant attempt, not from a retry", asy
 });
 
 test("lease: a revoke that failed can be repeated", async (t) => {
-  const { client, group } = await granting(t, TTL_MS);
+  const { client, group } = await setUp(t, TTL_MS);
   const lease = await client.grantLease(TTL_MS);
   await assert.rejects(lease.revoke({ signal: AbortSignal.abort() }));
   await Promise.all([lease.revoke(), lease.revoke()]);
@@ -110,10 +110,10 @@ test("lease: a revoke that failed can be repeated", async (t) => {
 });
 
 test("lease: revoke aborts the lease's signal, and a later dispose sends no second request", async (t) => {
-  const { client, group } = await granting(t, TTL_MS);
+  const { client, group } = await setUp(t, TTL_MS);
   const lease = await client.grantLease(TTL_MS);
   const revoked = lease.revoke();
-  assert.equal(await lossOf(lease), "leaseNotFound");
+  assert.equal(await awaitLoss(lease), "leaseNotFound");
   await revoked;
   await lease[Symbol.asyncDispose]();
   assert.equal(group.node(0).count("LeaseRevoke"), 1);
@@ -128,13 +128,13 @@ test("lease: revoke aborts the lease's signal, and a later dispose sends no seco
 });
 
 test("lease: is lost when the client closes, and is not renewed with keepAlive: false", async (t) => {
-  const { client, group } = await granting(t, 150);
+  const { client, group } = await setUp(t, 150);
   const lease = await client.grantLease(150, { keepAlive: false });
-  assert.equal(await lossOf(lease), "leaseNotFound");
+  assert.equal(await awaitLoss(lease), "leaseNotFound");
   assert.equal(group.node(0).count("LeaseKeepAlive"), 0);
   const other = await client.grantLease(TTL_MS);
   await client.close();
-  assert.equal(await lossOf(other), "closed");
+  assert.equal(await awaitLoss(other), "closed");
   for (const ttlMs of [0, -1, Number.NaN, Infinity, "10"]) {
     await assert.rejects(client.grantLease(ttlMs as number), { code: "invalid" });
   }

@@ -5,8 +5,8 @@ import { QuorateClient } from "@quorate/client/lib";
 import { elapse, steppedPlatform, until } from "../../testkit/src/manual-time.ts";
 import { cluster } from "./scripted-node.ts";
 
-/** A client of a cluster of one, for which the five seconds between its questions pass at once. */
-async function hurried(t: TestContext) {
+/** A client of a single-node cluster, with its five-second membership poll shortened to 5 ms. */
+async function fastPollingClient(t: TestContext) {
   const group = await cluster(t, 4);
   group.members = [group.node(0)];
   const platform = steppedPlatform();
@@ -22,7 +22,7 @@ async function hurried(t: TestContext) {
 
 for (const former of ["ends", "runs on"]) {
   test(`an idle client keeps up as every member is replaced, when each old node ${former === "ends" ? "stops" : "keeps running"}`, async (t) => {
-    const { group, client } = await hurried(t);
+    const { group, client } = await fastPollingClient(t);
     await client.put("a", "1");
 
     for (const offset of [1, 2, 3]) {
@@ -43,14 +43,14 @@ for (const former of ["ends", "runs on"]) {
 }
 
 test("a client used only for calls to a specific node does not poll for members", async (t) => {
-  const { group, client, stack } = await hurried(t);
+  const { group, client, stack } = await fastPollingClient(t);
   await client.status(group.node(0).address);
   await elapse(stack, 50);
   assert.equal(group.node(0).count("Status"), 1);
 });
 
 test("a client that makes stale reads at a healthy follower connects to no other node", async (t) => {
-  const { group, client } = await hurried(t);
+  const { group, client } = await fastPollingClient(t);
   group.members = group.nodes;
   group.leader = group.node(1);
   await client.get("a", { consistency: "stale" });
@@ -62,7 +62,7 @@ test("a client that makes stale reads at a healthy follower connects to no other
 });
 
 test("an idle client does not switch to another cluster that answers at a member's address", async (t) => {
-  const { group, client } = await hurried(t);
+  const { group, client } = await fastPollingClient(t);
   const stranger = group.node(1);
   stranger.clusterId = "other";
   group.members = [group.node(0), stranger];
@@ -76,7 +76,7 @@ test("an idle client does not switch to another cluster that answers at a member
 });
 
 test("a client learns the new addresses of members that move one at a time", async (t) => {
-  const { group, client } = await hurried(t);
+  const { group, client } = await fastPollingClient(t);
   group.members = group.nodes.slice(0, 2);
   await client.put("a", "1");
   for (const [offset, node] of [group.node(1), group.node(0)].entries()) {

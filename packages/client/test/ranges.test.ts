@@ -14,7 +14,7 @@ function clientOf(t: TestContext, { endpoints }: ScriptedCluster): QuorateClient
 
 const bytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, "latin1"));
 
-/** Ten keys, `a` to `j`: their versions fall while they rise, and their values go up and down. */
+/** Ten keys, `a` to `j`, with descending versions and unordered values. */
 const RECORDS: readonly KeyRecord[] = "abcdefghij".split("").map((key, at) => ({
   key: bytes(key),
   value: bytes(String((at * 7) % 10)),
@@ -24,17 +24,17 @@ const RECORDS: readonly KeyRecord[] = "abcdefghij".split("").map((key, at) => ({
   lease: null,
 }));
 
-/** A cluster whose nodes look at three keys at a time, and answer as the protocol says. */
-async function threeAtATime(t: TestContext): Promise<ScriptedCluster> {
+/** A cluster whose nodes answer range requests in pages of three keys. */
+async function pagingCluster(t: TestContext): Promise<ScriptedCluster> {
   const group = await cluster(t);
   for (const node of group.nodes) {
     node.react = (request) =>
-      request.type === "Range" ? partOf(request) : group.answer(node, request);
+      request.type === "Range" ? rangePage(request) : group.answer(node, request);
   }
   return group;
 }
 
-function partOf(request: RangeRequest): RangeReply {
+function rangePage(request: RangeRequest): RangeReply {
   const { key: from, rangeEnd } = request;
   const isDown = request.sortOrder === "descend" && request.sortTarget === "key";
   const isAll = rangeEnd.length === 1 && rangeEnd[0] === 0;
@@ -74,7 +74,7 @@ function partOf(request: RangeRequest): RangeReply {
 }
 
 test("list: merges paged replies into the result that etcd would give, for each sort order and limit", async (t) => {
-  const client = clientOf(t, await threeAtATime(t));
+  const client = clientOf(t, await pagingCluster(t));
   const cases: readonly (readonly [ListOptions, string, boolean])[] = [
     [{}, "abcdefghij", false],
     [{ limit: 10 }, "abcdefghij", false],
@@ -87,7 +87,7 @@ test("list: merges paged replies into the result that etcd would give, for each 
     [{ order: "ascend", sortBy: "value" }, "adgjcfibeh", false],
     [{ order: "ascend", sortBy: "value", limit: 4, keysOnly: true }, "adgj", true],
     [{ order: "descend", sortBy: "mod", limit: 2 }, "ab", true],
-    // Of the first limit + 1 keys alone: etcd's answer to a question that was not asked well.
+    // Without an order, etcd sorts only the first limit + 1 keys.
     [{ sortBy: "version", limit: 3 }, "dcb", true],
     [{ sortBy: "version" }, "jihgfedcba", false],
     // With a filter, etcd looks at all keys even then.
@@ -105,7 +105,7 @@ test("list: merges paged replies into the result that etcd would give, for each 
 });
 
 test("list: all pages are read at the revision of the first page", async (t) => {
-  const group = await threeAtATime(t);
+  const group = await pagingCluster(t);
   const client = clientOf(t, group);
   await client.list(ALL_KEYS);
   const endpoint = group.node(0).address;
@@ -124,7 +124,7 @@ test("list: all pages are read at the revision of the first page", async (t) => 
 });
 
 test("range: yields every record, continuing on another node if the first node stops", async (t) => {
-  const group = await threeAtATime(t);
+  const group = await pagingCluster(t);
   const client = clientOf(t, group);
   const range = client.range(ALL_KEYS);
   let keys = "";
@@ -141,7 +141,7 @@ test("range: yields every record, continuing on another node if the first node s
 });
 
 test("range: prefetches exactly one page ahead", async (t) => {
-  const group = await threeAtATime(t);
+  const group = await pagingCluster(t);
   const client = clientOf(t, group);
   const range = client.range(ALL_KEYS);
   assert.equal(group.node(0).count("Range"), 0, "nothing is read before it is wanted");
@@ -156,7 +156,7 @@ test("range: prefetches exactly one page ahead", async (t) => {
 });
 
 test("range: stops at its limit, or when the caller leaves the loop", async (t) => {
-  const group = await threeAtATime(t);
+  const group = await pagingCluster(t);
   const client = clientOf(t, group);
   let limited = "";
   for await (const record of client.range({ from: "b" }, { limit: 4 })) limited += record.keyText();
@@ -169,7 +169,7 @@ test("range: stops at its limit, or when the caller leaves the loop", async (t) 
 });
 
 test("range reads fail on an aborted signal or a compacted revision", async (t) => {
-  const group = await threeAtATime(t);
+  const group = await pagingCluster(t);
   const client = clientOf(t, group);
   const signal = AbortSignal.abort();
   await assert.rejects(client.range(ALL_KEYS, { signal }).next(), { code: "canceled" });
@@ -188,7 +188,7 @@ test("range reads fail on an aborted signal or a compacted revision", async (t) 
 });
 
 test("a key, a prefix, a from/to range and ALL_KEYS map to the right key and rangeEnd", async (t) => {
-  const group = await threeAtATime(t);
+  const group = await pagingCluster(t);
   const client = clientOf(t, group);
   const cases = [
     ["a", "a", ""],
@@ -200,7 +200,7 @@ test("a key, a prefix, a from/to range and ALL_KEYS map to the right key and ran
     [{ from: "b", to: "d" }, "b", "d"],
     [{ from: "b" }, "b", "\0"],
     [{ to: "d" }, "\0", "d"],
-    // No keys at all: etcd has no end of a range that is the first key.
+    // An empty range. In etcd, a range end of the zero byte would mean "no end".
     [{ from: "a", to: "\0" }, "\x01", "\x01"],
     [{ from: "d", to: "b" }, "\x01", "\x01"],
   ] as const;

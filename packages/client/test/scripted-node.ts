@@ -21,7 +21,7 @@ export class ScriptedNode {
   readonly id: string;
   readonly requests: ClientRequest[] = [];
   readonly connections: Connection[] = [];
-  /** What its hello lists: those of a node of today. */
+  /** The capabilities in its hello. The default is those of a current node. */
   capabilities: readonly string[] = [STORE_CAPABILITY];
   clusterId = "c1";
   /** More fields of its hello. */
@@ -209,7 +209,10 @@ export function refusal(
   };
 }
 
-/** With the fields of the first release: a program written against it goes on compiling. */
+/**
+ * Has only the fields of the first release, to check that a program written for that release still
+ * compiles.
+ */
 function statusOf(nodeId: string, changes: Partial<NodeStatus> = {}): NodeStatus {
   return {
     clusterId: "c1",

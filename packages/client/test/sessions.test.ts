@@ -7,7 +7,10 @@ import { steppedPlatform, steppedStack } from "../../testkit/src/manual-time.ts"
 import { systemPlatform } from "../src/runtime/client-platform.ts";
 import { cluster, refusal, type ScriptedCluster, type ScriptedNode } from "./scripted-node.ts";
 
-/** It has so much time that no request is sent again for want of an answer, however slow this machine is. */
+/**
+ * The timeout is so long that no request is resent for lack of a reply, however slow the machine
+ * is.
+ */
 function clientOf(t: TestContext, { endpoints }: ScriptedCluster): QuorateClient {
   const client = new QuorateClient({ endpoints, timeoutMs: 60_000 }, steppedPlatform());
   t.after(() => client.close());
@@ -19,15 +22,15 @@ async function start(t: TestContext, size?: number) {
   return { group, client: clientOf(t, group), leader: group.node(0) };
 }
 
-/** What named each put that arrived at any node, in the order of their arrival at it. */
+/** The session fields of every put, node by node, in order of arrival. */
 function putsOf(group: ScriptedCluster): (SessionOperation | null)[] {
   return group.nodes
     .flatMap((node): readonly ClientRequest[] => node.requests)
     .flatMap((request) => (request.type === "Put" ? [request.session] : []));
 }
 
-/** The first put at `node` is met like this; everything else as ever. */
-function once(
+/** Answers the first put at `node` with `react`, and everything else as usual. */
+function onFirstPut(
   group: ScriptedCluster,
   node: ScriptedNode,
   react: (requestId: number) => ReturnType<ScriptedNode["react"]>,
@@ -56,7 +59,7 @@ test("session: the first write opens a session, and writes get consecutive seria
 // Rules: S8c
 test("session: if the leader dies, a pending write is resent to the new leader with the same serial number", async (t) => {
   const { group, client } = await start(t);
-  once(group, group.node(0), () => {
+  onFirstPut(group, group.node(0), () => {
     group.leader = group.node(1);
     return "drop";
   });
@@ -81,7 +84,7 @@ test(
       }
       return "silence";
     };
-    // By its own time it would wait for a minute before it asks another node.
+    // Its own timeout would make it wait a minute before it tries another node.
     await client.put("k", "2", { timeoutMs: Infinity });
     assert.deepEqual([frozen.count("Put"), group.node(1).count("Put")], [2, 1]);
   },
@@ -119,21 +122,21 @@ test("session: a pending write moves to the new leader even if the old leader co
     }
     return group.answer(cutOff, request);
   };
-  // Without another look it would wait for a minute.
+  // Without another status check it would wait for a minute.
   await client.put("k", "v", { signal: AbortSignal.timeout(20_000) });
   assert.equal(group.node(1).count("Put"), 1);
 });
 
 test("session: a write is retried after an error with an unknown outcome", async (t) => {
   const { group, client } = await start(t);
-  once(group, group.node(0), (requestId) => refusal(requestId, "leadershipLost", "unknown"));
+  onFirstPut(group, group.node(0), (requestId) => refusal(requestId, "leadershipLost", "unknown"));
   await client.put("k", "v");
   assert.equal(putsOf(group).length, 2);
 });
 
 test("session: if a write's first attempt finds the session expired, the write is retried in a new session", async (t) => {
   const { group, client } = await start(t);
-  once(group, group.node(0), (requestId) => refusal(requestId, "sessionExpired"));
+  onFirstPut(group, group.node(0), (requestId) => refusal(requestId, "sessionExpired"));
   await client.put("k", "v");
   assert.deepEqual(putsOf(group), [
     { sessionId: 1, serial: 1, ackedBelow: 1 },

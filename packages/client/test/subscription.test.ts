@@ -25,14 +25,18 @@ function event(sequence: number): NodeEvent {
   };
 }
 
-interface Followed {
+interface SubscriptionRecorder {
   readonly subscription: Subscription;
   readonly told: unknown[];
   readonly ended: Promise<ConnectionError | AnswerError>;
   readonly until: (count: number) => Promise<void>;
 }
 
-function follow(t: TestContext, group: ScriptedCluster, options: SubscribeOptions = {}): Followed {
+function follow(
+  t: TestContext,
+  group: ScriptedCluster,
+  options: SubscribeOptions = {},
+): SubscriptionRecorder {
   const client = new QuorateClient(
     { endpoints: group.endpoints, timeoutMs: 2000 },
     steppedPlatform(),

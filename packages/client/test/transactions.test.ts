@@ -18,8 +18,8 @@ const RECORD: KeyRecord = {
   lease: null,
 };
 
-/** A cluster whose leader answers each transaction so, and says which came. */
-async function answering(
+/** A cluster whose leader gives `answer` to each transaction. `last` returns the latest request. */
+async function setUp(
   t: TestContext,
   answer: { readonly succeeded: boolean; readonly responses: readonly OperationAnswer[] },
 ): Promise<{ client: QuorateClient; group: ScriptedCluster; last: () => TxnRequest }> {
@@ -46,7 +46,7 @@ async function answering(
 const kindsOf = (steps: Transaction["success"]): string => steps.map(({ kind }) => kind).join(" ");
 
 test("txn: sends its conditions and both branches, and returns a typed response for each executed step", async (t) => {
-  const { client, last } = await answering(t, {
+  const { client, last } = await setUp(t, {
     succeeded: true,
     responses: [
       { kind: "put", prevKv: RECORD },
@@ -89,7 +89,7 @@ test("txn: sends its conditions and both branches, and returns a typed response 
 });
 
 test("txn: a malformed or oversized transaction is rejected before anything is sent", async (t) => {
-  const { client, group } = await answering(t, { succeeded: true, responses: [] });
+  const { client, group } = await setUp(t, { succeeded: true, responses: [] });
   const wrong: readonly unknown[] = [
     null,
     [],
@@ -115,7 +115,7 @@ test("txn: a malformed or oversized transaction is rejected before anything is s
 });
 
 test("txn: a reply that does not match the request's steps fails the call with an unknown outcome", async (t) => {
-  const { client } = await answering(t, {
+  const { client } = await setUp(t, {
     succeeded: true,
     responses: [{ kind: "put", prevKv: null }],
   });
@@ -124,7 +124,7 @@ test("txn: a reply that does not match the request's steps fails the call with a
 });
 
 test("put: is sent as a Txn request with lease or prevKv, and as a plain Put otherwise", async (t) => {
-  const leased = await answering(t, {
+  const leased = await setUp(t, {
     succeeded: true,
     responses: [
       { kind: "range", kvs: [], count: 1, more: false },
@@ -140,7 +140,7 @@ test("put: is sent as a Txn request with lease or prevKv, and as a plain Put oth
   await leased.client.put("k", "v", { lease: null, prevKv: false });
   assert.equal(leased.group.node(0).count("Put"), 1);
 
-  const before = await answering(t, {
+  const before = await setUp(t, {
     succeeded: true,
     responses: [{ kind: "put", prevKv: null }],
   });
@@ -150,7 +150,7 @@ test("put: is sent as a Txn request with lease or prevKv, and as a plain Put oth
 });
 
 test("delete and deleteRange return the previous values with prevKv", async (t) => {
-  const { client, last } = await answering(t, {
+  const { client, last } = await setUp(t, {
     succeeded: true,
     responses: [{ kind: "deleteRange", deleted: 1, prevKvs: [RECORD] }],
   });
@@ -164,7 +164,7 @@ test("delete and deleteRange return the previous values with prevKv", async (t) 
 });
 
 test("on a failed condition, putIfAbsent returns the current record, while put with ifRevision rejects", async (t) => {
-  const { client, last } = await answering(t, {
+  const { client, last } = await setUp(t, {
     succeeded: false,
     responses: [{ kind: "range", kvs: [RECORD], count: 1, more: false }],
   });
@@ -175,7 +175,7 @@ test("on a failed condition, putIfAbsent returns the current record, while put w
   assert.equal(last().transaction.compare[0]?.operand, 5);
   await assert.rejects(client.putIfUnchanged("k", "v", "5" as never), { code: "invalid" });
 
-  const none = await answering(t, { succeeded: false, responses: [] });
+  const none = await setUp(t, { succeeded: false, responses: [] });
   const put = none.client.put("k", "v", { prevKv: true, ifRevision: 4 });
   await assert.rejects(put, { code: "conditionFailed", outcome: "notApplied" });
 });

@@ -26,7 +26,7 @@ interface Stream {
 }
 
 /** A cluster that opens each watch, and hands its stream to the test. */
-async function watched(
+async function openWatch(
   t: TestContext,
   options: WatchOptions = {},
   platform = steppedPlatform(),
@@ -74,7 +74,7 @@ async function watched(
 }
 
 /** The next change as its revision and the keys that it changed. */
-async function nextOf(watch: Watch): Promise<string> {
+async function nextChange(watch: Watch): Promise<string> {
   const { value } = await watch.next();
   return value === undefined
     ? "end"
@@ -82,7 +82,7 @@ async function nextOf(watch: Watch): Promise<string> {
 }
 
 test("watch: yields one result per revision, even if the revision spans several messages", async (t) => {
-  const { watch, stream } = await watched(t);
+  const { watch, stream } = await openWatch(t);
   const { events, request } = await stream();
   assert.equal(request.startRevision, 0);
   assert.equal(await watch.opened, 11);
@@ -91,42 +91,42 @@ test("watch: yields one result per revision, even if the revision spans several 
   events(14, [event(14, "e")], true);
   events(14, [event(14, "f")]);
   assert.deepEqual(
-    [await nextOf(watch), await nextOf(watch), await nextOf(watch)],
+    [await nextChange(watch), await nextChange(watch), await nextChange(watch)],
     ["11:ab", "13:c", "14:def"],
   );
   assert.equal(watch.revision, 14);
   events(19, []);
   events(20, [event(20)]);
-  assert.equal(await nextOf(watch), "20:k");
+  assert.equal(await nextChange(watch), "20:k");
 });
 
 test("watch: resumes on another node after the last complete revision or progress notification", async (t) => {
-  const { watch, stream, group } = await watched(t, { prevKv: true, noDelete: true });
+  const { watch, stream, group } = await openWatch(t, { prevKv: true, noDelete: true });
   const first = await stream();
   first.events(12, [event(12)]);
   first.events(17, []);
-  // Half of a revision: it is told again as a whole.
+  // Half of a revision, which is later resent in full.
   first.events(18, [event(18, "a")], true);
-  assert.equal(await nextOf(watch), "12:k");
-  const pending = nextOf(watch);
+  assert.equal(await nextChange(watch), "12:k");
+  const pending = nextChange(watch);
   await group.nodes.find(({ connections }) => connections.includes(first.connection))?.stop();
 
   const second = await stream();
   const { startRevision, prevKv, noDelete, noPut } = second.request;
   assert.deepEqual([startRevision, prevKv, noDelete, noPut], [18, true, true, false]);
-  // A node that tells more than it was asked for does not make the program see anything twice.
+  // The application sees no duplicates, even if a node sends more than was requested.
   second.events(18, [event(12), event(18, "a"), event(18, "b")]);
   assert.equal(await pending, "18:ab");
 });
 
 test("watch: resumes after all nodes restart", async (t) => {
-  const { watch, stream, group } = await watched(t, { startRevision: 5 });
+  const { watch, stream, group } = await openWatch(t, { startRevision: 5 });
   const first = await stream();
   first.events(6, [event(5), event(6)]);
-  assert.equal(await nextOf(watch), "5:k");
+  assert.equal(await nextChange(watch), "5:k");
   await Promise.all(group.nodes.map((node) => node.stop()));
-  assert.equal(await nextOf(watch), "6:k", "what has come is still there");
-  const pending = nextOf(watch);
+  assert.equal(await nextChange(watch), "6:k", "what has come is still there");
+  const pending = nextChange(watch);
   for (const node of group.nodes) await node.start();
   const second = await stream();
   assert.equal(second.request.startRevision, 7);
@@ -135,32 +135,32 @@ test("watch: resumes after all nodes restart", async (t) => {
 });
 
 test("watch: on compaction, delivers the buffered events and then fails with compactRevision", async (t) => {
-  const { watch, stream } = await watched(t, { startRevision: 5 });
+  const { watch, stream } = await openWatch(t, { startRevision: 5 });
   const { events, connection, request } = await stream();
   events(5, [event(5)]);
   connection.send({ ...refusal(request.requestId, "compacted"), compactRevision: 40 });
-  const told = await nextOf(watch);
+  const told = await nextChange(watch);
   await assert.rejects(watch.next(), (error: unknown) => {
     assert.ok(error instanceof RequestError);
     assert.deepEqual([error.code, error.compactRevision], ["compacted", 40]);
     return true;
   });
   assert.equal(told, "5:k");
-  assert.equal(await nextOf(watch), "end");
+  assert.equal(await nextChange(watch), "end");
 });
 
 test("watch: resumes after a transient error such as noLeader", async (t) => {
-  const { watch, stream } = await watched(t);
+  const { watch, stream } = await openWatch(t);
   const first = await stream();
   first.events(12, [event(12)]);
   first.connection.send(refusal(first.request.requestId, "noLeader"));
   const second = await stream();
   assert.equal(second.request.startRevision, 13);
-  assert.equal(await nextOf(watch), "12:k");
+  assert.equal(await nextChange(watch), "12:k");
 });
 
 test("watch: buffers at most 1 MiB for a slow consumer, and loses no event", async (t) => {
-  const { watch, stream, group } = await watched(t, { startRevision: 1 });
+  const { watch, stream, group } = await openWatch(t, { startRevision: 1 });
   const first = await stream();
   const quarter = 256 * 1024;
   const canceled = Promise.race(group.nodes.map((node) => node.next("Cancel")));
@@ -168,19 +168,19 @@ test("watch: buffers at most 1 MiB for a slow consumer, and loses no event", asy
     first.events(revision, [event(revision, "k", quarter)]);
   }
   await canceled;
-  const told = [await nextOf(watch), await nextOf(watch), await nextOf(watch)];
+  const told = [await nextChange(watch), await nextChange(watch), await nextChange(watch)];
   const second = await stream();
   const next = second.request.startRevision;
   assert.ok(next <= 5, `it kept ${next - 1} changes of 256 KiB`);
   for (let revision = next; revision <= 8; revision += 1) {
     second.events(revision, [event(revision, "k", 1)]);
   }
-  while (told.length < 8) told.push(await nextOf(watch));
+  while (told.length < 8) told.push(await nextChange(watch));
   assert.deepEqual(told, ["1:k", "2:k", "3:k", "4:k", "5:k", "6:k", "7:k", "8:k"]);
 });
 
 test("watch: a revision larger than the 1 MiB buffer is delivered in full to a waiting consumer", async (t) => {
-  const { watch, stream } = await watched(t, { startRevision: 1 });
+  const { watch, stream } = await openWatch(t, { startRevision: 1 });
   const first = await stream();
   const pending = watch.next();
   const half = 512 * 1024;
@@ -190,22 +190,22 @@ test("watch: a revision larger than the 1 MiB buffer is delivered in full to a w
 });
 
 test("watch: disposing ends the iteration without an error, and cancels the stream on the node", async (t) => {
-  const { watch, stream, group } = await watched(t);
+  const { watch, stream, group } = await openWatch(t);
   const { request, connection } = await stream();
   await watch.opened;
   const canceled = Promise.race(group.nodes.map((node) => node.next("Cancel")));
-  const pending = nextOf(watch);
+  const pending = nextChange(watch);
   await watch[Symbol.asyncDispose]();
   assert.equal(await pending, "end");
-  assert.equal(await nextOf(watch), "end");
+  assert.equal(await nextChange(watch), "end");
   await canceled;
   connection.send({ ...refusal(request.requestId, "compacted") });
-  assert.equal(await nextOf(watch), "end");
+  assert.equal(await nextChange(watch), "end");
 });
 
 test("watch: fails when its signal aborts, when it times out without a node, or when the client closes", async (t) => {
   const caller = new AbortController();
-  const { watch, client, group, stream } = await watched(t, { signal: caller.signal });
+  const { watch, client, group, stream } = await openWatch(t, { signal: caller.signal });
   await stream();
   const pending = watch.next();
   caller.abort();
@@ -224,7 +224,7 @@ test("watch: fails when its signal aborts, when it times out without a node, or 
 });
 
 test("watch: moves from a partitioned node to a node that has a leader", async (t) => {
-  const { stream, group } = await watched(t, {}, steppedPlatform(10));
+  const { stream, group } = await openWatch(t, {}, steppedPlatform(10));
   const first = await stream();
   const wellConnected = group.nodes.find(
     ({ connections }) => !connections.includes(first.connection),
@@ -258,7 +258,7 @@ test("watch: does not switch nodes while every node is too slow to serve a read"
   const losses: string[] = [];
   const onDisconnect = ({ message }: Error): void => void losses.push(message);
   const platform = { ...stepped, stack: { ...stepped.stack, after } };
-  const { watch, client, group } = await watched(t, { onDisconnect }, platform);
+  const { watch, client, group } = await openWatch(t, { onDisconnect }, platform);
   for (const node of group.nodes) {
     const { react } = node;
     node.react = (request, connection) =>

@@ -17,9 +17,9 @@ import { type LogFile, StandardOutput } from "./reports/log-file.ts";
 import { createLogger, openDestination, readableOnTerminal } from "./reports/log.ts";
 import { checkConfig } from "./inspection/check-config.ts";
 import {
-  endAsReplaced,
-  endOnDiskFailure,
-  endOnUnhandled,
+  exitAsReplaced,
+  abortOnDiskFailure,
+  exitOnUnhandled,
   EXIT,
   SignalHandler,
 } from "./server/process-end.ts";
@@ -58,7 +58,7 @@ function readArguments(args: readonly string[]): CommandLine | null {
 }
 
 /** Null if the node cannot tell which member it is. */
-async function findName(config: NodeConfig): Promise<NodeConfig | null> {
+async function resolveNodeName(config: NodeConfig): Promise<NodeConfig | null> {
   try {
     return await withOwnName(config);
   } catch (error) {
@@ -76,7 +76,7 @@ async function findName(config: NodeConfig): Promise<NodeConfig | null> {
 }
 
 async function run(given: NodeConfig): Promise<void> {
-  const config = await findName(given);
+  const config = await resolveNodeName(given);
   if (config === null) return;
   // Values are stored off-heap, so the heap is small, and V8 would run a full collection after
   // every few megabytes of entries: a fifth of a busy node's time. A process that embeds a node
@@ -87,8 +87,8 @@ async function run(given: NodeConfig): Promise<void> {
   const destination = openLog(config);
   if (destination === null) return;
   const log = createLogger(config, readableOnTerminal(destination));
-  const current: Current = { server: null };
-  endOnUnhandled(log, () => (current.server === null ? null : saveLastTrace(current.server)));
+  const current: DaemonState = { server: null };
+  exitOnUnhandled(log, () => (current.server === null ? null : saveLastTrace(current.server)));
   const signals = new SignalHandler(log, () => {
     void current.server?.reloadTls();
     return destination.reopen();
@@ -99,8 +99,8 @@ async function run(given: NodeConfig): Promise<void> {
   await serve(config, log, signals, current);
 }
 
-interface Current {
-  /** Null while it starts or waits. */
+interface DaemonState {
+  /** Null while the server is starting, or is waiting to become a member. */
   server: QuorateServer | null;
   application?: AnyApplication;
 }
@@ -110,7 +110,7 @@ async function serve(
   config: NodeConfig,
   log: Logger,
   signals: SignalHandler,
-  current: Current,
+  current: DaemonState,
 ): Promise<void> {
   current.server = null;
   const waiting = new AbortController();
@@ -123,13 +123,13 @@ async function serve(
     const starting: Promise<QuorateServer> = startServer(config, {
       ...(current.application === undefined ? {} : { application: current.application }),
       log,
-      onFailure: (error) => endOnDiskFailure(log, error),
-      onReplaced: (error) => void endAsReplaced(log, error, starting),
+      onFailure: (error) => abortOnDiskFailure(log, error),
+      onReplaced: (error) => void exitAsReplaced(log, error, starting),
       onSealed: () => void serve(config, log, signals, current),
       signal: waiting.signal,
       onWaiting: (address) => {
         log.info({ pid: process.pid, address }, "listening, without data");
-        signals.serves({ stop: () => stopWaiting(waiting, starting) });
+        signals.setServer({ stop: () => stopWaiting(waiting, starting) });
       },
     });
     const server = await starting;
@@ -137,7 +137,7 @@ async function serve(
     // The daemon is compiled eagerly, and V8 would discard bytecode that rarely runs, such as an
     // election's.
     setFlagsFromString("--no-flush-bytecode");
-    signals.serves(server);
+    signals.setServer(server);
     const { listenAddress: address, bootId } = server;
     const ready = { pid: process.pid, address, bootId, clusterId: config.clusterId };
     log.info(ready, "ready");

@@ -17,13 +17,13 @@ export {
 } from "./campaign/campaign.ts";
 export type { Canary } from "./broken/canaries.ts";
 export { blindSpots, CANARIES, CANARY } from "./broken/canaries.ts";
-export type { CoverageCounts, CoverageMark } from "@quorate/node/internal/sim/checkers/coverage";
-export { Coverage, COVERAGE_MARKS } from "@quorate/node/internal/sim/checkers/coverage";
-export type { Invariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+export type { CoverageCounts, CoverageMark } from "@quorate/node/internal/model/checkers/coverage";
+export { Coverage, COVERAGE_MARKS } from "@quorate/node/internal/model/checkers/coverage";
+export type { Invariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 export {
   INVARIANTS,
   InvariantViolation,
-} from "@quorate/node/internal/sim/checkers/invariant-violation";
+} from "@quorate/node/internal/model/checkers/invariant-violation";
 export type { Dispensable, PlanOverrides, SizeName } from "./campaign/plan-overrides.ts";
 export {
   DISPENSABLE,
@@ -37,7 +37,7 @@ export { SeededRandom } from "@quorate/wire/random";
 export type { NodeParts } from "./machine/node-settings.ts";
 export type { FailingRun, Shrunk, ShrinkOptions } from "./campaign/shrink.ts";
 export { shrinkFailure } from "./campaign/shrink.ts";
-export { SimDisk } from "@quorate/node/internal/sim/disk/sim-disk";
+export { SimDisk } from "@quorate/node/internal/model/disk/sim-disk";
 export { SimProcess } from "./machine/sim-process.ts";
 export type { SimSnapshotStoreOptions } from "./disk/sim-snapshot-store.ts";
 export { SimSnapshotStore } from "./disk/sim-snapshot-store.ts";

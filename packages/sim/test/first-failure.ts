@@ -4,10 +4,10 @@ import { SeededRandom, simulate } from "@quorate/sim";
 import type { Fabric, SimulationPlan } from "../src/campaign/simulation-plan.ts";
 import { drawPlan } from "../src/campaign/draw-plan.ts";
 
-/** A bug must show itself within so many seeds. */
+/** A seeded bug must be caught within this many seeds. */
 const SEEDS = 100;
 
-/** Seeds whose plan lets a bug show itself are tried, until one `says` what is looked for. */
+/** Tries the seeds whose plan can expose the bug, until a failure's message matches `says`. */
 export async function firstFailure(
   parts: NodeParts,
   isOfUse: (plan: SimulationPlan) => boolean = () => true,
@@ -30,10 +30,13 @@ export async function assertCaughtAs(
   parts: NodeParts,
   ...invariants: readonly Invariant[]
 ): Promise<void> {
-  assertIs(await firstFailure(parts), invariants);
+  assertInvariantIn(await firstFailure(parts), invariants);
 }
 
-export function assertIs(failure: SimulationFailure, invariants: readonly Invariant[]): void {
+export function assertInvariantIn(
+  failure: SimulationFailure,
+  invariants: readonly Invariant[],
+): void {
   assert.ok(
     invariants.includes(failure.invariant),
     `caught as "${failure.invariant}" (${failure.message}), not as ${invariants.join(" or ")}`,

@@ -4,13 +4,13 @@ import type { NodeParts, PlanOverrides } from "@quorate/sim";
 import { InvariantViolation, simulate, simulateCopies, simulateLateVolumes } from "@quorate/sim";
 import { SeededRandom } from "@quorate/wire/random";
 import { RaftCore } from "@quorate/node/internal/raft/index";
-import { Inventor, Sceptic } from "../src/broken/broken-parts.ts";
+import { DivergentNoopCore, IgnoredCommitCore } from "../src/broken/broken-parts.ts";
 import { simulateFounding } from "../src/founding/founding-run.ts";
 import { simulateSuccession } from "../src/founding/succession-run.ts";
 import { simulateRecovery } from "../src/recovery/recovery-run.ts";
 import { Deployment } from "../src/applications/deployment.ts";
-import { alone } from "../src/campaign/guarded-run.ts";
-import { Stage } from "../src/machine/stage.ts";
+import { runExclusively } from "../src/campaign/guarded-run.ts";
+import { Testbed } from "../src/machine/testbed.ts";
 import { simulateGuards } from "../src/guards/guard-run.ts";
 
 async function campaignRun(overrides: PlanOverrides, parts: NodeParts): Promise<void> {
@@ -35,8 +35,8 @@ const KINDS: Record<string, (parts: NodeParts) => Promise<unknown>> = {
 
 /** One bug that shows in a single step, and one that shows only between the nodes of a lineage. */
 const BUGS = [
-  [Sceptic, "Rules Of A Step"],
-  [Inventor, "Log Matching"],
+  [IgnoredCommitCore, "Rules Of A Step"],
+  [DivergentNoopCore, "Log Matching"],
 ] as const;
 
 for (const [kind, run] of Object.entries(KINDS)) {
@@ -53,12 +53,12 @@ for (const [kind, run] of Object.entries(KINDS)) {
 
 test("simulations allow a restored disk to reuse later indexes, but catch a change to its committed entries", async () => {
   let Core = RaftCore;
-  const stage = new Stage(new SeededRandom("fork"), null, {
+  const stage = new Testbed(new SeededRandom("fork"), null, {
     createCore: (...given) => new Core(...given),
   });
   const cluster = new Deployment(stage, { name: "main", hosts: ["n1"] });
   const run = (): Promise<void> =>
-    alone(stage.promises, async () => {
+    runExclusively(stage.promises, async () => {
       cluster.start();
       assert.ok(await stage.runUntil(() => cluster.leader !== null, 5000));
       await stage.runFor(2000);
@@ -69,6 +69,6 @@ test("simulations allow a restored disk to reuse later indexes, but catch a chan
   cluster.restore(backup);
   await run();
   cluster.restore(backup);
-  Core = Inventor;
+  Core = DivergentNoopCore;
   await assert.rejects(run(), { invariant: "Committed Immutable" });
 });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { CoverageMark, PlanOverrides } from "@quorate/sim";
 import { describeFailure } from "@quorate/sim";
-import { planOf, simulate } from "../src/campaign/simulation.ts";
+import { planForSeed, simulate } from "../src/campaign/simulation.ts";
 import type { SimulationPlan } from "../src/campaign/simulation-plan.ts";
 import { FAULTS } from "../src/campaign/simulation-plan.ts";
 
@@ -12,8 +12,11 @@ const QUIET: PlanOverrides = {
   sizes: { nodes: 3, "safety-ms": 1000 },
 };
 
-/** What seldom meets by itself, and in how many runs that provoke it it has to. */
-const MEETINGS: readonly {
+/**
+ * Situations that rarely arise by chance, each with the number of targeted runs in which it must
+ * occur.
+ */
+const RARE_CASES: readonly {
   readonly claim: string;
   readonly mark: CoverageMark;
   readonly overrides: PlanOverrides;
@@ -55,11 +58,11 @@ const MEETINGS: readonly {
   },
 ];
 
-for (const { claim, mark, overrides, runs, provokes } of MEETINGS) {
+for (const { claim, mark, overrides, runs, provokes } of RARE_CASES) {
   test(`simulator: invariants hold when ${claim}`, async () => {
     let met = 0;
     for (let seed = 1, left = runs; left > 0; seed++) {
-      if (!provokes(planOf(seed, overrides))) continue;
+      if (!provokes(planForSeed(seed, overrides))) continue;
       left--;
       const { failure, coverage } = await simulate(seed, { overrides });
       if (failure !== null) assert.fail(describeFailure(seed, failure, { overrides }));

@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { PlanOverrides } from "@quorate/sim";
 import { describeFailure } from "@quorate/sim";
-import { planOf, simulate } from "../src/campaign/simulation.ts";
+import { planForSeed, simulate } from "../src/campaign/simulation.ts";
 
 const overrides: PlanOverrides = { fabric: "thin", sizes: { nodes: 3 } };
 
 /** The first seed with 4 Mbit/s and long round trips on these links. */
 function seedOf(shape: string): number {
   for (let seed = 1; ; seed++) {
-    const links = planOf(seed, overrides).thinLinks;
+    const links = planForSeed(seed, overrides).thinLinks;
     if (links?.shape === shape && links.bytesPerMs === 500 && links.delayUs === 25_000) return seed;
   }
 }

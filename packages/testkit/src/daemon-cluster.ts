@@ -3,29 +3,29 @@ import { QuorateClient } from "@quorate/client/lib";
 import type { Daemon } from "./daemon.ts";
 import { eventually } from "./eventually.ts";
 
-/** Seldom enough that the answers take little of the processor that the nodes need. */
-const ASK_EVERY_MS = 40;
+/** Long enough that polling takes little CPU time from the nodes. */
+const POLL_INTERVAL_MS = 40;
 
-/** A cluster of real `quorated` processes, and what they say of themselves. */
+/** A cluster of real `quorated` processes, with methods to query their status. */
 export abstract class DaemonCluster<Node extends Daemon = Daemon> {
   nodes: readonly Node[] = [];
   #client: QuorateClient | null = null;
-  #madeCount = 0;
+  #createdCount = 0;
 
-  /** Makes a node of this name, with an address of its own. It is launched later. */
-  protected abstract make(id: string): Promise<Node>;
+  /** Creates a node with this name and its own address. It is launched later. */
+  protected abstract createNode(id: string): Promise<Node>;
 
-  /** Asks again until there is an answer. */
-  protected eventually<T>(what: string, ask: () => Promise<T | null> | T | null): Promise<T> {
-    return eventually(what, ask, undefined, ASK_EVERY_MS);
+  /** Polls until there is a result. */
+  protected eventually<T>(what: string, poll: () => Promise<T | null> | T | null): Promise<T> {
+    return eventually(what, poll, undefined, POLL_INTERVAL_MS);
   }
 
-  /** Starts a new cluster and waits for its leader. Where that fails, nothing of it runs on. */
+  /** Starts a new cluster and waits for its leader. On failure, all its processes are stopped. */
   protected async bootstrap(size: number): Promise<void> {
-    while (this.nodes.length < size) await this.#makeNext();
+    while (this.nodes.length < size) await this.#createNext();
     try {
       for (const node of this.nodes) {
-        node.members = membersOf(this.nodes);
+        node.members = formatInitialCluster(this.nodes);
         node.launch({ flags: ["--bootstrap"] });
       }
       await this.leader();
@@ -37,27 +37,27 @@ export abstract class DaemonCluster<Node extends Daemon = Daemon> {
 
   /** Starts a node of the next unused name, which waits to be added. Resolves when it answers. */
   async launchJoining(): Promise<Node> {
-    const node = await this.#makeNext();
-    node.members = membersOf(this.nodes);
+    const node = await this.#createNext();
+    node.members = formatInitialCluster(this.nodes);
     node.launch({ flags: ["--join"] });
-    await this.answers(node);
+    await this.waitForStatus(node);
     return node;
   }
 
-  async #makeNext(): Promise<Node> {
-    this.#madeCount += 1;
-    const node = await this.make(`n${this.#madeCount}`);
+  async #createNext(): Promise<Node> {
+    this.#createdCount += 1;
+    const node = await this.createNode(`n${this.#createdCount}`);
     this.nodes = [...this.nodes, node];
     return node;
   }
 
-  /** Ends a node that was removed and forgets it: it is expected nowhere any more. */
+  /** Stops a removed node, and drops it from `nodes`. */
   async retire(node: Node): Promise<void> {
     await node.end("SIGTERM");
     this.nodes = this.nodes.filter((one) => one !== node);
   }
 
-  /** For questions and changes; a load has clients of its own. */
+  /** For status requests and changes. Workloads use their own clients. */
   get client(): QuorateClient {
     this.#client ??= new QuorateClient({
       endpoints: this.endpoints,
@@ -87,20 +87,20 @@ export abstract class DaemonCluster<Node extends Daemon = Daemon> {
   }
 
   /** Waits until the node answers. */
-  answers(node: Node): Promise<NodeStatus> {
+  waitForStatus(node: Node): Promise<NodeStatus> {
     return this.eventually(`${node.id} to answer`, () => this.status(node).catch(() => null));
   }
 
-  /** What every running node that is not paused says of itself. */
+  /** The status of every running node that is not paused. */
   async statuses(): Promise<NodeStatus[]> {
-    const asked = this.nodes.filter((node) => node.isRunning && !node.isPaused);
-    const answers = await Promise.allSettled(asked.map((node) => this.status(node)));
+    const active = this.nodes.filter((node) => node.isRunning && !node.isPaused);
+    const answers = await Promise.allSettled(active.map((node) => this.status(node)));
     return answers.flatMap((answer) => (answer.status === "fulfilled" ? [answer.value] : []));
   }
 
-  /** What the leader says, if there is one now. */
+  /** The current leader's status, or null if there is no leader. */
   async leaderNow(): Promise<NodeStatus | null> {
-    return leaderIn(await this.statuses());
+    return findLeader(await this.statuses());
   }
 
   /** Waits until a running node leads. */
@@ -109,13 +109,13 @@ export abstract class DaemonCluster<Node extends Daemon = Daemon> {
     return this.node(nodeId);
   }
 
-  /** Waits until all nodes are up and have applied the same, the leader's, log. */
+  /** Waits until all nodes are up and have applied the leader's whole log. */
   converged(): Promise<NodeStatus[]> {
     return this.eventually("all nodes to agree", async () => {
       const statuses = await this.statuses();
-      const end = leaderIn(statuses)?.lastLogIndex;
-      const areLevel = statuses.every(({ lastApplied }) => lastApplied === end);
-      return areLevel && statuses.length === this.nodes.length ? statuses : null;
+      const end = findLeader(statuses)?.lastLogIndex;
+      const areCaughtUp = statuses.every(({ lastApplied }) => lastApplied === end);
+      return areCaughtUp && statuses.length === this.nodes.length ? statuses : null;
     });
   }
 
@@ -126,18 +126,18 @@ export abstract class DaemonCluster<Node extends Daemon = Daemon> {
   }
 }
 
-/** Of several that call themselves leader, the one of the newest term leads (Raft §5.1). */
-export function leaderIn(statuses: readonly NodeStatus[]): NodeStatus | null {
+/** If several nodes claim to be leader, returns the one with the highest term (Raft §5.1). */
+export function findLeader(statuses: readonly NodeStatus[]): NodeStatus | null {
   const leaders = statuses.filter(({ role }) => role === "leader");
   return leaders.toSorted((one, other) => other.currentTerm - one.currentTerm)[0] ?? null;
 }
 
-/** Whether the members are committed, and none of them is on the way. */
+/** Whether the configuration is committed, and no member is joining or leaving. */
 export function isSettled({ members, configurationIndex, commitIndex }: NodeStatus): boolean {
-  const isMoving = members.some(({ role }) => role === "staging" || role === "leaving");
-  return !isMoving && configurationIndex <= commitIndex;
+  const isChanging = members.some(({ role }) => role === "staging" || role === "leaving");
+  return !isChanging && configurationIndex <= commitIndex;
 }
 
-function membersOf(nodes: readonly Daemon[]): string {
+function formatInitialCluster(nodes: readonly Daemon[]): string {
   return nodes.map(({ id, address }) => `${id}=${address}`).join(",");
 }

@@ -1,15 +1,15 @@
 import { closeSync, openSync, readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { ChildDaemon, type DaemonEnd } from "../../cli/src/process/child-daemon.ts";
+import { ChildDaemon, type DaemonExit } from "../../cli/src/process/child-daemon.ts";
 import { eventually } from "./eventually.ts";
-import { killOnExit } from "./own-end.ts";
+import { killOnExit } from "./process-exit.ts";
 import { QUORATED } from "./quorated.ts";
 
 const LAST_LINES = 5;
 /** The whole log is read each time. */
-const ASK_EVERY_MS = 40;
+const POLL_INTERVAL_MS = 40;
 
-export type { DaemonEnd };
+export type { DaemonExit };
 
 /** One line of a daemon's log. */
 export type LogLine = Readonly<Record<string, unknown>>;
@@ -18,37 +18,37 @@ export interface DaemonOptions {
   readonly id: string;
   readonly address: string;
   readonly dataDirectory: string;
-  /** Takes all that its processes print. */
+  /** Receives the stdout and stderr of its processes. */
   readonly logFile: string;
-  /** Without its name, its data directory and the members. */
+  /** Flags other than `--name`, `--data-dir` and `--initial-cluster`. */
   readonly flags: readonly string[];
   /** Put before the program's own command line, e.g. strace and its flags. */
   readonly commandPrefix?: readonly string[] | undefined;
-  /** Default: today's `quorated`. */
+  /** Default: the current build of `quorated`. */
   readonly program?: string | undefined;
   readonly environment?: Readonly<Record<string, string>> | undefined;
-  /** Its process is gone, and nobody has said that it would be. */
-  readonly onUnexpectedEnd?: (end: DaemonEnd) => void;
+  /** Called when the process exits unexpectedly. */
+  readonly onUnexpectedEnd?: (end: DaemonExit) => void;
 }
 
 export interface LaunchOptions {
   readonly flags?: readonly string[];
-  /** Another program than the daemon's own, this time. */
+  /** Overrides the daemon's program for this launch. */
   readonly program?: string;
-  /** It may end by itself, until {@link Daemon.expectNoEnd}. */
+  /** The process may exit by itself, until {@link Daemon.expectNoExit} is called. */
   readonly mayEnd?: boolean;
 }
 
-/** One real `quorated`, started and ended as often as need be. */
+/** One real `quorated`, which can be started and stopped repeatedly. */
 export class Daemon extends ChildDaemon {
   readonly address: string;
   readonly port: number;
   readonly dataDirectory: string;
-  /** `--initial-cluster`: itself, until its cluster says more. */
+  /** The value of `--initial-cluster`. It lists only this node until its cluster sets it. */
   members: string;
   readonly #options: DaemonOptions;
-  #lastEnd: DaemonEnd | null = null;
-  #launchedAt = 0;
+  #lastEnd: DaemonExit | null = null;
+  #launchOffset = 0;
 
   constructor(options: DaemonOptions) {
     super(options.id);
@@ -59,18 +59,18 @@ export class Daemon extends ChildDaemon {
     this.members = `${options.id}=${options.address}`;
   }
 
-  /** How its last process ended; null: none has. */
-  get lastEnd(): DaemonEnd | null {
+  /** How its last process exited, or null if none has exited yet. */
+  get lastEnd(): DaemonExit | null {
     return this.#lastEnd;
   }
 
   /**
-   * Starts it, in a session of its own: a Ctrl-C does not reach it. It ends with this process at
-   * the latest. Returns at once.
+   * Starts the daemon in its own session, so that Ctrl-C does not reach it, and returns
+   * immediately. The daemon is killed when this process exits.
    */
   launch({ flags = [], program, mayEnd = false }: LaunchOptions = {}): void {
     if (this.isRunning) throw new Error(`${this.id} runs already`);
-    this.#launchedAt = this.logLength();
+    this.#launchOffset = this.logLength();
     const log = openSync(this.#options.logFile, "a");
     const command = [
       ...(this.#options.commandPrefix ?? []),
@@ -93,43 +93,43 @@ export class Daemon extends ChildDaemon {
     });
     closeSync(log);
     killOnExit(child);
-    if (!mayEnd) this.expectNoEnd();
+    if (!mayEnd) this.expectNoExit();
   }
 
-  /** Says that its end is meant to come, and waits for it; null: it does not in that time. */
-  async awaitEnd(timeoutMs?: number): Promise<DaemonEnd | null> {
-    this.allowEnd();
+  /** Marks the exit as expected, and waits for it. Returns null on timeout. */
+  async awaitEnd(timeoutMs?: number): Promise<DaemonExit | null> {
+    this.allowExit();
     if (timeoutMs === undefined) return await this.ended;
     return await Promise.race([this.ended, sleep(timeoutMs, null, { ref: false })]);
   }
 
-  /** What it has printed since it was launched last, whether lines of a log or not. */
+  /** All output since the last launch, including lines that are not log records. */
   get printed(): string {
-    return this.#printedSince(this.#launchedAt);
+    return this.#printedSince(this.#launchOffset);
   }
 
-  /** What it has logged since it was launched last. */
+  /** The log records since the last launch. */
   get log(): LogLine[] {
-    return this.loggedSince(this.#launchedAt);
+    return this.loggedSince(this.#launchOffset);
   }
 
-  /** The end of that, for a failure. */
-  get lastWords(): string {
+  /** The last lines of output, for a failure report. */
+  get outputTail(): string {
     return `${this.id}: …\n${this.printed.trimEnd().split("\n").slice(-LAST_LINES).join("\n")}`;
   }
 
   /** Waits for a line of {@link Daemon.log}. */
-  logged(isIt: (line: LogLine) => boolean): Promise<LogLine> {
+  waitForLog(matches: (line: LogLine) => boolean): Promise<LogLine> {
     const what = `a line in the log of ${this.id}`;
-    return eventually(what, () => this.log.find(isIt), undefined, ASK_EVERY_MS);
+    return eventually(what, () => this.log.find(matches), undefined, POLL_INTERVAL_MS);
   }
 
-  /** Waits until it says that it serves. */
+  /** Waits until the daemon logs that it is ready. */
   async ready(): Promise<void> {
-    await this.logged(({ msg }) => msg === "ready");
+    await this.waitForLog(({ msg }) => msg === "ready");
   }
 
-  /** How long all that it ever printed is now: where what it says next will begin. */
+  /** The current length of the log file, which is the offset of the next output. */
   logLength(): number {
     return this.#printedSince(0).length;
   }
@@ -143,7 +143,7 @@ export class Daemon extends ChildDaemon {
           const parsed: unknown = JSON.parse(line);
           return typeof parsed === "object" && parsed !== null ? [{ ...parsed }] : [];
         } catch {
-          // Not all that a dying process prints is a line of the log.
+          // A crashing process also prints lines that are not JSON.
           return [];
         }
       });

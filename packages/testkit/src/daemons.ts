@@ -7,9 +7,9 @@ import { freePorts } from "./free-ports.ts";
 import { temporaryFolder } from "./temporary-folder.ts";
 
 export interface DaemonsOptions {
-  /** Default: 1, which leads at once. */
+  /** Default: 1. A single node becomes leader immediately. */
   readonly size?: number;
-  /** The daemons' program. Default: today's. */
+  /** The daemons' program. Default: the current build. */
   readonly program?: string;
   /** Put before the program's own command line, e.g. strace and its flags. */
   readonly commandPrefix?: (id: string) => readonly string[];
@@ -31,9 +31,10 @@ export class Daemons extends DaemonCluster {
   /** Starts a new cluster and waits for its leader. */
   static async start(test: TestContext, options: DaemonsOptions = {}): Promise<Daemons> {
     let cluster: Daemons | null = null;
-    // The hooks of a test run in their order: its folder goes after the processes in it.
+    // Test hooks run in order of registration, so the processes stop before their folder is
+    // removed.
     test.after(async () => {
-      if (!test.passed) for (const node of cluster?.nodes ?? []) test.diagnostic(node.lastWords);
+      if (!test.passed) for (const node of cluster?.nodes ?? []) test.diagnostic(node.outputTail);
       await cluster?.end();
     });
     cluster = new Daemons(temporaryFolder(test), options);
@@ -41,14 +42,14 @@ export class Daemons extends DaemonCluster {
     return cluster;
   }
 
-  /** Some other node, e.g. one that follows this one. */
+  /** Any other node, e.g. a follower if `node` is the leader. */
   otherThan(node: Daemon): Daemon {
     const other = this.nodes.find((one) => one !== node);
     assert.ok(other !== undefined);
     return other;
   }
 
-  protected async make(id: string): Promise<Daemon> {
+  protected async createNode(id: string): Promise<Daemon> {
     const [port] = await freePorts(1);
     const { program, commandPrefix, flags = [], environment } = this.#options;
     return new Daemon({

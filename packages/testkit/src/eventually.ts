@@ -9,7 +9,7 @@ export class WaitTimeout extends Error {}
 /** Polls until there is a result: for state that no event announces. */
 export async function eventually<T>(
   what: string,
-  ask: () => Promise<T | null | undefined> | T | null | undefined,
+  poll: () => Promise<T | null | undefined> | T | null | undefined,
   timeoutMs = GENEROUS_MS,
   everyMs = 10,
 ): Promise<T> {
@@ -17,7 +17,7 @@ export async function eventually<T>(
   for (;;) {
     // The last poll begins after the deadline, in case this process was stalled until then.
     const isLast = realTimeMs() >= deadlineMs;
-    const answer = await ask();
+    const answer = await poll();
     if (answer !== null && answer !== undefined) return answer;
     if (isLast) throw new WaitTimeout(`timed out after ${timeoutMs / 1000} s waiting for ${what}`);
     await pause(everyMs);

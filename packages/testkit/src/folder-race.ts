@@ -2,10 +2,10 @@ import { once } from "node:events";
 import { Worker } from "node:worker_threads";
 
 /**
- * A racer that is behind finds the folders already made, which is quicker, so it catches up. The
- * racers therefore meet again and again.
+ * A worker that is behind finds the folders already created, which is quicker, so it catches up.
+ * The workers therefore collide repeatedly.
  */
-const RACER = `
+const WORKER_SCRIPT = `
   const { parentPort, workerData } = require("node:worker_threads");
   const { url, name, root } = workerData;
   import(url).then((module) => {
@@ -21,16 +21,16 @@ const RACER = `
   });
 `;
 
-/** A function that makes a folder and those above it, as its module exports it. */
+/** The module URL and export name of a function that creates a folder and its parents. */
 export interface FolderMaker {
   readonly url: string;
   readonly name: string;
 }
 
-/** What failed when two threads made the same folders in `root` at once, again and again. */
+/** Has two threads repeatedly create the same folders in `root` at once, and returns their errors. */
 export async function raceForFolders(root: string, maker: FolderMaker): Promise<string[]> {
   const workerData = { ...maker, root };
-  const racers = [1, 2].map(() => new Worker(RACER, { eval: true, workerData }));
-  const answers = await Promise.all(racers.map(async (racer) => once(racer, "message")));
+  const workers = [1, 2].map(() => new Worker(WORKER_SCRIPT, { eval: true, workerData }));
+  const answers = await Promise.all(workers.map(async (worker) => once(worker, "message")));
   return answers.flatMap(([errors]) => errors as string[]);
 }

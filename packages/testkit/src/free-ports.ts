@@ -4,12 +4,9 @@ import { once } from "node:events";
 import type { Server } from "node:net";
 import { createServer } from "node:net";
 
-/**
- * Below the ports that systems give to outgoing connections: a node that was killed must find its own
- * again.
- */
-const FIRST = 10_000;
-const END = 20_000;
+/** Below the ephemeral port range, so that a killed node's port is still free when it restarts. */
+const FIRST_PORT = 10_000;
+const END_PORT = 20_000;
 const BLOCK_PORTS = 100;
 
 /** An array whose first items need no check for `undefined`, if its length is a small literal. */
@@ -17,21 +14,21 @@ export type Tuple<T, Length extends number> = Length extends 1 | 2 | 3
   ? [never, [T], [T, T], [T, T, T]][Length]
   : T[];
 
-/** Ports in a row that no other test process takes, though nobody listens on them for now. */
+/** A block of consecutive ports that no other test process takes, even while they are not in use. */
 export interface PortClaim {
   readonly first: number;
   release(): void;
 }
 
 /**
- * Claims `count` ports between `from` and `to`, until they are released or this process ends. Tests run
- * side by side, and the port of a node that starts again is free for a moment. The last port of the row is
- * listened on: that is the claim.
+ * Claims `count` ports between `from` and `to`, until they are released or this process ends. This
+ * is needed because tests run in parallel, and the port of a restarting node is briefly free. The
+ * claim is held by listening on the block's last port.
  */
 export async function claimPorts(from: number, to: number, count: number): Promise<PortClaim> {
-  const rows = Math.floor((to - from) / count);
-  for (let tried = 0; tried < rows; tried += 1) {
-    const first = from + ((process.pid + tried) % rows) * count;
+  const blocks = Math.floor((to - from) / count);
+  for (let tried = 0; tried < blocks; tried += 1) {
+    const first = from + ((process.pid + tried) % blocks) * count;
     const server = await listenOn(first + count - 1);
     if (server === null) continue;
     server.unref();
@@ -43,13 +40,13 @@ export async function claimPorts(from: number, to: number, count: number): Promi
 let next = 0;
 let end = 0;
 
-/** Ports of 127.0.0.1 that nobody listened on a moment ago; never the same twice. */
+/** Ports of 127.0.0.1 that were free a moment ago. No port is returned twice. */
 export async function freePorts<Count extends number>(count: Count): Promise<Tuple<number, Count>> {
   const ports: number[] = [];
   while (ports.length < count) {
     if (next === end) {
-      const { first } = await claimPorts(FIRST, END, BLOCK_PORTS);
-      // Others may have asked meanwhile, and have claimed a row as well: its rest stays unused.
+      const { first } = await claimPorts(FIRST_PORT, END_PORT, BLOCK_PORTS);
+      // A concurrent call may also have claimed a block. The rest of that block stays unused.
       next = first;
       end = first + BLOCK_PORTS - 1;
     }
@@ -63,7 +60,7 @@ export async function freePorts<Count extends number>(count: Count): Promise<Tup
   return ports as Tuple<number, Count>;
 }
 
-/** Null: somebody listens there. */
+/** Returns null if the port is in use. */
 async function listenOn(port: number): Promise<Server | null> {
   const server = createServer();
   try {

@@ -29,7 +29,7 @@ export class ManualTime {
     wakesSlowly: false,
   };
 
-  pass(durationMs: number): void {
+  advance(durationMs: number): void {
     const untilMs = this.#nowMs + durationMs;
     for (;;) {
       const next = this.timers.toSorted((a, b) => a.dueMs - b.dueMs)[0];
@@ -80,7 +80,7 @@ class SteppedTime extends ManualTime {
       this.#ticker = undefined;
       return;
     }
-    this.#ticker ??= setInterval(() => this.pass(this.#stepMs), 1);
+    this.#ticker ??= setInterval(() => this.advance(this.#stepMs), 1);
     if (this.timers.some(({ keepsAlive }) => keepsAlive)) this.#ticker.ref();
     else this.#ticker.unref();
   }

@@ -1,4 +1,4 @@
-/** A CA that is not Quorate's: an operator's own, or someone who signs with a key that should not. */
+/** An external CA for tests: an operator's own, or a signer that uses an unauthorized key. */
 import "reflect-metadata";
 import { createPrivateKey, createPublicKey, sign as signBytes, webcrypto } from "node:crypto";
 import * as x509 from "@peculiar/x509";
@@ -7,15 +7,15 @@ import { newPrivateKey } from "../../wire/src/pki/parties.ts";
 import type {} from "../../wire/src/pki/web-crypto.ts";
 
 /** In PEM. */
-export interface Signed {
+export interface CertificateAndKey {
   readonly cert: string;
   readonly key: string;
 }
 
-export interface Wanted {
+export interface CertificateOptions {
   readonly name: string;
   /** Default: it signs itself. */
-  readonly issuer?: Signed;
+  readonly issuer?: CertificateAndKey;
   readonly isCa?: boolean;
   /** Replaces basicConstraints, as in some older roots. */
   readonly instead?: "nothing" | "keyCertSign" | "digitalSignature" | "netscapeCa" | "version1";
@@ -31,7 +31,7 @@ export interface Wanted {
 
 export const DAY_MS = 86_400_000;
 
-/** OpenSSL judges certificates by the real date. Whole seconds, as in a certificate. */
+/** OpenSSL validates certificates against the real date. Whole seconds, as in a certificate. */
 export const TODAY_MS: number = new Date().setMilliseconds(0);
 
 const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
@@ -40,14 +40,17 @@ type Algorithm = webcrypto.Algorithm & { readonly hash?: string; readonly saltLe
 
 const inDays = (days: number): Date => new Date(TODAY_MS + days * DAY_MS);
 
-function signingKeyOf(key: string, algorithm: Algorithm = ALGORITHM): Promise<webcrypto.CryptoKey> {
+function importSigningKey(
+  key: string,
+  algorithm: Algorithm = ALGORITHM,
+): Promise<webcrypto.CryptoKey> {
   const der = createPrivateKey(key).export({ type: "pkcs8", format: "der" });
   return webcrypto.subtle.importKey("pkcs8", der, algorithm, false, ["sign"]);
 }
 
-export async function sign(wanted: Wanted): Promise<Signed> {
-  const { name, issuer, isCa = false, uris = [], usages = [], days = [-1, 3650] } = wanted;
-  const { key = newPrivateKey(), serial } = wanted;
+export async function sign(options: CertificateOptions): Promise<CertificateAndKey> {
+  const { name, issuer, isCa = false, uris = [], usages = [], days = [-1, 3650] } = options;
+  const { key = newPrivateKey(), serial } = options;
   const names = uris.map((value) => ({ type: "url", value }) as const);
   const purposes = usages.map((usage) => x509.ExtendedKeyUsage[usage]);
   const certificate = await x509.X509CertificateGenerator.create({
@@ -57,20 +60,23 @@ export async function sign(wanted: Wanted): Promise<Signed> {
     notBefore: inDays(days[0]),
     notAfter: inDays(days[1]),
     publicKey: createPublicKey(key).export({ type: "spki", format: "der" }),
-    signingKey: await signingKeyOf(issuer?.key ?? key),
+    signingKey: await importSigningKey(issuer?.key ?? key),
     signingAlgorithm: ALGORITHM,
     extensions: [
-      ...constraintsOf(isCa, wanted.instead),
+      ...constraintExtensions(isCa, options.instead),
       ...(names.length === 0 ? [] : [new x509.SubjectAlternativeNameExtension(names)]),
       ...(purposes.length === 0 ? [] : [new x509.ExtendedKeyUsageExtension(purposes)]),
     ],
   });
   const der = Buffer.from(certificate.rawData);
-  const signed = wanted.instead === "version1" ? asVersion1(der, issuer?.key ?? key) : der;
+  const signed = options.instead === "version1" ? asVersion1(der, issuer?.key ?? key) : der;
   return { cert: `${x509.PemConverter.encode(new Uint8Array(signed), "CERTIFICATE")}\n`, key };
 }
 
-function constraintsOf(isCa: boolean, instead: Wanted["instead"]): x509.Extension[] {
+function constraintExtensions(
+  isCa: boolean,
+  instead: CertificateOptions["instead"],
+): x509.Extension[] {
   if (instead === undefined) return [new x509.BasicConstraintsExtension(isCa, undefined, true)];
   if (instead === "nothing" || instead === "version1") return [];
   if (instead !== "netscapeCa") return [new x509.KeyUsagesExtension(x509.KeyUsageFlags[instead])];
@@ -93,8 +99,8 @@ function asVersion1(der: Buffer, key: string): Buffer {
 
 /** A revocation list in PEM, valid between these days from now. */
 export async function revocationList(
-  issuer: Signed,
-  revoked: readonly Signed[],
+  issuer: CertificateAndKey,
+  revoked: readonly CertificateAndKey[],
   days: readonly [from: number, to: number] = [-1, 60],
   algorithm: Algorithm = ALGORITHM,
 ): Promise<string> {
@@ -106,7 +112,7 @@ export async function revocationList(
       serialNumber: new x509.X509Certificate(cert).serialNumber,
       revocationDate: inDays(days[0]),
     })),
-    signingKey: await signingKeyOf(issuer.key, algorithm),
+    signingKey: await importSigningKey(issuer.key, algorithm),
     signingAlgorithm: algorithm,
   });
   return `${x509.PemConverter.encode(list.rawData, "X509 CRL")}\n`;

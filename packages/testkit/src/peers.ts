@@ -33,7 +33,7 @@ export function helloFrom(from: string, changes: Partial<Hello> = {}): Hello {
   };
 }
 
-/** Records what one side of a connection was told, and lets a test wait for it. */
+/** Records the messages and events on one side of a connection, and lets a test wait for them. */
 export class Recorder implements ConnectionHandlers {
   readonly messages: WireMessage[] = [];
   batchCount = 0;
@@ -73,7 +73,7 @@ export class Recorder implements ConnectionHandlers {
   }
 }
 
-/** A listener and what its connections and rejected sockets told. */
+/** A listener that records its accepted connections and rejected sockets. */
 export interface Host {
   readonly listener: Listener;
   readonly address: string;
@@ -85,7 +85,10 @@ export interface Host {
   nextAccepted(): Promise<{ connection: Connection; recorder: Recorder }>;
 }
 
-export async function host(t: TestContext, options: Partial<ListenOptions> = {}): Promise<Host> {
+export async function startHost(
+  t: TestContext,
+  options: Partial<ListenOptions> = {},
+): Promise<Host> {
   const accepted: Host["accepted"] = [];
   const rejected: ConnectionError[] = [];
   const rejections = new EventEmitter();

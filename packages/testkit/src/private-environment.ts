@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { USER_ENVIRONMENT } from "./user-environment.ts";
 
-const KEPT: ReadonlySet<string> = new Set([
+const ALLOWED_VARIABLES: ReadonlySet<string> = new Set([
   // Where programs, libraries and temporary files are, and whether npm has extended the PATH.
   "PATH",
   "npm_command",
@@ -52,7 +52,9 @@ function createHome(): string {
 
 if (process.env[IS_PRIVATE] === undefined) {
   restartWithoutNodeOptions();
-  for (const name of Object.keys(process.env)) if (!KEPT.has(name)) delete process.env[name];
+  for (const name of Object.keys(process.env)) {
+    if (!ALLOWED_VARIABLES.has(name)) delete process.env[name];
+  }
   Object.assign(process.env, {
     [IS_PRIVATE]: "1",
     HOME: createHome(),

@@ -1,6 +1,6 @@
 import { fileURLToPath } from "node:url";
 
-/** Set where the sources themselves are to run: something in them may be broken, in memory only. */
+/** Set to run the sources instead of the build, so that a bug can be injected into them in memory. */
 const FROM_SOURCES_VARIABLE = "QUORATE_FROM_SOURCES";
 
 const program =
@@ -8,5 +8,5 @@ const program =
     ? "../../../bin/quorated.js"
     : "../../node/src/main.ts";
 
-/** Today's daemon as people get it, built from the present sources: to be run by `process.execPath`. */
+/** The daemon as users get it, built from the current sources. Run it with `process.execPath`. */
 export const QUORATED: string = fileURLToPath(new URL(program, import.meta.url));

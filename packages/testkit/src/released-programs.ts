@@ -47,11 +47,11 @@ export interface ReleasedPrograms {
 }
 
 /**
- * The programs of a release, or a text that says why there are none: pass it as `skip`.
+ * The programs of a release, or the reason why they are unavailable, to pass as a test's `skip`.
  *
- * They are taken from git and made runnable in two seconds, once for each checkout: later calls,
- * also those of other processes, find them in `.quorate/released`. They use the dependencies that
- * are installed for today's sources.
+ * They are extracted from git and built in two seconds, once per checkout. Later calls, also from
+ * other processes, find them in `.quorate/released`. They use the dependencies that are installed
+ * for the current sources.
  */
 export function releasedPrograms(release: Release = "787ceaa"): ReleasedPrograms | string {
   const commit = COMMITS[release];
@@ -81,7 +81,10 @@ export function testWith(
   else test(`${release}: ${title}`, (t) => body(t, programs));
 }
 
-/** The client library of a release. It has today's types, so call only what that release had. */
+/**
+ * The client library of a release. It is typed as the current one, so call only what that release
+ * had.
+ */
 export async function releasedLibrary({ client }: ReleasedPrograms): Promise<typeof Library> {
   return (await import(client)) as typeof Library;
 }
@@ -95,36 +98,39 @@ function hasCommit(commit: string): boolean {
   }
 }
 
-/** Whole or not at all: several test files may want it at once. */
+/** Builds atomically, because several test files may need the release at once. */
 function build(commit: string, folder: string): void {
   mkdirSync(dirname(folder), { recursive: true });
-  const unfinished = mkdtempSync(`${folder}-`);
+  const temporary = mkdtempSync(`${folder}-`);
   try {
-    // An index of its own: that of the checkout is left alone.
-    const environment = { GIT_INDEX_FILE: join(unfinished, "index") };
+    // A separate git index, so that the checkout's index is not changed.
+    const environment = { GIT_INDEX_FILE: join(temporary, "index") };
     git(["read-tree", `${commit}:packages`], environment);
-    git(["checkout-index", "--all", `--prefix=${unfinished}/packages/`], environment);
+    git(["checkout-index", "--all", `--prefix=${temporary}/packages/`], environment);
     for (const name of PACKAGES) {
-      const home = join(unfinished, "packages", name);
-      if (!existsSync(home)) continue;
-      stripTypes(home);
-      linkDependencies(home);
+      const packageFolder = join(temporary, "packages", name);
+      if (!existsSync(packageFolder)) continue;
+      stripTypes(packageFolder);
+      linkDependencies(packageFolder);
     }
-    renameSync(unfinished, folder);
+    renameSync(temporary, folder);
   } catch (error) {
-    // Somebody else was faster.
+    // Another process may have finished the build first.
     if (!existsSync(folder)) throw error;
   } finally {
-    rmSync(unfinished, { recursive: true, force: true });
+    rmSync(temporary, { recursive: true, force: true });
   }
 }
 
-/** What the compiler does, as far as running needs it: the sources hold nothing but erasable types. */
-function stripTypes(home: string): void {
-  for (const file of globSync("**/*.ts", { cwd: join(home, "src") })) {
+/**
+ * Stands in for the compiler. That is enough, because the sources use only erasable TypeScript
+ * syntax.
+ */
+function stripTypes(packageFolder: string): void {
+  for (const file of globSync("**/*.ts", { cwd: join(packageFolder, "src") })) {
     if (file.endsWith(".d.ts")) continue;
-    const script = stripTypeScriptTypes(readFileSync(join(home, "src", file), "utf8"));
-    const target = join(home, "dist", file.replace(/\.ts$/u, ".js"));
+    const script = stripTypeScriptTypes(readFileSync(join(packageFolder, "src", file), "utf8"));
+    const target = join(packageFolder, "dist", file.replace(/\.ts$/u, ".js"));
     mkdirSync(dirname(target), { recursive: true });
     writeFileSync(
       target,
@@ -133,22 +139,26 @@ function stripTypes(home: string): void {
   }
 }
 
-function linkDependencies(home: string): void {
-  const { dependencies = {} } = JSON.parse(readFileSync(join(home, "package.json"), "utf8")) as {
+function linkDependencies(packageFolder: string): void {
+  const { dependencies = {} } = JSON.parse(
+    readFileSync(join(packageFolder, "package.json"), "utf8"),
+  ) as {
     readonly dependencies?: Readonly<Record<string, string>>;
   };
   // The client bundles wire, and so does not list it.
   for (const name of new Set([...Object.keys(dependencies), "@quorate/wire"])) {
-    const link = join(home, "node_modules", name);
+    const link = join(packageFolder, "node_modules", name);
     mkdirSync(dirname(link), { recursive: true });
-    const [scope, own = ""] = name.split("/");
-    symlinkSync(scope === "@quorate" ? join("../../..", own) : installed(name), link);
+    const [scope, packageName = ""] = name.split("/");
+    symlinkSync(scope === "@quorate" ? join("../../..", packageName) : findInstalled(name), link);
   }
 }
 
-function installed(name: string): string {
-  const homes = [...PACKAGES.map((one) => join(REPOSITORY, "packages", one)), REPOSITORY];
-  const found = homes.map((home) => join(home, "node_modules", name)).find(existsSync);
+function findInstalled(name: string): string {
+  const roots = [...PACKAGES.map((one) => join(REPOSITORY, "packages", one)), REPOSITORY];
+  const found = roots
+    .map((packageFolder) => join(packageFolder, "node_modules", name))
+    .find(existsSync);
   if (found === undefined) throw new Error(`a release needs ${name}, which is not there`);
   return found;
 }

@@ -1,6 +1,6 @@
 /**
- * How much a test does: the short form as part of every run, the long one with
- * `npm test -- --long system/`, for figures that may be quoted.
+ * The size of a test: `short` in normal runs, and `long` with `npm test -- --long system/`, which
+ * gives figures that may be quoted.
  */
 export function scaled(short: number, long: number): number {
   return process.env["QUORATE_LONG_TESTS"] === "1" ? long : short;
@@ -17,8 +17,8 @@ export function sampled(count: number): number {
   return IS_SAMPLE ? Math.ceil(count / 10) : count;
 }
 
-/** The part of sorted figures that is below `part` of them. */
-export function percentile(figures: readonly number[], part: number): number {
-  const sorted = figures.toSorted((one, other) => one - other);
-  return sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * part))] ?? 0;
+/** The value below which `fraction` (0 to 1) of `values` lie. */
+export function percentile(values: readonly number[], fraction: number): number {
+  const sorted = values.toSorted((one, other) => one - other);
+  return sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * fraction))] ?? 0;
 }

@@ -26,12 +26,12 @@ import type {
 import { HELLO_REFUSAL_CODES, NODE_EVENT_KINDS, REQUEST_ERROR_CODES } from "../src/index.ts";
 
 /*
- * Every message that may stand on the wire, for properties: values are drawn from the whole of
- * each field's range, its ends more often.
+ * Arbitraries for every wire message, for property tests. Values cover each field's whole range,
+ * with a bias towards its bounds.
  */
 import type { Shape } from "./arbitrary-values.ts";
 import { foundingMessages } from "./founding-arbitraries.ts";
-import { foundersOf, ofLineage, replaces } from "./arbitrary-lineage.ts";
+import { foundersOf, withLineage, replaces } from "./arbitrary-lineage.ts";
 import { recoveryMessages } from "./arbitrary-recovery.ts";
 import { aimedFault, linkFault } from "./arbitrary-faults.ts";
 import {
@@ -253,7 +253,7 @@ const partOfNodeStatus = fc.record(NODE_STATUS, {
   noNullPrototype: true,
 }) as fc.Arbitrary<Partial<NodeStatus>>;
 
-/** Names that an object has or that JavaScript treats specially stand among the plain ones. */
+/** Ordinary names, mixed with names that objects inherit or that JavaScript treats specially. */
 const detailName = fc.oneof(
   fc.stringMatching(/^[A-Za-z][A-Za-z0-9]{0,20}$/u),
   fc.constantFrom("constructor", "hasOwnProperty", "toJSON", "toString", "length"),
@@ -449,7 +449,7 @@ const readRequest = { term: integer, requestId: integer };
 /** One arbitrary for each message type: a new type without one does not compile. */
 export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<MessageOf<T>> } = {
   Hello: fc.oneof(
-    ofLineage(message("Hello", { ...nodeHello, from: identifier, role: fc.constant("peer") })),
+    withLineage(message("Hello", { ...nodeHello, from: identifier, role: fc.constant("peer") })),
     message("Hello", { ...nodeHello, from: identifier, role: fc.constant("peer"), epochs }),
     message("Hello", { ...nodeHello, from: name, role: fc.constant("client") }),
   ),

@@ -16,8 +16,8 @@ export const replaces: fc.Arbitrary<Pick<Origin, "replaces">> = fc
 
 const STANDING = { term: fc.nat(), votedFor: fc.option(identifier), lastIndex: fc.nat() };
 
-/** What a node says of its log is left out where there is nothing to say. */
-export function ofLineage(
+/** Adds the optional lineage fields to a hello. Each is absent when it has no value. */
+export function withLineage(
   hello: fc.Arbitrary<MessageOf<"Hello">>,
 ): fc.Arbitrary<MessageOf<"Hello">> {
   const known = fc.option(fc.uniqueArray(identifier, { maxLength: 7 }));

@@ -90,7 +90,10 @@ const LATER_PEER = {
 /** Names of a status that a sender may leave out. */
 export const laterStatusNames: readonly string[] = Object.keys(LATER_STATUS);
 
-/** `message` as it is decoded: with what its vector is older than. */
+/**
+ * `message` as it is decoded: with defaults for the fields that were added after its vector was
+ * recorded.
+ */
 export function withLaterFields(message: WireMessage): WireMessage {
   const whole = { ...laterFields[message.type], ...message } as WireMessage;
   switch (whole.type) {

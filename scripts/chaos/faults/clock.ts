@@ -2,12 +2,12 @@ import type { NodeEvent } from "@quorate/wire";
 import type { ChaosNode } from "../chaos-node.ts";
 import type { WallClock } from "../wall-clock.ts";
 import type { Fault, FaultContext, FaultOutcome } from "./fault.ts";
-import { claiming, hold, POSTPONED, spareVictim } from "./fault.ts";
+import { withClaimedNodes, holdFault, POSTPONED, pickTarget } from "./fault.ts";
 
 const DAY_MS = 86_400_000;
 
 /** The wall clock of a process jumps, and jumps back later. Nothing may depend on it. */
-export const CLOCKS: readonly Fault[] = [
+export const CLOCK_JUMPS: readonly Fault[] = [
   {
     kind: "clock",
     shape: "ahead",
@@ -23,15 +23,18 @@ export const CLOCKS: readonly Fault[] = [
 ];
 
 async function moveClock(context: FaultContext, offsetMs: number): Promise<FaultOutcome> {
-  const node = await spareVictim(context, 0.5);
+  const node = await pickTarget(context, 0.5);
   const clock = node?.clock ?? null;
   if (node === null || clock === null) return POSTPONED;
-  return await claiming(context, [node], async () => {
-    context.onset([node.id], `the clock of ${node.id} by ${(offsetMs / 1000).toFixed(0)} s`);
-    const seen = await watchClock(context, node, clock, offsetMs);
-    return seen === null
+  return await withClaimedNodes(context, [node], async () => {
+    context.recordOnset([node.id], `the clock of ${node.id} by ${(offsetMs / 1000).toFixed(0)} s`);
+    const observedOffsetMs = await watchClock(context, node, clock, offsetMs);
+    return observedOffsetMs === null
       ? { kind: "idle", why: `${node.id} reported no event with a shifted time` }
-      : { kind: "fired", effect: `the node's events were ${(seen / 1000).toFixed(0)} s off` };
+      : {
+          kind: "fired",
+          effect: `the node's events were ${(observedOffsetMs / 1000).toFixed(0)} s off`,
+        };
   });
 }
 
@@ -42,24 +45,24 @@ async function watchClock(
   clock: WallClock,
   offsetMs: number,
 ): Promise<number | null> {
-  let seen: number | null = null;
-  const look = (events: readonly NodeEvent[]): void => {
+  let observedOffsetMs: number | null = null;
+  const checkEvents = (events: readonly NodeEvent[]): void => {
     for (const { wallMs } of events) {
-      const off = wallMs - Date.now();
-      if (Math.abs(off - offsetMs) < Math.abs(offsetMs) / 2) seen = off;
+      const skewMs = wallMs - Date.now();
+      if (Math.abs(skewMs - offsetMs) < Math.abs(offsetMs) / 2) observedOffsetMs = skewMs;
     }
   };
   const subscription = context.cluster.client.subscribe(node.address, {
     onState: () => undefined,
     onDelta: () => undefined,
-    onEvents: look,
+    onEvents: checkEvents,
     onTick: () => undefined,
     onGap: () => undefined,
     onDisconnect: () => undefined,
   });
   clock.set(offsetMs);
-  await hold(context, 3000, 6000);
+  await holdFault(context, 3000, 6000);
   clock.set(0);
   subscription.cancel();
-  return seen;
+  return observedOffsetMs;
 }

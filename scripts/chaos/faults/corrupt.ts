@@ -9,21 +9,21 @@ import {
 } from "node:fs";
 import { basename, join } from "node:path";
 import type { SeededRandom } from "@quorate/wire/random";
-import { ChaosProblem } from "../patience.ts";
+import { ChaosProblem } from "../polling.ts";
 import type { ChaosNode } from "../chaos-node.ts";
 import { endOfDetectableDamage } from "./wal-frames.ts";
 import type { Fault, FaultContext, FaultOutcome } from "./fault.ts";
-import { claiming, POSTPONED, spareNode } from "./fault.ts";
+import { withClaimedNodes, POSTPONED, pickNode } from "./fault.ts";
 
-type Store = "database" | "write-ahead log" | "snapshot";
+type FileKind = "database" | "write-ahead log" | "snapshot";
 
 /** Flips bits in the files of a minority. The node must detect them, and recover from the others. */
 export const CORRUPTIONS: readonly Fault[] = (
   ["database", "write-ahead log", "snapshot"] as const
-).map((store) => ({
+).map((fileKind) => ({
   kind: "corrupt",
-  shape: store,
-  run: (context) => corrupt(context, store),
+  shape: fileKind,
+  run: (context) => corrupt(context, fileKind),
 }));
 
 /** The part of a file in which bits may be flipped. */
@@ -33,36 +33,36 @@ interface ByteRange {
   readonly to: number;
 }
 
-async function corrupt(context: FaultContext, store: Store): Promise<FaultOutcome> {
+async function corrupt(context: FaultContext, fileKind: FileKind): Promise<FaultOutcome> {
   const { cluster, random } = context;
-  const node = cluster.mayDamage ? spareNode(context) : null;
+  const node = cluster.mayDamage ? pickNode(context) : null;
   if (node === null) return POSTPONED;
-  return await claiming(context, [node], async () => {
+  return await withClaimedNodes(context, [node], async () => {
     // A clean shutdown checkpoints the write-ahead log, which could otherwise mask the damage.
-    if (store === "database") await cluster.stop(node);
+    if (fileKind === "database") await cluster.stop(node);
     else await node.end("SIGKILL");
-    const range = rangeOf(node, store);
+    const range = findCorruptibleRange(node, fileKind);
     if (range === null) {
       node.launch();
-      await cluster.answers(node);
+      await cluster.waitForStatus(node);
       return POSTPONED;
     }
     const logLength = node.logLength();
-    cluster.noteDamaged(node);
+    cluster.markDamaged(node);
     const bits = flipBits(range, random);
-    context.onset([node.id], `${bits} bits flipped in ${basename(range.path)} of ${node.id}`);
+    context.recordOnset([node.id], `${bits} bits flipped in ${basename(range.path)} of ${node.id}`);
     node.launch({ mayEnd: true });
-    const end = await cluster.answersOrEnds(node);
-    const noticed = node.warningSince(logLength, /damage|checksum/iu);
+    const end = await cluster.waitForReplyOrExit(node);
+    const warning = node.warningSince(logLength, /damage|checksum/iu);
     if (end !== null) {
-      if (noticed === null) throw new ChaosProblem(`${node.id} ended by ${end} without a reason`);
+      if (warning === null) throw new ChaosProblem(`${node.id} ended by ${end} without a reason`);
       const newcomer = await replace(context, node);
-      return { kind: "fired", effect: `refused to start: ${noticed}; ${newcomer} in its place` };
+      return { kind: "fired", effect: `refused to start: ${warning}; ${newcomer} in its place` };
     }
-    await cluster.repaired(node);
-    return noticed === null
+    await cluster.waitForRepair(node);
+    return warning === null
       ? { kind: "idle", why: "no flipped bit was in a page that is used" }
-      : { kind: "fired", effect: `repaired from the others: ${noticed}` };
+      : { kind: "fired", effect: `repaired from the others: ${warning}` };
   });
 }
 
@@ -79,11 +79,11 @@ export async function replace({ cluster }: FaultContext, node: ChaosNode): Promi
   return id;
 }
 
-function rangeOf(node: ChaosNode, store: Store): ByteRange | null {
+function findCorruptibleRange(node: ChaosNode, fileKind: FileKind): ByteRange | null {
   const database = join(node.dataDirectory, "raft.db");
-  switch (store) {
+  switch (fileKind) {
     case "database":
-      return whole(database);
+      return wholeFile(database);
     case "write-ahead log": {
       // Damage to the last transaction looks like a torn write.
       const path = `${database}-wal`;
@@ -96,12 +96,12 @@ function rangeOf(node: ChaosNode, store: Store): ByteRange | null {
         .filter((name) => name.endsWith(".snap"))
         .toSorted((a, b) => Number.parseInt(a, 10) - Number.parseInt(b, 10))
         .at(-1);
-      return newest === undefined ? null : whole(join(folder, newest));
+      return newest === undefined ? null : wholeFile(join(folder, newest));
     }
   }
 }
 
-function whole(path: string): ByteRange | null {
+function wholeFile(path: string): ByteRange | null {
   const size = statSync(path, { throwIfNoEntry: false })?.size ?? 0;
   return size === 0 ? null : { path, from: 0, to: size };
 }

@@ -1,9 +1,9 @@
 import { closeSync, openSync, rmSync, writeSync } from "node:fs";
 import { join } from "node:path";
-import { ChaosProblem } from "../patience.ts";
+import { ChaosProblem } from "../polling.ts";
 import type { ChaosNode } from "../chaos-node.ts";
 import type { Fault, FaultContext, FaultOutcome } from "./fault.ts";
-import { claiming, hold, POSTPONED } from "./fault.ts";
+import { withClaimedNodes, holdFault, POSTPONED } from "./fault.ts";
 
 /** Fills a node's disk, and frees it later. */
 export const DISKS_FULL: readonly Fault[] = [
@@ -23,27 +23,29 @@ export const DISKS_FULL: readonly Fault[] = [
 
 async function fillDisk(context: FaultContext, kills: boolean): Promise<FaultOutcome> {
   const { cluster, random } = context;
-  const candidates = cluster.free().filter(({ hasSmallDisk }) => hasSmallDisk);
-  if (cluster.sparable === 0 || candidates.length === 0) return POSTPONED;
+  const candidates = cluster.unclaimedNodes().filter(({ hasSmallDisk }) => hasSmallDisk);
+  if (cluster.faultBudget === 0 || candidates.length === 0) return POSTPONED;
   const node = random.pick(candidates);
-  return await claiming(context, [node], async () => {
-    context.onset([node.id], `the disk of ${node.id} is filled`);
+  return await withClaimedNodes(context, [node], async () => {
+    context.recordOnset([node.id], `the disk of ${node.id} is filled`);
     const ballast = join(node.disk, "ballast");
     const logLength = node.logLength();
     const bytes = fill(ballast);
-    let seen: string | null = null;
+    let symptom: string | null = null;
     try {
-      seen = kills ? await restartOnFullDisk(context, node) : await watchWhileFull(context, node);
+      symptom = kills
+        ? await restartOnFullDisk(context, node)
+        : await watchWhileFull(context, node);
     } finally {
       rmSync(ballast, { force: true });
     }
     if (!node.isRunning) node.launch();
-    await cluster.answers(node);
-    await context.cluster.caughtUp(node);
-    seen ??= node.warningSince(logLength, /full|out of space/u);
-    return seen === null
+    await cluster.waitForStatus(node);
+    await context.cluster.waitForCatchUp(node);
+    symptom ??= node.warningSince(logLength, /full|out of space/u);
+    return symptom === null
       ? { kind: "idle", why: `${node.id} needed no space meanwhile` }
-      : { kind: "fired", effect: `${(bytes / 2 ** 20).toFixed(0)} MiB filled: ${seen}` };
+      : { kind: "fired", effect: `${(bytes / 2 ** 20).toFixed(0)} MiB filled: ${symptom}` };
   });
 }
 
@@ -52,10 +54,10 @@ const ROUNDS_MAX = 16;
 /** Waits until the node reports a full disk, even if other faults heal, and then a little longer. */
 async function watchWhileFull(context: FaultContext, node: ChaosNode): Promise<string | null> {
   for (let round = 0; round < ROUNDS_MAX; round += 1) {
-    await hold(context, 500, 500);
+    await holdFault(context, 500, 500);
     const status = await context.cluster.status(node).catch(() => null);
     if (status?.storageState !== "full") continue;
-    await hold(context, 0, 5000);
+    await holdFault(context, 0, 5000);
     return 'the node says that its storage is "full"';
   }
   return null;
@@ -66,7 +68,7 @@ async function restartOnFullDisk(context: FaultContext, node: ChaosNode): Promis
   await node.end("SIGKILL");
   const logLength = node.logLength();
   node.launch({ mayEnd: true });
-  const end = await context.cluster.answersOrEnds(node);
+  const end = await context.cluster.waitForReplyOrExit(node);
   if (end === null) return await watchWhileFull(context, node);
   const reason = node.warningSince(logLength, /"code":"full"/u);
   if (reason === null) throw new ChaosProblem(`${node.id} ended by ${end} without a reason`);

@@ -1,9 +1,9 @@
 import { join } from "node:path";
-import { ChaosProblem } from "../patience.ts";
+import { ChaosProblem } from "../polling.ts";
 import type { ChaosNode } from "../chaos-node.ts";
 import { Tracer } from "../tracer.ts";
 import type { Fault, FaultContext, FaultOutcome } from "./fault.ts";
-import { claiming, hold, POSTPONED, spareVictim } from "./fault.ts";
+import { withClaimedNodes, holdFault, POSTPONED, pickTarget } from "./fault.ts";
 
 /** A leader's disk matters most. */
 const LEADER_CHANCE = 0.4;
@@ -53,45 +53,45 @@ async function slowDisk(
   minMs: number,
   maxMs: number,
 ): Promise<FaultOutcome> {
-  const node = await spareVictim(context, LEADER_CHANCE);
+  const node = await pickTarget(context, LEADER_CHANCE);
   if (node === null) return POSTPONED;
-  return await claiming(context, [node], async () => {
-    context.onset([node.id], `fdatasync of ${node.id} with ${delay} µs`);
+  return await withClaimedNodes(context, [node], async () => {
+    context.recordOnset([node.id], `fdatasync of ${node.id} with ${delay} µs`);
     const tracer = await attach(node, `fdatasync:${delay}`);
-    await hold(context, minMs, maxMs);
+    await holdFault(context, minMs, maxMs);
     const delayed = await tracer.detach();
-    await context.cluster.answers(node);
+    await context.cluster.waitForStatus(node);
     return delayed === 0
       ? { kind: "idle", why: `${node.id} synced nothing` }
       : { kind: "fired", effect: `${delayed} syncs delayed` };
   });
 }
 
-const WHEN_MAX = 8;
+const CALL_NUMBER_MAX = 8;
 const FAILURE_WAIT_MS = 12_000;
 
 async function failDisk(context: FaultContext, call: string): Promise<FaultOutcome> {
-  const node = await spareVictim(context, LEADER_CHANCE);
+  const node = await pickTarget(context, LEADER_CHANCE);
   if (node === null) return POSTPONED;
-  return await claiming(context, [node], async () => {
-    const when = context.random.between(1, WHEN_MAX);
-    context.onset([node.id], `EIO on ${call} number ${when} of ${node.id}`);
+  return await withClaimedNodes(context, [node], async () => {
+    const callNumber = context.random.between(1, CALL_NUMBER_MAX);
+    context.recordOnset([node.id], `EIO on ${call} number ${callNumber} of ${node.id}`);
     const logLength = node.logLength();
-    node.allowEnd();
-    const tracer = await attach(node, `${call}:error=EIO:when=${when}`);
+    node.allowExit();
+    const tracer = await attach(node, `${call}:error=EIO:when=${callNumber}`);
     let end = await node.awaitEnd(FAILURE_WAIT_MS);
     const injected = await tracer.detach();
     if (injected === 0 && node.isRunning) {
-      node.expectNoEnd();
-      return { kind: "idle", why: `${node.id} made no ${call} number ${when}` };
+      node.expectNoExit();
+      return { kind: "idle", why: `${node.id} made no ${call} number ${callNumber}` };
     }
     end ??= await node.awaitEnd(FAILURE_WAIT_MS);
     if (end === null) throw new ChaosProblem(`${node.id} goes on after a failed ${call}`);
     const reason = node.warningSince(logLength, /failed disk/u);
     if (reason === null) throw new ChaosProblem(`${node.id} ended by ${end} without a reason`);
-    await hold(context, 0, 3000);
+    await holdFault(context, 0, 3000);
     node.launch();
-    await context.cluster.answers(node);
+    await context.cluster.waitForStatus(node);
     return { kind: "fired", effect: `ended by ${end}: ${reason}` };
   });
 }

@@ -11,7 +11,7 @@ export interface FaultContext {
   /** Aborted when all faults are to end early. */
   readonly healing: AbortSignal;
   /** Records that the fault begins, and its targets. */
-  readonly onset: (targets: readonly string[], text: string) => void;
+  readonly recordOnset: (targets: readonly string[], text: string) => void;
 }
 
 /**
@@ -53,23 +53,23 @@ export type FaultKindName = (typeof FAULT_KINDS)[number];
 export const POSTPONED: FaultOutcome = { kind: "postponed" };
 
 /** Waits for a random time in the range, or only `minMs` once all faults are healing. */
-export async function hold(
+export async function holdFault(
   { random, healing }: FaultContext,
   minMs: number,
   maxMs: number,
 ): Promise<void> {
   const ms = random.between(minMs, maxMs);
   await pause(minMs);
-  await pauseUnless(healing, ms - minMs);
+  await sleepUnlessAborted(healing, ms - minMs);
 }
 
 /** Sleeps for `ms`, or until `signal` aborts. */
-export async function pauseUnless(signal: AbortSignal, ms: number): Promise<void> {
+export async function sleepUnlessAborted(signal: AbortSignal, ms: number): Promise<void> {
   await pause(ms, undefined, { signal }).catch(() => undefined);
 }
 
 /** Keeps other faults away from `nodes` while `run` runs. */
-export async function claiming<T>(
+export async function withClaimedNodes<T>(
   { cluster }: FaultContext,
   nodes: readonly ChaosNode[],
   run: () => Promise<T>,
@@ -82,24 +82,24 @@ export async function claiming<T>(
   }
 }
 
-/** A random node that the majority can spare, or null. */
-export function spareNode({ cluster, random }: FaultContext): ChaosNode | null {
-  const free = cluster.free();
-  return cluster.sparable === 0 || free.length === 0 ? null : random.pick(free);
+/** A random node that can fail without costing the cluster its majority, or null. */
+export function pickNode({ cluster, random }: FaultContext): ChaosNode | null {
+  const free = cluster.unclaimedNodes();
+  return cluster.faultBudget === 0 || free.length === 0 ? null : random.pick(free);
 }
 
-/** The leader if the majority can spare it, or null. */
-export async function spareLeader({ cluster }: FaultContext): Promise<ChaosNode | null> {
+/** The leader if it can fail without costing the cluster its majority, or null. */
+export async function pickLeader({ cluster }: FaultContext): Promise<ChaosNode | null> {
   const leader = await cluster.leaderNow();
-  const node = cluster.free().find(({ id }) => id === leader?.nodeId) ?? null;
-  return cluster.sparable === 0 ? null : node;
+  const node = cluster.unclaimedNodes().find(({ id }) => id === leader?.nodeId) ?? null;
+  return cluster.faultBudget === 0 ? null : node;
 }
 
-/** The leader with probability `leaderChance`, and otherwise any node that can be spared. */
-export async function spareVictim(
+/** {@link pickLeader} with probability `leaderChance`, and otherwise {@link pickNode}. */
+export async function pickTarget(
   context: FaultContext,
   leaderChance: number,
 ): Promise<ChaosNode | null> {
-  const leader = context.random.chance(leaderChance) ? await spareLeader(context) : null;
-  return leader ?? spareNode(context);
+  const leader = context.random.chance(leaderChance) ? await pickLeader(context) : null;
+  return leader ?? pickNode(context);
 }

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import type { ChaosNode } from "../chaos-node.ts";
 import type { Fault, FaultContext, FaultOutcome } from "./fault.ts";
-import { claiming, hold, POSTPONED, spareLeader, spareNode } from "./fault.ts";
+import { withClaimedNodes, holdFault, POSTPONED, pickLeader, pickNode } from "./fault.ts";
 
 /** SIGKILL, and a start some time later. */
 export const KILLS: readonly Fault[] = [
@@ -13,12 +13,12 @@ export const KILLS: readonly Fault[] = [
 ];
 
 async function killOne(context: FaultContext): Promise<FaultOutcome> {
-  const node = spareNode(context);
+  const node = pickNode(context);
   return node === null ? POSTPONED : kill(context, [node], 6000);
 }
 
 async function killLeader(context: FaultContext): Promise<FaultOutcome> {
-  const node = await spareLeader(context);
+  const node = await pickLeader(context);
   return node === null ? POSTPONED : kill(context, [node], 6000);
 }
 
@@ -26,7 +26,7 @@ async function killLeader(context: FaultContext): Promise<FaultOutcome> {
 async function killMany(context: FaultContext, share: number): Promise<FaultOutcome> {
   const { cluster, random } = context;
   const majority = Math.floor(cluster.nodes.length / 2) + 1;
-  const free = random.shuffle(cluster.free());
+  const free = random.shuffle(cluster.unclaimedNodes());
   const count = share === 1 ? free.length : majority;
   if (free.length < majority) return POSTPONED;
   return kill(context, free.slice(0, count), 2000);
@@ -37,17 +37,19 @@ async function kill(
   nodes: readonly ChaosNode[],
   downMaxMs: number,
 ): Promise<FaultOutcome> {
-  return await claiming(context, nodes, async () => {
+  return await withClaimedNodes(context, nodes, async () => {
     const ids = nodes.map(({ id }) => id);
-    context.onset(ids, `SIGKILL to ${ids.join(" ")}`);
+    context.recordOnset(ids, `SIGKILL to ${ids.join(" ")}`);
     const pids = nodes.map(({ pid }) => pid);
-    const ends = await Promise.all(nodes.map((node) => node.end("SIGKILL")));
-    await hold(context, 0, downMaxMs);
+    const exits = await Promise.all(nodes.map((node) => node.end("SIGKILL")));
+    await holdFault(context, 0, downMaxMs);
     for (const node of nodes) node.launch();
-    for (const node of nodes) await context.cluster.answers(node);
-    const gone = pids.filter((_pid, at) => ends[at] === "SIGKILL");
-    if (gone.length < nodes.length) return { kind: "idle", why: `ended by ${ends.join(" ")}` };
-    return { kind: "fired", effect: `process ${gone.join(" ")} gone by SIGKILL` };
+    for (const node of nodes) await context.cluster.waitForStatus(node);
+    const killedPids = pids.filter((_pid, at) => exits[at] === "SIGKILL");
+    if (killedPids.length < nodes.length) {
+      return { kind: "idle", why: `ended by ${exits.join(" ")}` };
+    }
+    return { kind: "fired", effect: `process ${killedPids.join(" ")} gone by SIGKILL` };
   });
 }
 
@@ -56,10 +58,10 @@ const START_MAX_MS = 400;
 
 /** Kills a node during several starts in a row: every step of a start must be repeatable. */
 async function killWhileStarting(context: FaultContext): Promise<FaultOutcome> {
-  const node = spareNode(context);
+  const node = pickNode(context);
   if (node === null) return POSTPONED;
-  return await claiming(context, [node], async () => {
-    context.onset([node.id], `SIGKILL to ${node.id} whenever it starts`);
+  return await withClaimedNodes(context, [node], async () => {
+    context.recordOnset([node.id], `SIGKILL to ${node.id} whenever it starts`);
     await node.end("SIGKILL");
     const logLength = node.logLength();
     const starts = context.random.between(2, STARTS_MAX);
@@ -71,7 +73,7 @@ async function killWhileStarting(context: FaultContext): Promise<FaultOutcome> {
     }
     const ready = node.loggedSince(logLength).filter(({ msg }) => msg === "ready").length;
     node.launch();
-    await context.cluster.answers(node);
+    await context.cluster.waitForStatus(node);
     const early = killed - ready;
     return early > 0
       ? { kind: "fired", effect: `${early} of ${starts} starts killed before they were ready` }

@@ -2,7 +2,7 @@ import type { PartitionShape } from "@quorate/cli/verify";
 import { describeCuts, PARTITION_SHAPES, partitionOf } from "@quorate/cli/verify";
 import type { Impairment, Link } from "../network.ts";
 import type { Fault, FaultContext, FaultOutcome } from "./fault.ts";
-import { hold, POSTPONED } from "./fault.ts";
+import { holdFault, POSTPONED } from "./fault.ts";
 
 /** Cut links: silently, or with connections reset. */
 export const PARTITIONS: readonly Fault[] = PARTITION_SHAPES.map((shape) => ({
@@ -20,7 +20,7 @@ export const LOSSES: readonly Fault[] = [
     impossible: ({ network }) => network.impossible("loss"),
     run: (context) => {
       const percent = context.random.between(2, 30);
-      return weaken(context, { kind: "loss", percent }, `${percent} % lost`);
+      return degradeLinks(context, { kind: "loss", percent }, `${percent} % lost`);
     },
   },
 ];
@@ -33,7 +33,7 @@ export const DELAYS: readonly Fault[] = [
     impossible: ({ network }) => network.impossible("delay"),
     run: (context) => {
       const ms = context.random.between(10, 400);
-      return weaken(context, { kind: "delay", ms }, `${ms} ms late`);
+      return degradeLinks(context, { kind: "delay", ms }, `${ms} ms late`);
     },
   },
 ];
@@ -52,8 +52,8 @@ async function partition(context: FaultContext, shape: PartitionShape): Promise<
     partitionOf(shape, { leader: centre ?? random.pick(ids), ids, dice: random }) ??
     oneWayRing(random.shuffle(ids));
   const text = describeCuts(ids, links);
-  const how: Impairment = { kind: isReset ? "reset" : "drop" };
-  return await impair(context, links, how, `${text}${isReset ? ", by resets" : ""}`);
+  const impairment: Impairment = { kind: isReset ? "reset" : "drop" };
+  return await impair(context, links, impairment, `${text}${isReset ? ", by resets" : ""}`);
 }
 
 /** Three nodes are all neighbours, so their ring lets messages pass in one direction only. */
@@ -62,29 +62,33 @@ function oneWayRing(ids: readonly string[]): Link[] {
 }
 
 /** Impairs all links to some of the nodes. */
-async function weaken(context: FaultContext, how: Impairment, text: string): Promise<FaultOutcome> {
+async function degradeLinks(
+  context: FaultContext,
+  impairment: Impairment,
+  text: string,
+): Promise<FaultOutcome> {
   const { cluster, random } = context;
   const ids = random.shuffle(cluster.nodes.map(({ id }) => id));
   const victims = ids.slice(0, random.between(1, ids.length - 1));
   const links = victims.flatMap((to) =>
     ids.filter((from) => from !== to).map((from) => ({ from, to })),
   );
-  return await impair(context, links, how, `${text} to ${victims.join(" ")}`);
+  return await impair(context, links, impairment, `${text} to ${victims.join(" ")}`);
 }
 
 async function impair(
   context: FaultContext,
   links: readonly Link[],
-  how: Impairment,
+  impairment: Impairment,
   text: string,
 ): Promise<FaultOutcome> {
   const { cluster } = context;
-  context.onset([...new Set(links.map(({ to }) => to))], text);
-  const isCut = how.kind === "drop" || how.kind === "reset";
-  const impaired = await cluster.network.impair(links, how);
+  context.recordOnset([...new Set(links.map(({ to }) => to))], text);
+  const isCut = impairment.kind === "drop" || impairment.kind === "reset";
+  const impaired = await cluster.network.impair(links, impairment);
   cluster.impairedLinks += isCut ? links.length : 0;
   try {
-    await hold(context, 500, 7000);
+    await holdFault(context, 500, 7000);
   } finally {
     cluster.impairedLinks -= isCut ? links.length : 0;
   }

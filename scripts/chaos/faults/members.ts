@@ -1,5 +1,5 @@
 import type { Fault, FaultContext, FaultOutcome } from "./fault.ts";
-import { claiming, POSTPONED, spareNode, spareVictim } from "./fault.ts";
+import { withClaimedNodes, POSTPONED, pickNode, pickTarget } from "./fault.ts";
 import { replace } from "./corrupt.ts";
 
 /** Membership changes under load. Each new node has a name that was never used. */
@@ -12,10 +12,10 @@ export const MEMBER_CHANGES: readonly Fault[] = [
 async function add(context: FaultContext): Promise<FaultOutcome> {
   const { cluster } = context;
   if (cluster.nodes.length > cluster.size || cluster.isChanging) return POSTPONED;
-  return await cluster.changing(async () => {
+  return await cluster.runMemberChange(async () => {
     const newcomer = await cluster.launchJoining();
     const { id, address } = newcomer;
-    context.onset([id], `${id} is added`);
+    context.recordOnset([id], `${id} is added`);
     const { members } = await cluster.changeMembers(
       { kind: "add", id, address, asLearner: false },
       (voters) => voters.includes(id),
@@ -28,11 +28,11 @@ async function add(context: FaultContext): Promise<FaultOutcome> {
 async function remove(context: FaultContext): Promise<FaultOutcome> {
   const { cluster } = context;
   if (cluster.nodes.length <= Math.max(cluster.size - 1, 3) || cluster.isChanging) return POSTPONED;
-  const node = await spareVictim(context, 0.5);
+  const node = await pickTarget(context, 0.5);
   if (node === null) return POSTPONED;
-  return await cluster.changing(() =>
-    claiming(context, [node], async () => {
-      context.onset([node.id], `${node.id} is removed`);
+  return await cluster.runMemberChange(() =>
+    withClaimedNodes(context, [node], async () => {
+      context.recordOnset([node.id], `${node.id} is removed`);
       const { members } = await cluster.changeMembers(
         { kind: "remove", id: node.id },
         (voters) => !voters.includes(node.id),
@@ -45,11 +45,11 @@ async function remove(context: FaultContext): Promise<FaultOutcome> {
 
 async function replaceOne(context: FaultContext): Promise<FaultOutcome> {
   const { cluster } = context;
-  const node = cluster.isChanging ? null : spareNode(context);
+  const node = cluster.isChanging ? null : pickNode(context);
   if (node === null) return POSTPONED;
-  return await cluster.changing(() =>
-    claiming(context, [node], async () => {
-      context.onset([node.id], `${node.id} is replaced`);
+  return await cluster.runMemberChange(() =>
+    withClaimedNodes(context, [node], async () => {
+      context.recordOnset([node.id], `${node.id} is replaced`);
       const newcomer = await replace(context, node);
       return { kind: "fired", effect: `${newcomer} replaced ${node.id}` };
     }),

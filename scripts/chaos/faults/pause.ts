@@ -1,27 +1,27 @@
 import { readFileSync } from "node:fs";
 import type { ChaosNode } from "../chaos-node.ts";
 import type { Fault, FaultContext, FaultOutcome } from "./fault.ts";
-import { claiming, hold, POSTPONED, spareLeader, spareNode } from "./fault.ts";
+import { withClaimedNodes, holdFault, POSTPONED, pickLeader, pickNode } from "./fault.ts";
 
 /** SIGSTOP for 0.1 to 5 s, then SIGCONT: the process does not know that time has passed. */
 export const PAUSES: readonly Fault[] = [
-  { kind: "pause", shape: "one", run: (context) => pauseNode(context, spareNode(context)) },
+  { kind: "pause", shape: "one", run: (context) => pauseNode(context, pickNode(context)) },
   {
     kind: "pause",
     shape: "leader",
-    run: async (context) => pauseNode(context, await spareLeader(context)),
+    run: async (context) => pauseNode(context, await pickLeader(context)),
   },
 ];
 
 async function pauseNode(context: FaultContext, node: ChaosNode | null): Promise<FaultOutcome> {
   if (node === null) return POSTPONED;
-  return await claiming(context, [node], async () => {
-    context.onset([node.id], `SIGSTOP to ${node.id}`);
+  return await withClaimedNodes(context, [node], async () => {
+    context.recordOnset([node.id], `SIGSTOP to ${node.id}`);
     node.pause();
-    await hold(context, 100, 5000);
+    await holdFault(context, 100, 5000);
     const isStopped = isStoppedNow(node.pid);
     node.resume();
-    await context.cluster.answers(node);
+    await context.cluster.waitForStatus(node);
     return isStopped
       ? { kind: "fired", effect: `process ${node.pid} stood still` }
       : { kind: "idle", why: `process ${node.pid} was not stopped` };

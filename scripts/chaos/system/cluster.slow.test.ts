@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { ChaosCluster } from "../chaos-cluster.ts";
 import { LoopbackNetwork } from "../loopback-network.ts";
 import type { ChaosNetwork } from "../network.ts";
-import { eventually } from "../patience.ts";
+import { eventually } from "../polling.ts";
 import { processesIn } from "../run-directory.ts";
 
 const NO_TOOLS = { strace: "none", tmpfs: "none", faketime: "none", faketimePreload: "" };
@@ -40,8 +40,8 @@ test(
   async (t) => {
     const folder = makeFolder(t, []);
     const network: ChaosNetwork = new LoopbackNetwork("a test");
-    const plug = network.plug.bind(network);
-    network.plug = async (id) => {
+    const plug = network.attach.bind(network);
+    network.attach = async (id) => {
       const given = await plug(id);
       // An invalid program name makes the third spawn throw.
       return { ...given, commandPrefix: id === "n3" ? ["\0"] : [] };

@@ -9,7 +9,7 @@ import { readOptions } from "../options.ts";
 import { formatReport } from "../report.ts";
 import { makeRunDirectory } from "../run-directory.ts";
 import { runChaos } from "../run.ts";
-import { judge } from "../verdict.ts";
+import { findProblems } from "../verdict.ts";
 
 /** Faults that have no effect. */
 const INERT: readonly Fault[] = FAULTS.filter(({ kind }) => kind === "kill").map((fault) => ({
@@ -30,7 +30,7 @@ test("chaos: a run fails if its faults never take effect or its history contains
     whyNotIsolated: "a test",
     stopping: new AbortController().signal,
   });
-  const problems = judge(evidence);
+  const problems = findProblems(evidence);
   assert.deepEqual(problems, ["vacuous: kill never took effect", "vacuous: no fault took effect"]);
   assert.match(formatReport(evidence), /FAILED$/u);
   assert.ok(evidence.etcdCounts.ok > 0, "some clients use etcd's API");
@@ -43,7 +43,10 @@ test("chaos: a run fails if its faults never take effect or its history contains
   const verdict = await checkFile(tampered);
   assert.equal(verdict.kind, "violation");
   const segments = [{ ...segment, path: tampered, verdict }];
-  assert.match(judge({ ...evidence, segments }).join("\n"), /violation history in minute 1/u);
+  assert.match(
+    findProblems({ ...evidence, segments }).join("\n"),
+    /violation history in minute 1/u,
+  );
 });
 
 interface Line {

@@ -3,7 +3,7 @@ import type { Step } from "./comparison.ts";
 const ROOT = "etcdctl --user root:secret";
 const ALICE = "etcdctl --user alice:first";
 
-/** For a cluster without users. Quorate's requires TLS. */
+/** Steps for a cluster that has no users yet. The Quorate cluster must require TLS. */
 export const AUTH_STEPS: readonly Step[] = [
   "etcdctl user list; etcdctl role list",
   "etcdctl auth status | sed -n 1p",

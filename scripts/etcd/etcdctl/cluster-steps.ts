@@ -70,7 +70,7 @@ export const CLUSTER_STEPS: readonly Step[] = [
   },
   "etcdctl member remove $(id $SPARE2); etcdctl member list | cut -d, -f2- | sort",
 
-  // Its verdict depends on the machine, so only failed requests are compared.
+  // Its pass or fail result depends on the machine, so only failed requests are compared.
   "(etcdctl check perf || true) | tr '\\r' '\\n' | grep -E -o 'too many errors|Throughput|Slowest request|Stddev'",
   {
     run: "etcdctl check datascale | tail -n 1",

@@ -34,14 +34,14 @@ const MASKS: readonly (readonly [RegExp, string])[] = [
   [/took = \S+/gu, "took = TIME"],
 ];
 
-export function linesOf(step: Step): string {
+export function stepScript(step: Step): string {
   return typeof step === "string" ? step : step.run;
 }
 
-async function outputsOf(terminal: Terminal, steps: readonly Step[]): Promise<string[]> {
+async function runSteps(terminal: Terminal, steps: readonly Step[]): Promise<string[]> {
   const outputs: string[] = [];
   for (const step of steps) {
-    const { code, stdout } = await terminal.try(`${FUNCTIONS}\n${linesOf(step)}`);
+    const { code, stdout } = await terminal.try(`${FUNCTIONS}\n${stepScript(step)}`);
     const masked = MASKS.reduce((text, [pattern, mask]) => text.replace(pattern, mask), stdout);
     outputs.push(`${masked}exit ${code}`);
   }
@@ -54,17 +54,19 @@ export async function compare(
   steps: readonly Step[],
   terminals: { readonly etcd: Terminal; readonly quorate: Terminal },
 ): Promise<void> {
-  const [theirs, ours] = await Promise.all([
-    outputsOf(terminals.etcd, steps),
-    outputsOf(terminals.quorate, steps),
+  const [etcdOutputs, quorateOutputs] = await Promise.all([
+    runSteps(terminals.etcd, steps),
+    runSteps(terminals.quorate, steps),
   ]);
   const failures = steps.flatMap((step, at) => {
-    const [expected = "", found = ""] = [theirs[at], ours[at]];
+    const [expected = "", actual = ""] = [etcdOutputs[at], quorateOutputs[at]];
     const isRight =
       typeof step === "string"
-        ? found === expected
-        : found !== expected && step.quorate.test(found);
-    return isRight ? [] : [`$ ${linesOf(step)}\n--- etcd\n${expected}\n--- Quorate\n${found}\n`];
+        ? actual === expected
+        : actual !== expected && step.quorate.test(actual);
+    return isRight
+      ? []
+      : [`$ ${stepScript(step)}\n--- etcd\n${expected}\n--- Quorate\n${actual}\n`];
   });
   if (failures.length > 0) throw new Error(`${what}:\n${failures.join("\n")}`);
   const differences = steps.filter((step) => typeof step !== "string");

@@ -2,47 +2,49 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { report, Terminal } from "../../deploy/terminal.ts";
 import { etcdVersion, startRealEtcd } from "../real-etcd.ts";
-import type { Part, Stage } from "../stage.ts";
+import type { ProgramProof, Testbed } from "../testbed.ts";
 import { startTlsNode } from "../tls-node.ts";
 import { AUTH_STEPS } from "./auth-steps.ts";
 import { CLUSTER_STEPS } from "./cluster-steps.ts";
-import { compare, linesOf } from "./comparison.ts";
+import { compare, stepScript } from "./comparison.ts";
 import { KEY_STEPS } from "./key-steps.ts";
 
-export const ETCDCTL: Part = {
+export const ETCDCTL: ProgramProof = {
   name: "etcdctl",
-  what: "every command of etcdctl 3.5 prints the same for etcd and Quorate, or the reason is listed",
+  description:
+    "every command of etcdctl 3.5 prints the same for etcd and Quorate, or the reason is listed",
   needs: ["etcd", "etcdctl"],
   install: "Debian: etcd-server etcd-client",
-  prove: async (stage) => {
+  prove: async (testbed) => {
     // The steps have the commands and the output of one release.
-    const version = await etcdVersion(stage);
-    const client = /version: (\S+)/u.exec(await stage.terminal.type("etcdctl version"))?.[1] ?? "";
+    const version = await etcdVersion(testbed);
+    const client =
+      /version: (\S+)/u.exec(await testbed.terminal.type("etcdctl version"))?.[1] ?? "";
     const versions = `etcd ${version} and etcdctl ${client}`;
     if (!version.startsWith("3.5.") || !client.startsWith("3.5.")) {
       report("skipped", `the steps are for release 3.5, and the PATH has ${versions}`);
       return;
     }
     report("ok", `comparing with ${versions}`);
-    await checkCoverage(stage.terminal);
-    await compareAuth(stage);
-    const saved = await compareKeysAndCluster(stage);
-    await proveRestore(stage, saved);
+    await checkCoverage(testbed.terminal);
+    await compareAuth(testbed);
+    const saved = await compareKeysAndCluster(testbed);
+    await proveRestore(testbed, saved);
   },
 };
 
 async function checkCoverage(terminal: Terminal): Promise<void> {
   const help = /COMMANDS:([^]*)OPTIONS:/u.exec(await terminal.type("etcdctl --help"))?.[1] ?? "";
-  const commands = [...help.matchAll(/^\t([^\t]+)\t/gmu)].map(([, words = ""]) => words.trim());
-  const lines = [...KEY_STEPS, ...CLUSTER_STEPS, ...AUTH_STEPS].map(linesOf).join("\n");
-  const isRun = (words: string): boolean =>
+  const commands = [...help.matchAll(/^\t([^\t]+)\t/gmu)].map(([, command = ""]) => command.trim());
+  const lines = [...KEY_STEPS, ...CLUSTER_STEPS, ...AUTH_STEPS].map(stepScript).join("\n");
+  const isRun = (command: string): boolean =>
     new RegExp(
-      `etcdctl (?:--user \\S+ )?${words.replace(/(?<=^completion) .*/u, "")}\\b`,
+      `etcdctl (?:--user \\S+ )?${command.replace(/(?<=^completion) .*/u, "")}\\b`,
       "u",
     ).test(lines);
   assert.ok(commands.length > 40, help);
   assert.deepEqual(
-    commands.filter((words) => !isRun(words)),
+    commands.filter((command) => !isRun(command)),
     [],
     "commands without a step",
   );
@@ -51,12 +53,12 @@ async function checkCoverage(terminal: Terminal): Promise<void> {
 
 /** A terminal of its own. Its `etcdctl` talks to one endpoint, so that each step sees the last one's effect. */
 function terminalFor(
-  stage: Stage,
+  testbed: Testbed,
   name: string,
   endpoints: readonly string[],
   variables: Readonly<Record<string, string>> = {},
 ): Terminal {
-  return new Terminal(join(stage.terminal.folder, name), {
+  return new Terminal(join(testbed.terminal.folder, name), {
     ETCDCTL_API: "3",
     ETCDCTL_ENDPOINTS: endpoints[0] ?? "",
     ETCDCTL_COMMAND_TIMEOUT: "60s",
@@ -67,35 +69,35 @@ function terminalFor(
 }
 
 /** Returns the path of the file that `etcdctl snapshot save` got from Quorate. */
-async function compareKeysAndCluster(stage: Stage): Promise<string> {
-  const cluster = await stage.startQuorate();
-  const real = await startRealEtcd(stage, { name: "n", size: 3 });
+async function compareKeysAndCluster(testbed: Testbed): Promise<string> {
+  const cluster = await testbed.startQuorate();
+  const etcdUrls = await startRealEtcd(testbed, { name: "n", size: 3 });
   const spare = {
-    SPARE: `127.0.0.1:${stage.takePorts()}`,
-    SPARE2: `127.0.0.1:${stage.takePorts()}`,
+    SPARE: `127.0.0.1:${testbed.takePorts()}`,
+    SPARE2: `127.0.0.1:${testbed.takePorts()}`,
   };
   const followerFirst = (await cluster.leaderFirst()).toReversed();
   const terminals = {
-    etcd: terminalFor(stage, "on-etcd", real, spare),
-    quorate: terminalFor(stage, "on-quorate", followerFirst, spare),
+    etcd: terminalFor(testbed, "on-etcd", etcdUrls, spare),
+    quorate: terminalFor(testbed, "on-quorate", followerFirst, spare),
   };
   await compare("keys, leases and locks", KEY_STEPS, terminals);
   await compare("members and maintenance", CLUSTER_STEPS, terminals);
   return join(terminals.quorate.folder, "saved.db");
 }
 
-async function compareAuth(stage: Stage): Promise<void> {
-  const { url, caFile } = await startTlsNode(stage);
+async function compareAuth(testbed: Testbed): Promise<void> {
+  const { url, caFile } = await startTlsNode(testbed);
   await compare("users and roles", AUTH_STEPS, {
-    etcd: terminalFor(stage, "auth-etcd", await startRealEtcd(stage)),
-    quorate: terminalFor(stage, "auth-quorate", [url], { ETCDCTL_CACERT: caFile }),
+    etcd: terminalFor(testbed, "auth-etcd", await startRealEtcd(testbed)),
+    quorate: terminalFor(testbed, "auth-quorate", [url], { ETCDCTL_CACERT: caFile }),
   });
 }
 
-async function proveRestore(stage: Stage, saved: string): Promise<void> {
-  const cluster = await stage.startQuorate("restored", `--secure --from ${saved}`);
+async function proveRestore(testbed: Testbed, saved: string): Promise<void> {
+  const cluster = await testbed.startQuorate("restored", `--secure --from ${saved}`);
   await cluster.quorate("user add shop --readwrite from/ --out shop.creds");
-  const value = await stage.terminal.type(`
+  const value = await testbed.terminal.type(`
     eval "$(quorate auth pem shop-pem --credentials shop.creds)"
     etcdctl --endpoints ${cluster.endpoints.join(",")} --command-timeout 60s get from/1 --print-value-only`);
   assert.equal(value, "x\n");

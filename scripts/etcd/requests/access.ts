@@ -17,7 +17,7 @@ export async function compareAccessChanges(
     const { name, user = name, role = name } = call[1] as Record<string, string | undefined>;
     const list = call[0].startsWith("User") ? "UserList" : "RoleList";
     const get: EtcdCall = list === "UserList" ? ["UserGet", { name: user }] : ["RoleGet", { role }];
-    if (!comparison.admits(call)) continue;
+    if (!comparison.isComparable(call)) continue;
     for (const one of [call, get, [list, {}] as const]) await comparison.call(one);
   }
 }
@@ -43,13 +43,13 @@ export async function comparePermissions(
     ["Authenticate", { name: "worker", password }],
   );
   const clients = [comparison.etcd, ...comparison.members];
-  const use = (tokens: readonly string[]): void =>
+  const setTokens = (tokens: readonly string[]): void =>
     clients.forEach((client, at) => (client.token = tokens[at] ?? null));
   const logIn = (name: string): Promise<string[]> =>
-    Promise.all(clients.map((client) => tokenOf(comparison, client, name)));
+    Promise.all(clients.map((client) => fetchToken(comparison, client, name)));
   const [root, worker] = [await logIn("root"), await logIn("worker")];
   for (const tokens of [[], ["wrong.1", "wrong.1"], worker]) {
-    use(tokens);
+    setTokens(tokens);
     await send(
       ["Range", { key: Buffer.from("a") }],
       ["UserList", {}],
@@ -58,7 +58,7 @@ export async function comparePermissions(
     await send(["RoleGet", { role: "work" }], ["RoleAdd", { name: "mine" }], ["AuthDisable", {}]);
   }
   for (let round = 0; round < PERMISSION_ROUNDS; round++) {
-    use(root);
+    setTokens(root);
     if (round % 5 === 0) {
       await send(["RoleDelete", { role: "work" }], ["RoleAdd", { name: "work" }]);
       await send(["UserGrantRole", { user: "worker", role: "work" }]);
@@ -66,7 +66,9 @@ export async function comparePermissions(
     let grant: EtcdCall | undefined;
     while (grant === undefined) {
       const calls = workload.calls.accessChanges();
-      grant = calls.find((call) => call[0] === "RoleGrantPermission" && comparison.admits(call));
+      grant = calls.find(
+        (call) => call[0] === "RoleGrantPermission" && comparison.isComparable(call),
+      );
     }
     // See the difference `rolePermissions`: etcd might keep the old type of this range too.
     const { perm } = grant[1] as { perm: object };
@@ -75,10 +77,10 @@ export async function comparePermissions(
       [grant[0], { name: "work", perm }],
     );
     await workload.run(CALLS_PER_ROUND / 3);
-    use(worker);
+    setTokens(worker);
     await workload.run(CALLS_PER_ROUND, true);
   }
-  use(root);
+  setTokens(root);
   await send(
     ["UserDelete", { name: "root" }],
     ["RoleDelete", { role: "root" }],
@@ -86,8 +88,14 @@ export async function comparePermissions(
   );
 }
 
-async function tokenOf(comparison: Comparison, client: RawClient, name: string): Promise<string> {
-  const reply = await client.ask(comparison.encode(["Authenticate", { name, password }], "grpc"));
+async function fetchToken(
+  comparison: Comparison,
+  client: RawClient,
+  name: string,
+): Promise<string> {
+  const reply = await client.sendRequest(
+    comparison.encode(["Authenticate", { name, password }], "grpc"),
+  );
   const token = /"token":"([^"]+)"/u.exec(reply)?.[1];
   if (token === undefined) throw new Error(`${name} cannot log in: ${reply}`);
   return token;

@@ -3,14 +3,14 @@ import { GRPC_PREFIX_BYTES, type Message, METHODS } from "@quorate/wire/etcd";
 import type { SeededRandom } from "@quorate/wire/random";
 import type { EtcdCall } from "../../../packages/node/test/limits/etcd-requests.ts";
 import type { DifferenceName } from "../differences.ts";
-import { oddJson } from "./odd-json.ts";
-import { type Fields, oddProtobuf } from "./odd-protobuf.ts";
+import { encodeUnusualJson } from "./unusual-json.ts";
+import { type Fields, encodeUnusualProtobuf } from "./unusual-protobuf.ts";
 import { protobufText } from "./reply-text.ts";
 import type { RawClient, RawRequest } from "./raw-client.ts";
-import { masked, reasonToSkip, REFUSALS, toleratedBy } from "./tolerances.ts";
+import { applyMasks, reasonToSkip, REFUSALS, explainDifferences } from "./tolerances.ts";
 
 /** A request, and the call that it encodes. */
-export interface Sent extends RawRequest {
+export interface EncodedCall extends RawRequest {
   readonly message: Fields;
 }
 
@@ -41,74 +41,83 @@ export class Comparison {
     this.quorate = this.#random.pick(this.members);
   }
 
-  encode([name, fields]: EtcdCall, api: Sent["api"], isModern = false): Sent {
+  encode([name, fields]: EtcdCall, api: EncodedCall["api"], isModern = false): EncodedCall {
     const type = METHODS[name].request as Message<unknown>;
     const message = fields as Fields;
     const random = this.#random;
     const bytes =
       api === "grpc"
-        ? oddProtobuf(random, type, message)
-        : Buffer.from(oddJson({ random, isModern }, type, message));
+        ? encodeUnusualProtobuf(random, type, message)
+        : Buffer.from(encodeUnusualJson({ random, isModern }, type, message));
     return { api, name, message, messages: [bytes] };
   }
 
   /** Whether a generated call can be compared. `isRestricted`: its user is not root. */
-  admits([name, message]: EtcdCall, isRestricted = false): boolean {
+  isComparable([name, message]: EtcdCall, isRestricted = false): boolean {
     const differs = reasonToSkip({ name, message: message as Fields }, isRestricted);
     if (differs !== null) this.note(differs);
     return differs === null;
   }
 
-  /** Returns etcd's reply, or null if the call was not for etcd. */
+  /**
+   * Returns etcd's reply, or null if Quorate rejected the call as a known difference, so that it
+   * was not sent to etcd.
+   */
   async call(
     call: EtcdCall,
-    api = this.#random.pick<Sent["api"]>(["grpc", "json"]),
+    api = this.#random.pick<EncodedCall["api"]>(["grpc", "json"]),
   ): Promise<string | null> {
     const isModern = api === "json" && this.#random.chance(0.15);
-    const sent = this.encode(call, api, isModern);
-    const ours = await this.quorate.ask(sent);
+    const encoded = this.encode(call, api, isModern);
+    const quorateReply = await this.quorate.sendRequest(encoded);
     // If etcd applied what Quorate refuses, all later replies would differ.
-    const refusal = REFUSALS.find(({ quorate, when }) => quorate.test(ours) && when(sent));
+    const refusal = REFUSALS.find(
+      ({ quorate, when }) => quorate.test(quorateReply) && when(encoded),
+    );
     if (refusal !== undefined) {
       this.note(refusal.differs);
       return null;
     }
-    let theirs = await this.etcd.ask(sent);
+    let etcdReply = await this.etcd.sendRequest(encoded);
     if (
       isModern &&
-      /^HTTP 400 [^]*(?:illegal base64|cannot unmarshal|invalid character)/u.test(theirs)
+      /^HTTP 400 [^]*(?:illegal base64|cannot unmarshal|invalid character)/u.test(etcdReply)
     ) {
       this.note("jsonInput");
-      theirs = await this.etcd.ask(this.encode(call, api));
+      etcdReply = await this.etcd.sendRequest(this.encode(call, api));
     }
-    this.check(sent, theirs, ours);
-    return theirs;
+    this.check(encoded, etcdReply, quorateReply);
+    return etcdReply;
   }
 
-  check(sent: Sent, theirs: string, ours: string): void {
+  check(encoded: EncodedCall, etcdReply: string, quorateReply: string): void {
     this.replies += 1;
-    if (/^(?:status [1-9]|HTTP [^2])/mu.test(theirs)) this.errors += 1;
-    const texts = [masked(theirs, sent), masked(ours, sent)] as const;
-    const result = toleratedBy(sent, ...texts);
+    if (/^(?:status [1-9]|HTTP [^2])/mu.test(etcdReply)) this.errors += 1;
+    const texts = [applyMasks(etcdReply, encoded), applyMasks(quorateReply, encoded)] as const;
+    const result = explainDifferences(encoded, ...texts);
     if ("names" in result) for (const name of result.names) this.note(name);
-    else this.fail(sent, ...result.rest);
+    else this.fail(encoded, ...result.rest);
   }
 
   note(name: DifferenceName): void {
     this.tolerated.set(name, (this.tolerated.get(name) ?? 0) + 1);
   }
 
-  fail({ api, name, message, messages }: Sent, theirs: string, ours: string): void {
+  fail(
+    { api, name, message, messages }: EncodedCall,
+    etcdReply: string,
+    quorateReply: string,
+  ): void {
     let same = 0;
-    while (same < theirs.length && theirs[same] === ours[same]) same += 1;
+    while (same < etcdReply.length && etcdReply[same] === quorateReply[same]) same += 1;
     const from = Math.max(0, same - 200);
     const type = METHODS[name].request as Message<unknown>;
     const plain = protobufText(type, type.frame(message as never).subarray(GRPC_PREFIX_BYTES));
     const lines = [
-      `${name} over ${api}: ${shown(plain, 0)}`,
-      `sent:    ${shown(Buffer.concat(messages).toString(api === "grpc" ? "hex" : "utf8"), 0)}`,
-      `etcd:    ${shown(theirs, from)}`,
-      `Quorate: ${shown(ours, from)}`,
+      `${name} over ${api}: ${formatExcerpt(plain, 0)}`,
+      `sent:    ${formatExcerpt(Buffer.concat(messages).toString(api === "grpc" ? "hex" : "utf8"), 0)}`,
+      `etcd:    ${formatExcerpt(etcdReply, from)}`,
+      `Quorate: ${formatExcerpt(quorateReply, from)}`,
     ];
     if (this.#failures.push(lines.join("\n")) >= FAILURES_MAX) this.assertEqual();
   }
@@ -119,7 +128,7 @@ export class Comparison {
   }
 }
 
-function shown(text: string, from: number): string {
+function formatExcerpt(text: string, from: number): string {
   const short = text.slice(from).replaceAll(/(.{4})\1{8,}/gu, "$1…");
   return (from > 0 ? "…" : "") + short.slice(0, SHOWN_MAX).replaceAll("\n", " ⏎ ");
 }

@@ -4,10 +4,10 @@ import type { KeyValue, MethodName } from "@quorate/wire/etcd";
 import { Message, METHODS } from "@quorate/wire/etcd";
 import type { SeededRandom } from "@quorate/wire/random";
 import { type EtcdCall, etcdCallOf } from "../../../packages/node/test/limits/etcd-requests.ts";
-import type { Fields } from "./odd-protobuf.ts";
+import type { Fields } from "./unusual-protobuf.ts";
 import { UNKNOWN_ENUMS } from "./tolerances.ts";
 
-/** Few, so that requests meet. Values are small, so that thousands of replies take seconds. */
+/** Few keys, so that requests conflict. Values are small, so that thousands of replies take seconds. */
 const OPTIONS = { keyCount: 4, limits: { valueBytes: 20_000 } };
 const KEY_TYPES = ["Get", "Range", "Watch", "Put", "Delete", "Txn", "Compact"] as const;
 const LEASE_TYPES = [
@@ -18,9 +18,9 @@ const LEASE_TYPES = [
   "Leases",
 ] as const;
 /** No run takes this long, so no lease expires, and timing does not decide the order of their list. */
-const LASTING_TTL_SECONDS = 3600;
+const LONG_TTL_SECONDS = 3600;
 /** The share of numbers that are replaced by one that only etcd's API can express. */
-const FOREIGN_SHARE = 0.01;
+const ETCD_ONLY_FRACTION = 0.01;
 
 export class GeneratedCalls {
   /** What the generator knows about the store. The comparison keeps it current. */
@@ -38,19 +38,19 @@ export class GeneratedCalls {
     this.#random = random;
   }
 
-  /** A call for keys, leases or a watch. The grant of a short lease is followed by its end. */
+  /** A call for keys, leases or a watch. The grant of a short lease is followed by its revocation. */
   next(): EtcdCall[] {
     const request = this.#current().oneOf([...KEY_TYPES, ...LEASE_TYPES]);
     const [name, message] = etcdCallOf(request);
-    if (request.type !== "LeaseGrant") return [this.#withForeignNumbers(name, message)];
+    if (request.type !== "LeaseGrant") return [this.#withEtcdOnlyNumbers(name, message)];
     const { id, ttl } = message as { id: string; ttl: number };
-    if (ttl < LASTING_TTL_SECONDS && this.#random.chance(0.2)) {
+    if (ttl < LONG_TTL_SECONDS && this.#random.chance(0.2)) {
       return [
         [name, { id, ttl: ttl - 2 }],
         ["LeaseRevoke", { id }],
       ];
     }
-    return [[name, { id, ttl: ttl < LASTING_TTL_SECONDS ? (ttl + 1) * LASTING_TTL_SECONDS : ttl }]];
+    return [[name, { id, ttl: ttl < LONG_TTL_SECONDS ? (ttl + 1) * LONG_TTL_SECONDS : ttl }]];
   }
 
   /** Changes of users and roles, apart from those of certificates and settings. */
@@ -72,13 +72,13 @@ export class GeneratedCalls {
     }));
   }
 
-  #withForeignNumbers(name: MethodName, message: object): EtcdCall {
+  #withEtcdOnlyNumbers(name: MethodName, message: object): EtcdCall {
     const change = (type: Message<unknown>, fields: Fields): Fields => {
       const entries = type.fields.map(({ name: key, type: inner, isRepeated }) => {
-        const one = (value: unknown): unknown => {
+        const mutateValue = (value: unknown): unknown => {
           if (value === undefined) return value;
           if (inner instanceof Message) return change(inner, value as Fields);
-          if (!this.#random.chance(FOREIGN_SHARE)) return value;
+          if (!this.#random.chance(ETCD_ONLY_FRACTION)) return value;
           if (inner === "int64") return -this.#random.between(1, 3);
           if (typeof inner === "string") return value;
           // etcd's gateway cannot encode a negative number in a list.
@@ -86,7 +86,9 @@ export class GeneratedCalls {
         };
         return [
           key,
-          isRepeated ? (fields[key] as unknown[] | undefined)?.map(one) : one(fields[key]),
+          isRepeated
+            ? (fields[key] as unknown[] | undefined)?.map(mutateValue)
+            : mutateValue(fields[key]),
         ];
       });
       return Object.fromEntries(entries) as Fields;

@@ -14,7 +14,7 @@ export interface RawRequest {
   readonly messages: readonly Buffer[];
 }
 
-const SILENCE_MAX_MS = 60_000;
+const IDLE_TIMEOUT_MS = 60_000;
 
 /** One call. Its text has a line for each response, and one for the status. */
 export class RawCall {
@@ -46,21 +46,24 @@ export class RawCall {
     this.#output.end();
   }
 
-  /** Returns whether `isDone` became true, or the call ended, without a silence of `silenceMs`. */
-  async reaches(isDone: (text: string) => boolean, silenceMs: number): Promise<boolean> {
+  /**
+   * Waits until `isDone` is true or the call ends. Returns false if nothing arrives for
+   * `idleTimeoutMs`.
+   */
+  async waitFor(isDone: (text: string) => boolean, idleTimeoutMs: number): Promise<boolean> {
     while (!this.isEnded && !isDone(this.text)) {
-      const hasNews = await new Promise<boolean>((resolve) => {
-        const timer = setTimeout(resolve, silenceMs, false);
+      const hasData = await new Promise<boolean>((resolve) => {
+        const timer = setTimeout(resolve, idleTimeoutMs, false);
         this.#wake = (): void => resolve(Boolean(timer.close()));
       });
-      if (!hasNews) return false;
+      if (!hasData) return false;
     }
     return true;
   }
 
-  /** A silence becomes part of the text, so that it shows as a difference. */
+  /** Like {@link waitFor}, but a timeout is appended to the text, so that it shows as a difference. */
   async until(isDone: (text: string) => boolean): Promise<void> {
-    if (!(await this.reaches(isDone, SILENCE_MAX_MS))) this.add("no reply\n", true);
+    if (!(await this.waitFor(isDone, IDLE_TIMEOUT_MS))) this.add("no reply\n", true);
   }
 
   cancel(): void {
@@ -90,7 +93,7 @@ export class RawClient implements Disposable {
     return call;
   }
 
-  async ask(request: RawRequest): Promise<string> {
+  async sendRequest(request: RawRequest): Promise<string> {
     const call = this.open(request);
     await call.until(() => false);
     return call.text;
@@ -106,12 +109,12 @@ export class RawClient implements Disposable {
     });
     const call = new RawCall(stream, "grpc");
     let status = "no status";
-    const noteStatus = (headers: http2.IncomingHttpHeaders): void => {
+    const recordStatus = (headers: http2.IncomingHttpHeaders): void => {
       const message = decodeURIComponent(String(headers["grpc-message"] ?? ""));
       if ("grpc-status" in headers) status = `status ${String(headers["grpc-status"])} ${message}`;
     };
     let unread = Buffer.alloc(0);
-    stream.on("response", noteStatus).on("trailers", noteStatus);
+    stream.on("response", recordStatus).on("trailers", recordStatus);
     stream.on("end", () => call.add(`${status}\n`, true));
     stream.on("data", (chunk: Buffer) => {
       unread = Buffer.concat([unread, chunk]);

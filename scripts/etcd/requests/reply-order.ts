@@ -1,5 +1,8 @@
-/* Removes from a reply the order and the grouping that etcd does not promise, and nothing else. */
-import type { Fields } from "./odd-protobuf.ts";
+/*
+ * Normalizes the order and grouping in a reply where etcd does not guarantee them, and changes
+ * nothing else.
+ */
+import type { Fields } from "./unusual-protobuf.ts";
 
 /** Go sorts up to this many items by insertion, which keeps ties in order. */
 const STABLE_SORT_MAX = 12;
@@ -12,7 +15,10 @@ interface Read {
   readonly reply: Fields;
 }
 
-/** Puts the ties of each large sort in one order. Of those that a limit may have cut, only the sort values remain. */
+/**
+ * Puts the tied records of each large sort in a canonical order. If the limit may have cut the last
+ * group of ties, only their sort values are kept.
+ */
 export function withOrderedTies(text: string, message: Fields): string {
   return text.replaceAll(/^\{.*"kvs":\[.*/gmu, (line) => {
     const reads = readsIn(message, JSON.parse(line) as Fields);
@@ -44,7 +50,10 @@ function readsIn(request: Fields, reply: Fields): Read[] {
   });
 }
 
-/** Marks a response instead if it continues a revision, or if its header is below one of its events. */
+/**
+ * Splits watch responses into one line per event. A response is flagged instead if it continues an
+ * earlier one's revision, or if its header's revision is below that of an event.
+ */
 export function withOneEventPerLine(text: string): string {
   let completeRevision = 0;
   return text.replaceAll(

@@ -2,21 +2,21 @@
 import type { MethodName } from "@quorate/wire/etcd";
 import type { EtcdCall } from "../../../packages/node/test/limits/etcd-requests.ts";
 import type { DifferenceName } from "../differences.ts";
-import type { Comparison, Sent } from "./comparison.ts";
-import { masked } from "./tolerances.ts";
+import type { Comparison, EncodedCall } from "./comparison.ts";
+import { applyMasks } from "./tolerances.ts";
 
 const bytes = (text: string): Buffer => Buffer.from(text);
 const [name, key, value] = [bytes("office"), bytes("office/51"), bytes("me")];
 
-/** None of them waits. */
-export async function compareLocks(comparison: Comparison, api: Sent["api"]): Promise<void> {
+/** Compares lock and election calls. None of them blocks. */
+export async function compareLocks(comparison: Comparison, api: EncodedCall["api"]): Promise<void> {
   const send = async (...calls: EtcdCall[]): Promise<string> => {
     let reply = "";
     for (const call of calls) reply = (await comparison.call(call, api)) ?? "";
     return reply;
   };
   const lease = "51";
-  const won = await send(
+  const campaignReply = await send(
     ["Lock", { name, lease }],
     ["LeaseGrant", { id: lease, ttl: 3600 }],
     ["Lock", { name, lease }],
@@ -27,14 +27,14 @@ export async function compareLocks(comparison: Comparison, api: Sent["api"]): Pr
     ["Campaign", { name, lease: "52", value }],
     ["Campaign", { name, lease }],
   );
-  const leader = { name, key, lease, rev: Number(/"rev":"(\d+)"/u.exec(won)?.[1]) };
+  const leader = { name, key, lease, rev: Number(/"rev":"(\d+)"/u.exec(campaignReply)?.[1]) };
   const observe = comparison.encode(["Observe", { name }], api);
   const observers = [comparison.etcd, comparison.quorate].map((client) => client.open(observe));
-  const observed = (count: number): Promise<unknown> =>
+  const waitForObservers = (count: number): Promise<unknown> =>
     Promise.all(observers.map((one) => one.until((text) => text.split("}}\n").length > count)));
-  await observed(1);
+  await waitForObservers(1);
   await send(["Leader", { name }], ["Proclaim", { leader, value }], ["Leader", { name }]);
-  await observed(2);
+  await waitForObservers(2);
   for (const one of observers) one.cancel();
   comparison.check(observe, observers[0]?.text ?? "", observers[1]?.text ?? "");
   await send(
@@ -172,7 +172,7 @@ const JSON_BODIES: readonly Body[] = [
   ["LeaseTimeToLive", '{"id":1001}', ...ACCEPTED],
 ];
 
-const PATHS: readonly (readonly [Sent["api"], string])[] = [
+const PATHS: readonly (readonly [EncodedCall["api"], string])[] = [
   ["grpc", "/etcdserverpb.KV/Missing"],
   ["grpc", "/missing.Service/Range"],
   ["json", "/v3/kv/missing"],
@@ -188,16 +188,22 @@ export async function compareBodies(comparison: Comparison): Promise<void> {
   for (const [api, [method, body, differs, pattern]] of bodies) {
     const encoded = api === "grpc" ? Buffer.from(body.replaceAll(" ", ""), "hex") : bytes(body);
     const sent = { api, name: method, message: {}, messages: [encoded] };
-    const [theirs, ours] = await Promise.all([
-      comparison.etcd.ask(sent),
-      comparison.quorate.ask(sent),
+    const [etcdReply, quorateReply] = await Promise.all([
+      comparison.etcd.sendRequest(sent),
+      comparison.quorate.sendRequest(sent),
     ]);
-    if (differs === undefined) comparison.check(sent, theirs, ours);
-    else if (pattern?.test(ours) !== true) comparison.fail(sent, theirs, ours);
-    else if (masked(theirs, sent) !== masked(ours, sent)) comparison.note(differs);
+    if (differs === undefined) comparison.check(sent, etcdReply, quorateReply);
+    else if (pattern?.test(quorateReply) !== true) comparison.fail(sent, etcdReply, quorateReply);
+    else if (applyMasks(etcdReply, sent) !== applyMasks(quorateReply, sent)) {
+      comparison.note(differs);
+    }
   }
   for (const [api, path] of PATHS) {
     const sent = { ...comparison.encode(["Range", { key }], api), path };
-    comparison.check(sent, await comparison.etcd.ask(sent), await comparison.quorate.ask(sent));
+    comparison.check(
+      sent,
+      await comparison.etcd.sendRequest(sent),
+      await comparison.quorate.sendRequest(sent),
+    );
   }
 }

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { MethodName } from "@quorate/wire/etcd";
-import type { Fields } from "./odd-protobuf.ts";
-import { REFUSALS, toleratedBy } from "./tolerances.ts";
+import type { Fields } from "./unusual-protobuf.ts";
+import { REFUSALS, explainDifferences } from "./tolerances.ts";
 
 function namesOf(name: MethodName, message: Fields, theirs: string, ours: string): string[] | null {
-  const result = toleratedBy({ name, message }, theirs, ours);
+  const result = explainDifferences({ name, message }, theirs, ours);
   return "names" in result ? result.names : null;
 }
 

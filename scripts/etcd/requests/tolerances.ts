@@ -2,18 +2,18 @@
 import { BUILT_IN_ROLES, KEY_MAX_BYTES, withLegalBounds } from "@quorate/wire";
 import type { MethodName } from "@quorate/wire/etcd";
 import type { DifferenceName } from "../differences.ts";
-import type { Fields } from "./odd-protobuf.ts";
+import type { Fields } from "./unusual-protobuf.ts";
 import { withOneEventPerLine, withOrderedTies } from "./reply-order.ts";
 
-interface Asked {
+interface EtcdRequest {
   readonly name: MethodName;
   readonly message: Fields;
 }
 
-/** `theirs` is etcd's reply. */
-type Rewrite = (text: string, asked: Asked, theirs: string) => string;
+/** Normalizes `text`, which is either server's reply to `request`. */
+type Rewrite = (text: string, request: EtcdRequest, etcdReply: string) => string;
 
-const replacing =
+const replaceRule =
   (pattern: RegExp, by: string, ...names: MethodName[]): Rewrite =>
   (text, { name }) =>
     names.length === 0 || names.includes(name) ? text.replaceAll(pattern, by) : text;
@@ -21,23 +21,23 @@ const replacing =
 /** These differ between any two clusters of etcd too. A field that is missing still shows. */
 const MASKS: readonly Rewrite[] = [
   // Depending on its build, etcd writes a space after each comma, so that nobody relies on the layout.
-  replacing(/(?<=["}\]]|true|false|":\d+), (?=["{])/gu, ","),
-  replacing(/"(cluster_id|member_id|raft_term)":"-?[1-9]\d*"/gu, '"$1":"N"'),
-  replacing(/"TTL":"[1-9]\d*"/gu, '"TTL":"N"', "LeaseTimeToLive"),
-  replacing(/"token":"[^"]+"/gu, '"token":"N"'),
-  replacing(
+  replaceRule(/(?<=["}\]]|true|false|":\d+), (?=["{])/gu, ","),
+  replaceRule(/"(cluster_id|member_id|raft_term)":"-?[1-9]\d*"/gu, '"$1":"N"'),
+  replaceRule(/"TTL":"[1-9]\d*"/gu, '"TTL":"N"', "LeaseTimeToLive"),
+  replaceRule(/"token":"[^"]+"/gu, '"token":"N"'),
+  replaceRule(
     /"(ID|leader|dbSize\w*|raft[A-Z]\w+)":"-?[1-9]\d*"/gu,
     '"$1":"N"',
     "MemberList",
     "Status",
   ),
-  replacing(/"https?:[^"]+"|(?<="name":)"\w+"/gu, '"N"', "MemberList"),
+  replaceRule(/"https?:[^"]+"|(?<="name":)"\w+"/gu, '"N"', "MemberList"),
   // etcd keeps the keys of a lease in a hash table.
   (text) => text.replaceAll(/(?<="keys":\[)[^\]]*/gu, (keys) => keys.split(",").sort().join(",")),
 ];
 
-export function masked(text: string, asked: Asked): string {
-  return MASKS.reduce((result, mask) => mask(result, asked, text), text);
+export function applyMasks(text: string, request: EtcdRequest): string {
+  return MASKS.reduce((result, mask) => mask(result, request, text), text);
 }
 
 /** Each of these removes one difference from both replies. */
@@ -45,21 +45,21 @@ const REWRITES: readonly (readonly [DifferenceName, Rewrite])[] = [
   ["jsonErrors", withCommonErrorFields],
   [
     "malformed",
-    replacing(
+    replaceRule(
       /grpc: failed to unmarshal the received message/gu,
       "grpc: error unmarshalling request",
     ),
   ],
   [
     "version",
-    replacing(
+    replaceRule(
       /"version":"[\d.]+"|,"(?:storageVersion|dbSizeQuota)":"[N\d.]+"|,"downgradeInfo":\{\}/gu,
       "",
       "Status",
     ),
   ],
-  ["version", replacing(/,"hash_revision":"\d+"/gu, "", "HashKV")],
-  ["hashes", replacing(/"hash":"?\d+"?/gu, '"hash":"N"')],
+  ["version", replaceRule(/,"hash_revision":"\d+"/gu, "", "HashKV")],
+  ["hashes", replaceRule(/"hash":"?\d+"?/gu, '"hash":"N"')],
   ["permissionBounds", withLegalPermissions],
   ["rolePermissions", withDistinctPermissions],
   ["errorOrder", withOneRevisionError],
@@ -67,7 +67,7 @@ const REWRITES: readonly (readonly [DifferenceName, Rewrite])[] = [
   ["eventBatches", withOneEventPerLine],
   [
     "compactedWatch",
-    replacing(
+    replaceRule(
       /(?:"revision":"\d+",)?("raft_term.*"compact_revision":"-?\d+")(?:,"cancel_reason":"[^"]*")?/gu,
       "$1",
       "Watch",
@@ -93,7 +93,7 @@ function withCommonErrorFields(text: string): string {
 }
 
 /** Shortens the bounds that are longer than any key, as Quorate does when it grants a permission. */
-function withLegalPermissions(text: string, { name }: Asked): string {
+function withLegalPermissions(text: string, { name }: EtcdRequest): string {
   if (name !== "RoleGet") return text;
   return text.replaceAll(/"key":"([^"]*)","range_end":"([^"]*)"/gu, (_, ...bounds: string[]) => {
     const [key = "", rangeEnd = ""] = bounds;
@@ -109,8 +109,8 @@ function withLegalPermissions(text: string, { name }: Asked): string {
 }
 
 /** Of a key for which etcd has several permissions, keeps only the distinct ranges. */
-function withDistinctPermissions(text: string, asked: Asked, theirs: string): string {
-  const listed = withLegalPermissions(theirs, asked);
+function withDistinctPermissions(text: string, request: EtcdRequest, etcdReply: string): string {
+  const listed = withLegalPermissions(etcdReply, request);
   const isRepeated = (key: unknown): boolean => listed.split(`"key":"${String(key)}"`).length > 2;
   return text.replaceAll(/(?<="perm":)\[[^\]]*\]/gu, (list) => {
     const byKey = Map.groupBy(JSON.parse(list) as Fields[], ({ key }) => key);
@@ -123,39 +123,41 @@ function withDistinctPermissions(text: string, asked: Asked, theirs: string): st
 }
 
 /** A transaction may read both at a negative revision and at a future one. */
-function withOneRevisionError(text: string, { message }: Asked): string {
+function withOneRevisionError(text: string, { message }: EtcdRequest): string {
   const reads = (sign: number): boolean =>
-    has(message, ({ revision }) => Math.sign(Number(revision)) === sign);
+    someNested(message, ({ revision }) => Math.sign(Number(revision)) === sign);
   return reads(-1) && reads(1) ? text.replace("is a future revision", "has been compacted") : text;
 }
 
-/** The differences that explain two replies, or else what remains of them. */
-export function toleratedBy(
-  asked: Asked,
-  theirs: string,
-  ours: string,
+/** The known differences that explain why two replies differ, or else the two normalized replies. */
+export function explainDifferences(
+  request: EtcdRequest,
+  etcdReply: string,
+  quorateReply: string,
 ): { readonly names: DifferenceName[] } | { readonly rest: readonly [string, string] } {
-  if (theirs === ours) return { names: [] };
+  if (etcdReply === quorateReply) return { names: [] };
   const rewrite = (text: string, without?: DifferenceName): string =>
     REWRITES.reduce(
-      (result, [name, one]) => (name === without ? result : one(result, asked, theirs)),
+      (result, [name, one]) => (name === without ? result : one(result, request, etcdReply)),
       text,
     );
-  const rest = [rewrite(theirs), rewrite(ours)] as const;
+  const rest = [rewrite(etcdReply), rewrite(quorateReply)] as const;
   const isDenied = rest.map((text) => text.includes("etcdserver: permission denied"));
   const isInvalid = rest.map((text) => /^status 3 |"code":3,/mu.test(text));
   if (isDenied[0] !== isDenied[1] && isInvalid.some(Boolean)) return { names: ["errorOrder"] };
   if (rest[0] !== rest[1]) return { rest };
   const names = new Set(REWRITES.map(([name]) => name));
-  return { names: [...names].filter((name) => rewrite(theirs, name) !== rewrite(ours, name)) };
+  return {
+    names: [...names].filter((name) => rewrite(etcdReply, name) !== rewrite(quorateReply, name)),
+  };
 }
 
 /** Whether the message, or one within it, passes `test`. */
-function has(message: unknown, test: (fields: Fields) => boolean): boolean {
+function someNested(message: unknown, test: (fields: Fields) => boolean): boolean {
   if (typeof message !== "object" || message === null || message instanceof Uint8Array) {
     return false;
   }
-  return test(message as Fields) || Object.values(message).some((inner) => has(inner, test));
+  return test(message as Fields) || Object.values(message).some((inner) => someNested(inner, test));
 }
 
 /** No enum of the API has these values. */
@@ -180,28 +182,31 @@ function holdsNoKey({ key, rangeEnd }: Fields): boolean {
 export const REFUSALS: readonly {
   readonly differs: DifferenceName;
   readonly quorate: RegExp;
-  readonly when: (asked: Asked) => boolean;
+  readonly when: (request: EtcdRequest) => boolean;
 }[] = [
   {
     differs: "limits",
     quorate: /quorate: .*key|invalid auth management/u,
     when: ({ name, message }) =>
       name.endsWith("Permission")
-        ? has(message, holdsNoKey)
-        : has(name === "Put" ? { requestPut: message } : message, putsLongKey),
+        ? someNested(message, holdsNoKey)
+        : someNested(name === "Put" ? { requestPut: message } : message, putsLongKey),
   },
   {
     differs: "leaseOwners",
     quorate: /permission denied/u,
     when: ({ name, message }) =>
       name === "LeaseRevoke" ||
-      has(message, ({ lease, ignoreLease }) => typeof lease === "string" && ignoreLease === false),
+      someNested(
+        message,
+        ({ lease, ignoreLease }) => typeof lease === "string" && ignoreLease === false,
+      ),
   },
   {
     differs: "unknownEnums",
     quorate: /invalid (?:compare|sort)/u,
     when: ({ message }) =>
-      has(message, ({ result, target, sortOrder, sortTarget }) =>
+      someNested(message, ({ result, target, sortOrder, sortTarget }) =>
         [result, target, sortOrder, sortTarget].some((one) =>
           UNKNOWN_ENUMS.includes(one as number),
         ),
@@ -225,28 +230,28 @@ const compareKeys = (a: unknown, b: unknown): number =>
 
 /** The difference for which a generated call goes to neither server, because the stores would diverge. */
 export function reasonToSkip(
-  { name, message }: Asked,
+  { name, message }: EtcdRequest,
   isRestricted: boolean,
 ): DifferenceName | null {
-  const deletesAPut = has(message, ({ requestDeleteRange: range }) => {
+  const deletesAPut = someNested(message, ({ requestDeleteRange: range }) => {
     const { key, rangeEnd } = (range ?? {}) as Fields;
     return (
       isOpenEnd(rangeEnd) &&
-      has(
+      someNested(
         message,
         ({ requestPut: put }) => put !== undefined && compareKeys((put as Fields)["key"], key) >= 0,
       )
     );
   });
   if (deletesAPut) return "putAndOpenDelete";
-  const hasOddRange = has(message, ({ key, rangeEnd }) =>
+  const hasOddRange = someNested(message, ({ key, rangeEnd }) =>
     isOpenEnd(rangeEnd)
       ? name === "Watch"
       : lengthOf(rangeEnd) > 0 && compareKeys(rangeEnd, key) <= 0,
   );
   if (isRestricted && hasOddRange) return "permissions";
   if (isRestricted && name === "LeaseKeepAlive") return "leaseOwners";
-  const startsAtEmptyKey = has(
+  const startsAtEmptyKey = someNested(
     message,
     ({ key, rangeEnd }) => lengthOf(key) === 0 && lengthOf(rangeEnd) > 0,
   );

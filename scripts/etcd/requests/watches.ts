@@ -33,13 +33,13 @@ export async function compareWatch(
   await Promise.all(all.map((one) => one.until((text) => text.endsWith("}\n"))));
   // The header of a cancellation must not depend on how soon the next write arrives.
   if (startRevision <= revision) {
-    await Promise.all(sides.map((side) => settle(side.grpc, revision)));
+    await Promise.all(sides.map((side) => waitUntilSynced(side.grpc, revision)));
   }
   const last = await meanwhile();
   const cancel = comparison.encode(["Watch", { cancelRequest: { watchId } }], "grpc");
   await Promise.all(
     sides.map(async (side) => {
-      if (startRevision <= last) await settle(side.grpc, last);
+      if (startRevision <= last) await waitUntilSynced(side.grpc, last);
       const { text: seen } = side.grpc;
       const isCanceled = CANCELED.test(seen);
       // The gateway takes no further request, so it is read until it has sent as much as gRPC.
@@ -52,8 +52,10 @@ export async function compareWatch(
   );
   for (const one of all) one.cancel();
   for (const sent of [grpc, json]) {
-    const [theirs = "", ours = ""] = sides.map((side) => withLastProgress(side[sent.api].text));
-    comparison.check(sent, theirs, ours);
+    const [etcdReply = "", quorateReply = ""] = sides.map((side) =>
+      withLastProgress(side[sent.api].text),
+    );
+    comparison.check(sent, etcdReply, quorateReply);
   }
 }
 
@@ -91,12 +93,12 @@ export async function compareWatchStream(comparison: Comparison): Promise<void> 
 }
 
 /** Waits until the watch has all events. etcd ignores a progress request before that, so it is repeated. */
-async function settle(watch: RawCall, revision: number): Promise<void> {
+async function waitUntilSynced(watch: RawCall, revision: number): Promise<void> {
   const isSettled = (text: string): boolean =>
     CANCELED.test(text) || lastProgressIn(text).includes(`"revision":"${revision}"`);
   for (let polls = 0; polls < PROGRESS_POLLS_MAX && !isSettled(watch.text); polls++) {
     watch.send(PROGRESS_REQUEST);
-    if (await watch.reaches(isSettled, PROGRESS_POLL_MS)) return;
+    if (await watch.waitFor(isSettled, PROGRESS_POLL_MS)) return;
   }
 }
 

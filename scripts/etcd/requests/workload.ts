@@ -23,7 +23,7 @@ export class Workload {
   /** `isRestricted`: the clients' user is not root. */
   async run(count: number, isRestricted = false): Promise<void> {
     const draw = (): EtcdCall[] =>
-      this.calls.next().filter((call) => this.#comparison.admits(call, isRestricted));
+      this.calls.next().filter((call) => this.#comparison.isComparable(call, isRestricted));
     for (let at = 0; at < count; at++) {
       if (at % CALLS_PER_CHECK === 0) await this.#readAll();
       for (const call of draw()) {

@@ -5,7 +5,7 @@ import { Code, EtcdError } from "@quorate/wire/etcd";
 import { Fuzzer } from "../fuzzer.ts";
 import { bodyOf, goldenFrames } from "../recordings.ts";
 import type { Finding, Target } from "../target.ts";
-import { Broken, hold } from "../target.ts";
+import { PropertyViolation, assertProperty } from "../target.ts";
 import type { Decoder } from "../targets/frames.ts";
 import { etcdRequestTargets } from "../targets/etcd-requests.ts";
 import { framesTarget } from "../targets/frames.ts";
@@ -34,7 +34,7 @@ test("fuzz: finds a decoder that trusts a length prefix, with an input of a few 
     override push(chunk: Uint8Array, onBody: (body: Uint8Array) => void): void {
       if (chunk.length >= 4) {
         const announced = new DataView(chunk.buffer, chunk.byteOffset).getUint32(0);
-        // Room for all of it, before anybody has seen a byte of it.
+        // Allocates the whole announced size before any of the body has arrived.
         void new Uint8Array(announced % 2 ** 27);
       }
       super.push(chunk, onBody);
@@ -97,11 +97,11 @@ test("fuzz: finds an unexpected exception, a hang and a round-trip mismatch", as
       },
     ],
     [
-      /Broken: another after a trip/u,
+      /PropertyViolation: another after a trip/u,
       (input) => {
         const behaviour = sound.check(input);
         const isLarge = typeof behaviour === "string" && / .*L/u.test(behaviour);
-        hold(!isLarge, () => "another after a trip");
+        assertProperty(!isLarge, () => "another after a trip");
         return behaviour;
       },
     ],
@@ -135,5 +135,8 @@ test("fuzz: a regular expression that takes quadratic time is found", async () =
 test("fuzz: a target that refuses its own valid seed inputs is reported", async () => {
   const target = messagesTarget("messages", [Uint8Array.of(0x91, 0x7f)]);
   const { what } = await firstFinding(target);
-  assert.match(what, new RegExp(`${new Broken("").name}: a sound input is refused`, "u"));
+  assert.match(
+    what,
+    new RegExp(`${new PropertyViolation("").name}: a sound input is refused`, "u"),
+  );
 });

@@ -18,15 +18,15 @@ import {
 } from "../../../packages/node/src/raft/index.ts";
 import { MIB } from "../cost.ts";
 import { MESSAGE_PACK_MUTATIONS } from "../message-pack.ts";
-import { joined } from "../mutations.ts";
+import { concatBytes } from "../mutations.ts";
 import type { Recording } from "../recordings.ts";
 import { bodyOf, isRaftMessage } from "../recordings.ts";
 import type { Mutation, Target } from "../target.ts";
-import { Broken } from "../target.ts";
+import { PropertyViolation } from "../target.ts";
 
 /*
- * An input is a script for one server, n1 of three voters: operations of one byte each, and
- * messages: 0x10 + place of the sender in SENDERS, u16 length, body.
+ * An input is a script for one server, n1 of three voters. A step is either a one-byte operation or
+ * a message: 0x10 + the sender's index in SENDERS, u16 length, body.
  */
 const SENDERS: readonly NodeId[] = ["n1", "n2", "n3", "stranger"];
 const RECEIVE = 0x10;
@@ -36,21 +36,24 @@ const READ = 0x0a;
 const TRANSFER = 0x0b;
 const COMPACT = 0x0c;
 const PEER_DOWN = 0x0d;
-/** 1, 2, 4, … 128 of them. */
+/** An operation n up to this one runs 2^n ticks: 1, 2, 4, … 128. */
 const TICKS_MAX = 0x07;
 const STEPS_MAX = 200;
 
-/** One server that is told whatever decodes: it survives, keeps its invariants and its manners. */
+/**
+ * Feeds any decodable messages to one Raft core, which must not crash, violate its invariants or
+ * send an invalid message.
+ */
 export function coreTarget(recordings: readonly Recording[]): Target {
   return {
     name: "core",
-    seeds: [leading(), ...recordings.flatMap((recording) => scriptsOf(recording))],
+    seeds: [leaderScript(), ...recordings.flatMap((recording) => toScripts(recording))],
     mutations: [changeMessage, changeMessage, changeMessage, moveSteps, insertStep],
     cost: { baseMs: 1000, baseBytes: 32 * MIB },
-    partsOf: stepsOf,
+    partsOf: parseSteps,
     check: (input) => {
       const server = new ScriptedServer();
-      const steps = stepsOf(input).slice(0, STEPS_MAX);
+      const steps = parseSteps(input).slice(0, STEPS_MAX);
       for (const step of steps) {
         if (!server.run(step)) return `refused: it stops, as it must, as ${server.describe()}`;
       }
@@ -86,11 +89,14 @@ class ScriptedServer {
     this.#core = new RaftCore(config, recovered, { below: () => 0 }, codec);
   }
 
-  /** Whether it goes on. A leader that contradicts what is committed stops it: that is its duty. */
+  /**
+   * Runs one step, and returns whether the server continues. It must halt if a leader contradicts a
+   * committed entry.
+   */
   run(step: Uint8Array): boolean {
     const before = this.#core.view();
     try {
-      this.#do(step);
+      this.#applyStep(step);
       this.#drain();
     } catch (error) {
       if (error instanceof ContradictionError && this.#core.view().commitIndex > 0) return false;
@@ -103,10 +109,10 @@ class ScriptedServer {
 
   describe(): string {
     const view = this.#core.view();
-    return `${view.role} ${sizesOf(view)} ${[...this.#sent].toSorted().join(" ")}`;
+    return `${view.role} ${describeMagnitudes(view)} ${[...this.#sent].toSorted().join(" ")}`;
   }
 
-  #do(step: Uint8Array): void {
+  #applyStep(step: Uint8Array): void {
     const core = this.#core;
     const [operation = 0] = step;
     const sender = SENDERS[operation - RECEIVE];
@@ -141,7 +147,7 @@ class ScriptedServer {
   /** Does what a driver does with everything that the core asks for. */
   #drain(): void {
     for (let rounds = 0; this.#core.hasOutput(); rounds++) {
-      if (rounds > 1000) throw new Broken("it never has enough");
+      if (rounds > 1000) throw new PropertyViolation("it never has enough");
       const output = this.#core.takeOutput();
       for (const { message } of [...output.messages, ...output.messagesAfterPersist]) {
         this.#send(message);
@@ -152,7 +158,7 @@ class ScriptedServer {
     }
   }
 
-  /** Whatever it says can be heard. */
+  /** Checks that every message that the core sends can be encoded and decoded. */
   #send(message: RaftMessage): void {
     this.#sent.add(message.type);
     decodeBody(bodyOf(encodeFrame(message)));
@@ -171,7 +177,12 @@ class ScriptedServer {
   }
 }
 
-function sizesOf({ currentTerm, commitIndex, lastLogIndex, firstLogIndex }: RaftView): string {
+function describeMagnitudes({
+  currentTerm,
+  commitIndex,
+  lastLogIndex,
+  firstLogIndex,
+}: RaftView): string {
   return [currentTerm, commitIndex, lastLogIndex, firstLogIndex]
     .map((size) => (size < 3 ? size : size < 20 ? "few" : size < 2 ** 32 ? "many" : "huge"))
     .join(" ");
@@ -179,13 +190,16 @@ function sizesOf({ currentTerm, commitIndex, lastLogIndex, firstLogIndex }: Raft
 
 function receiveStep(from: number, body: Uint8Array): Uint8Array {
   const head = Uint8Array.of(RECEIVE + from, body.length >> 8, body.length & 0xff);
-  return joined([head, body]);
+  return concatBytes([head, body]);
 }
 
-/** What n1 was told, in several lengths, with time and disk in between. */
-function scriptsOf({ received }: Recording): Uint8Array[] {
+/**
+ * Scripts of several lengths that replay the messages that n1 received, with disk writes completing
+ * in between.
+ */
+function toScripts({ received }: Recording): Uint8Array[] {
   return [8, 25, 60].map((count) =>
-    joined(
+    concatBytes(
       received.slice(0, count).flatMap(({ from, frame }, at) => {
         const sender = Math.max(1, SENDERS.indexOf(from));
         const step = receiveStep(sender, bodyOf(frame));
@@ -196,10 +210,11 @@ function scriptsOf({ received }: Recording): Uint8Array[] {
 }
 
 /** n1 wins the election of term 1, and commits. */
-function leading(): Uint8Array {
-  const say = (message: RaftMessage): Uint8Array => receiveStep(1, bodyOf(encodeFrame(message)));
-  const stored = (matchIndex: number): Uint8Array =>
-    say({
+function leaderScript(): Uint8Array {
+  const fromPeer = (message: RaftMessage): Uint8Array =>
+    receiveStep(1, bodyOf(encodeFrame(message)));
+  const acknowledge = (matchIndex: number): Uint8Array =>
+    fromPeer({
       type: "AppendEntriesReply",
       term: 1,
       success: true,
@@ -210,21 +225,21 @@ function leading(): Uint8Array {
       round: 0,
     });
   const write = Uint8Array.of(PERSIST);
-  return joined([
+  return concatBytes([
     Uint8Array.of(0x03, 0x02),
-    say({ type: "PreVoteReply", term: 0, preVoteTerm: 1, voteGranted: true }),
+    fromPeer({ type: "PreVoteReply", term: 0, preVoteTerm: 1, voteGranted: true }),
     write,
-    say({ type: "RequestVoteReply", term: 1, voteGranted: true }),
+    fromPeer({ type: "RequestVoteReply", term: 1, voteGranted: true }),
     write,
-    stored(1),
+    acknowledge(1),
     Uint8Array.of(PROPOSE, READ, PERSIST),
-    stored(2),
+    acknowledge(2),
     Uint8Array.of(0x00, COMPACT, PERSIST),
   ]);
 }
 
-/** The operations of a script; what is cut off at its end is left out. */
-function stepsOf(input: Uint8Array): Uint8Array[] {
+/** Splits a script into steps. A truncated last step is dropped. */
+function parseSteps(input: Uint8Array): Uint8Array[] {
   const steps: Uint8Array[] = [];
   for (let at = 0; at < input.length;) {
     const operation = input[at] ?? 0;
@@ -238,33 +253,37 @@ function stepsOf(input: Uint8Array): Uint8Array[] {
   return steps;
 }
 
-const changeMessage: Mutation = (input, dice, other) => {
-  const steps = stepsOf(input);
+const changeMessage: Mutation = (input, random, other) => {
+  const steps = parseSteps(input);
   const messages = [...steps.entries()].filter(([, step]) => step.length > 3);
   if (messages.length === 0) return input;
-  const [at, step] = dice.pick(messages);
-  const theirs = stepsOf(other).filter(({ length }) => length > 3);
-  const body = dice.pick(MESSAGE_PACK_MUTATIONS)(
+  const [at, step] = random.pick(messages);
+  const otherSteps = parseSteps(other).filter(({ length }) => length > 3);
+  const body = random.pick(MESSAGE_PACK_MUTATIONS)(
     step.subarray(3),
-    dice,
-    theirs.length === 0 ? step.subarray(3) : dice.pick(theirs).subarray(3),
+    random,
+    otherSteps.length === 0 ? step.subarray(3) : random.pick(otherSteps).subarray(3),
   );
   if (body.length > 0xffff) return input;
-  const sender = dice.chance(0.9) ? (step[0] ?? RECEIVE) - RECEIVE : dice.below(SENDERS.length);
-  return joined(steps.with(at, receiveStep(sender, body)));
+  const sender = random.chance(0.9) ? (step[0] ?? RECEIVE) - RECEIVE : random.below(SENDERS.length);
+  return concatBytes(steps.with(at, receiveStep(sender, body)));
 };
 
-const moveSteps: Mutation = (input, dice, other) => {
-  const steps = stepsOf(input);
-  const theirs = stepsOf(other);
-  const from = dice.below(theirs.length + 1);
-  const piece = theirs.slice(from, from + 1 + dice.exponential(4));
-  steps.splice(dice.below(steps.length + 1), dice.chance(0.5) ? 0 : dice.exponential(3), ...piece);
-  return joined(steps);
+const moveSteps: Mutation = (input, random, other) => {
+  const steps = parseSteps(input);
+  const otherSteps = parseSteps(other);
+  const from = random.below(otherSteps.length + 1);
+  const piece = otherSteps.slice(from, from + 1 + random.exponential(4));
+  steps.splice(
+    random.below(steps.length + 1),
+    random.chance(0.5) ? 0 : random.exponential(3),
+    ...piece,
+  );
+  return concatBytes(steps);
 };
 
-const insertStep: Mutation = (input, dice) => {
-  const steps = stepsOf(input);
-  steps.splice(dice.below(steps.length + 1), 0, Uint8Array.of(dice.below(RECEIVE)));
-  return joined(steps);
+const insertStep: Mutation = (input, random) => {
+  const steps = parseSteps(input);
+  steps.splice(random.below(steps.length + 1), 0, Uint8Array.of(random.below(RECEIVE)));
+  return concatBytes(steps);
 };

@@ -5,10 +5,10 @@ import { pemBlocks } from "@quorate/wire/net";
 import * as pki from "@quorate/wire/pki";
 import { revocationList } from "@quorate/testkit/outside-ca";
 import { crlPeriod, RevocationList } from "../../../packages/node/src/security/revocation-list.ts";
-import { repeated } from "../amplifiers.ts";
+import { repeatToSize } from "../amplifiers.ts";
 import { BYTE_MUTATIONS } from "../mutations.ts";
 import type { Amplifier, Mutation, Target } from "../target.ts";
-import { gist, hold } from "../target.ts";
+import { normalizeMessage, assertProperty } from "../target.ts";
 import { textTarget } from "./texts.ts";
 
 /** OpenSSL takes up to a millisecond for a certificate or a key of a few hundred bytes. */
@@ -49,10 +49,13 @@ function checkCredentials(_text: string, input: Uint8Array): string {
     credentials = parseCredentials(input);
   } catch (error) {
     if (!(error instanceof RequestError)) throw error;
-    return refusal(error);
+    return describeRejection(error);
   }
   const again = parseCredentials(serializeCredentials(credentials));
-  hold(isDeepStrictEqual(again, credentials), () => "the credentials change in a round trip");
+  assertProperty(
+    isDeepStrictEqual(again, credentials),
+    () => "the credentials change in a round trip",
+  );
   return `ok ${Object.keys(credentials).join(" ")}`;
 }
 
@@ -62,16 +65,16 @@ function checkClusterKey(text: string): string {
     key = pki.parseClusterKey(text);
   } catch (error) {
     if (!(error instanceof pki.ClusterKeyError)) throw error;
-    return refusal(error);
+    return describeRejection(error);
   }
   const again = pki.parseClusterKey(pki.serializeClusterKey(key));
-  hold(isDeepStrictEqual(again, key), () => "the key changes in a round trip");
+  assertProperty(isDeepStrictEqual(again, key), () => "the key changes in a round trip");
   return `ok ${key.previous === null}`;
 }
 
-function refusal({ message }: Error): string {
-  hold(!/[\w+/]{40}/u.test(message), () => "an error quotes a part of the secret");
-  return `refused ${gist(message)}`;
+function describeRejection({ message }: Error): string {
+  assertProperty(!/[\w+/]{40}/u.test(message), () => "an error quotes a part of the secret");
+  return `refused ${normalizeMessage(message)}`;
 }
 
 function checkList(text: string, authority: X509Certificate): string {
@@ -83,7 +86,7 @@ function checkList(text: string, authority: X509Certificate): string {
 }
 
 /** Changes the decoded bytes of one PEM block. */
-function inBlock(
+function mutatePemBlock(
   input: Uint8Array,
   at: number,
   change: (der: Uint8Array) => Uint8Array,
@@ -96,14 +99,14 @@ function inBlock(
   return new Uint8Array(Buffer.from(parts.join("-----"), "latin1"));
 }
 
-const changeDer: Mutation = (input, dice) =>
-  inBlock(input, dice.below(60), (der) => dice.pick(BYTE_MUTATIONS)(der, dice, der));
+const changeDer: Mutation = (input, random) =>
+  mutatePemBlock(input, random.below(60), (der) => random.pick(BYTE_MUTATIONS)(der, random, der));
 
 /** A list of lists of empty sequences. */
-const repeatDer: Amplifier = (input, dice, bytes) =>
-  inBlock(input, dice.below(60), () => {
-    let der = repeated(Uint8Array.of(0x30, 0), bytes / 2);
-    for (let depth = dice.between(1, 3); depth > 0; depth--) {
+const repeatDer: Amplifier = (input, random, bytes) =>
+  mutatePemBlock(input, random.below(60), () => {
+    let der = repeatToSize(Uint8Array.of(0x30, 0), bytes / 2);
+    for (let depth = random.between(1, 3); depth > 0; depth--) {
       const head = Buffer.of(0x30, 0x83, 0, 0, 0);
       head.writeUIntBE(der.length, 2, 3);
       der = Buffer.concat([head, der]);

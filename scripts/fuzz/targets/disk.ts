@@ -26,9 +26,9 @@ import {
 import { SnapshotDisk } from "../../../packages/node/src/storage/snapshot/snapshot-disk.ts";
 import { FileSnapshotStore } from "../../../packages/node/src/storage/snapshot/snapshot-store.ts";
 import { writeSnapshot } from "../../../packages/node/test/contracts/snapshot-store.ts";
-import { joined } from "../mutations.ts";
+import { concatBytes } from "../mutations.ts";
 import type { Mutation, Target } from "../target.ts";
-import { hold } from "../target.ts";
+import { assertProperty } from "../target.ts";
 
 const ENTRIES = 12;
 const POINT: SnapshotPoint = {
@@ -41,10 +41,10 @@ const CONTENT = new Uint8Array(500).map((_, at) => at % 251);
 const NUMBERS = [0, 1, 2, 5, 6, 9, 12, 13, 2 ** 31, 2 ** 32, Number.MAX_SAFE_INTEGER] as const;
 
 /**
- * What a hand or a bad disk does behind SQLite's back; `?` is a number. No row is taken from the
- * end of the log that was not committed: that is what a log without it would be.
+ * Corruptions that a manual edit or a bad disk could cause; `?` is a number. None deletes
+ * uncommitted rows from the end of the log, because the result would be a valid shorter log.
  */
-const CHANGES = [
+const SQL_CORRUPTIONS = [
   "UPDATE log SET term = ? WHERE idx = 8",
   "UPDATE log SET checksum = ? WHERE idx = 9",
   "UPDATE OR REPLACE log SET idx = ? WHERE idx = 12",
@@ -72,15 +72,18 @@ const CHANGES = [
 ] as const;
 
 /*
- * An input is a list of damages: u8 kind, u32 place, u8 length, bytes. Kinds: 0 bytes of the
- * database, 1 its end, 2 bytes of the write-ahead log, 3 its end, 4 a change by SQL, 5 bytes of
- * the snapshot file, 6 its end, 7 a file that is being received.
+ * An input is a list of corruptions: u8 kind, u32 position, u8 length, bytes. Kinds: 0 overwrites
+ * the database, 1 truncates it, 2 overwrites the write-ahead log, 3 truncates it, 4 runs an SQL
+ * statement, 5 overwrites the snapshot file, 6 truncates it, 7 adds a partly received snapshot.
  */
 const KINDS = 8;
-const DAMAGE_HEAD_BYTES = 6;
-const DAMAGES_MAX = 12;
+const CORRUPTION_HEAD_BYTES = 6;
+const CORRUPTIONS_MAX = 12;
 
-/** A damaged data directory is opened with what is sound of it, and says so, or is refused. */
+/**
+ * A corrupted data directory must either be rejected, or open with its intact data and report the
+ * loss.
+ */
 export async function storageTarget(): Promise<Target> {
   const root = fs.mkdtempSync(join(tmpdir(), "quorate-fuzz-"));
   const [closed, crashed] = await makeImages(root);
@@ -88,13 +91,13 @@ export async function storageTarget(): Promise<Target> {
   return {
     name: "storage",
     seeds: [new Uint8Array(0), Uint8Array.of(0, 0, 0, 0, 0, 0)],
-    mutations: [addDamage, addDamage, addDamage],
+    mutations: [addCorruption, addCorruption, addCorruption],
     cost: { baseMs: 2000 },
     check: async (input) => {
       const isCrashed = input.length % 2 === 1;
       fs.rmSync(directory, { recursive: true, force: true });
       fs.cpSync(isCrashed ? crashed : closed, directory, { recursive: true });
-      const kinds = damagesOf(input).map((damage) => apply(directory, damage));
+      const kinds = parseCorruptions(input).map((corruption) => apply(directory, corruption));
       let opened: SqliteStorage;
       try {
         opened = await openStorage({ directory, onFailure: fail });
@@ -119,23 +122,29 @@ function fail(error: Error): never {
   throw error;
 }
 
-/** Nothing is recovered that was not written; what is missing is told. */
+/** Checks that every recovered entry was written, and that any loss is reported. */
 function checkRecovered({ recovered, warning }: SqliteStorage, kinds: readonly number[]): string {
   const { entries, beforeFirst, voteFloor } = recovered;
   for (const [offset, entry] of entries.entries()) {
     const index = beforeFirst.index + 1 + offset;
     const isWritten = Buffer.compare(entry.data, entryAt(index).data) === 0;
-    hold(entry.index === index && isWritten, () => `recovers entry ${index} as ${entry.index}`);
-    hold(
+    assertProperty(
+      entry.index === index && isWritten,
+      () => `recovers entry ${index} as ${entry.index}`,
+    );
+    assertProperty(
       entry.term === 2 || index > ENTRIES,
       () => `recovers entry ${index} of term ${entry.term}`,
     );
   }
   const last = entries.at(-1)?.index ?? beforeFirst.index;
-  // A crash may take what was not synced with it: the write-ahead log may end anywhere.
-  const isLossTold = warning !== null || voteFloor !== null;
+  // A crash may lose unsynced writes, so the write-ahead log may end anywhere.
+  const isLossReported = warning !== null || voteFloor !== null;
   const mayLose = kinds.some((kind) => kind === 2 || kind === 3);
-  hold(last >= ENTRIES || isLossTold || mayLose, () => `loses entries after ${last} in silence`);
+  assertProperty(
+    last >= ENTRIES || isLossReported || mayLose,
+    () => `loses entries after ${last} in silence`,
+  );
   return `${last} ${voteFloor === null} ${warning?.replaceAll(/\d+/gu, "#").slice(0, 60)}`;
 }
 
@@ -143,7 +152,7 @@ function entryAt(index: number): LogEntry {
   return { index, term: 2, kind: "command", data: Buffer.from(`entry ${index} of term 2`) };
 }
 
-/** A directory that was closed in order, and one whose process was killed. */
+/** Creates two data directories: one that was closed cleanly, and one as a killed process leaves it. */
 async function makeImages(root: string): Promise<[closed: string, crashed: string]> {
   const [closed, crashed] = [join(root, "closed"), join(root, "crashed")];
   bootstrapDirectory({
@@ -162,7 +171,8 @@ async function makeImages(root: string): Promise<[closed: string, crashed: strin
   await writeSnapshot(storage.snapshots, POINT.lastIncludedIndex, 2, [CONTENT]);
   const snapshot = { point: POINT, beforeFirst: { index: 3, term: 2 }, keepsLog: true };
   await persist({ sequence: 2, hardState: null, entries: [], snapshot });
-  // By another process: closing the file in this one would end the lock on it.
+  // Another process copies the files, because closing the database file in this one would release
+  // its lock.
   fs.mkdirSync(crashed);
   const names = ["raft.db", "raft.db-wal", "snapshots"].map((name) => join(closed, name));
   execFileSync("cp", ["-r", ...names, crashed]);
@@ -170,57 +180,60 @@ async function makeImages(root: string): Promise<[closed: string, crashed: strin
   return [closed, crashed];
 }
 
-interface Damage {
+interface Corruption {
   readonly kind: number;
-  readonly place: number;
+  readonly position: number;
   readonly bytes: Uint8Array;
 }
 
-function damagesOf(input: Uint8Array): Damage[] {
+function parseCorruptions(input: Uint8Array): Corruption[] {
   const view = new DataView(input.buffer, input.byteOffset, input.byteLength);
-  const damages: Damage[] = [];
-  for (let at = 0; at + DAMAGE_HEAD_BYTES <= input.length && damages.length < DAMAGES_MAX;) {
-    const end = at + DAMAGE_HEAD_BYTES + view.getUint8(at + 5);
-    const bytes = input.subarray(at + DAMAGE_HEAD_BYTES, end);
-    damages.push({ kind: view.getUint8(at) % KINDS, place: view.getUint32(at + 1), bytes });
+  const corruptions: Corruption[] = [];
+  for (
+    let at = 0;
+    at + CORRUPTION_HEAD_BYTES <= input.length && corruptions.length < CORRUPTIONS_MAX;
+  ) {
+    const end = at + CORRUPTION_HEAD_BYTES + view.getUint8(at + 5);
+    const bytes = input.subarray(at + CORRUPTION_HEAD_BYTES, end);
+    corruptions.push({ kind: view.getUint8(at) % KINDS, position: view.getUint32(at + 1), bytes });
     at = end;
   }
-  return damages;
+  return corruptions;
 }
 
-/** Does it; tells its kind. */
-function apply(directory: string, { kind, place, bytes }: Damage): number {
+/** Applies the corruption and returns its kind. */
+function apply(directory: string, { kind, position, bytes }: Corruption): number {
   const database = join(directory, "raft.db");
   const snapshot = join(directory, "snapshots", "5-2.snap");
-  if (kind === 0) overwrite(database, place, bytes);
-  else if (kind === 1) cutEnd(database, place);
-  else if (kind === 2) overwrite(`${database}-wal`, place, bytes);
-  else if (kind === 3) cutEnd(`${database}-wal`, place);
-  else if (kind === 4) change(database, place, bytes);
-  else if (kind === 5) overwrite(snapshot, place, bytes);
-  else if (kind === 6) cutEnd(snapshot, place);
-  else fs.writeFileSync(join(directory, "snapshots", `9-2.${place}.part`), bytes);
+  if (kind === 0) overwrite(database, position, bytes);
+  else if (kind === 1) truncateFile(database, position);
+  else if (kind === 2) overwrite(`${database}-wal`, position, bytes);
+  else if (kind === 3) truncateFile(`${database}-wal`, position);
+  else if (kind === 4) corruptWithSql(database, position, bytes);
+  else if (kind === 5) overwrite(snapshot, position, bytes);
+  else if (kind === 6) truncateFile(snapshot, position);
+  else fs.writeFileSync(join(directory, "snapshots", `9-2.${position}.part`), bytes);
   return kind;
 }
 
-function overwrite(path: string, place: number, bytes: Uint8Array): void {
+function overwrite(path: string, position: number, bytes: Uint8Array): void {
   if (!fs.existsSync(path)) return;
   const { size } = fs.statSync(path);
   const descriptor = fs.openSync(path, "r+");
-  const at = size === 0 ? 0 : place % size;
+  const at = size === 0 ? 0 : position % size;
   fs.writeSync(descriptor, bytes.subarray(0, size - at), 0, undefined, at);
   fs.closeSync(descriptor);
 }
 
-/** Mostly a little, at times everything. */
-function cutEnd(path: string, place: number): void {
+/** Usually removes a little from the end, and sometimes up to the whole file. */
+function truncateFile(path: string, position: number): void {
   if (!fs.existsSync(path)) return;
   const { size } = fs.statSync(path);
-  fs.truncateSync(path, Math.max(0, size - (place % (place % 7 === 0 ? size + 1 : 5000))));
+  fs.truncateSync(path, Math.max(0, size - (position % (position % 7 === 0 ? size + 1 : 5000))));
 }
 
-function change(path: string, place: number, bytes: Uint8Array): void {
-  const sql = CHANGES[place % CHANGES.length] ?? "";
+function corruptWithSql(path: string, position: number, bytes: Uint8Array): void {
+  const sql = SQL_CORRUPTIONS[position % SQL_CORRUPTIONS.length] ?? "";
   const number = NUMBERS[(bytes[0] ?? 0) % NUMBERS.length] ?? 0;
   let database;
   try {
@@ -228,33 +241,37 @@ function change(path: string, place: number, bytes: Uint8Array): void {
     database.exec("PRAGMA ignore_check_constraints = ON");
     database.prepare(sql).run(...(sql.includes("?") ? [number] : []));
   } catch {
-    // It is too damaged for that already, or its types forbid it.
+    // The database is already too corrupt, or its column types reject the value.
   } finally {
     database?.close();
   }
 }
 
-const addDamage: Mutation = (input, dice) => {
-  const length = dice.chance(0.5) ? dice.between(1, 4) : dice.below(64);
-  const head = new Uint8Array(DAMAGE_HEAD_BYTES);
+const addCorruption: Mutation = (input, random) => {
+  const length = random.chance(0.5) ? random.between(1, 4) : random.below(64);
+  const head = new Uint8Array(CORRUPTION_HEAD_BYTES);
   const view = new DataView(head.buffer);
-  view.setUint8(0, dice.pick([0, 0, 0, 1, 2, 2, 3, 4, 4, 4, 5, 6, 7]));
-  view.setUint32(1, dice.below(2 ** 32));
+  view.setUint8(0, random.pick([0, 0, 0, 1, 2, 2, 3, 4, 4, 4, 5, 6, 7]));
+  view.setUint32(1, random.below(2 ** 32));
   view.setUint8(5, length);
-  const bytes = Uint8Array.from({ length }, () => dice.below(256));
-  const odd = dice.chance(0.5) ? new Uint8Array(1) : new Uint8Array(0);
-  return joined([input.subarray(0, input.length - (input.length % 2)), head, bytes, odd]);
+  const bytes = Uint8Array.from({ length }, () => random.below(256));
+  const odd = random.chance(0.5) ? new Uint8Array(1) : new Uint8Array(0);
+  return concatBytes([input.subarray(0, input.length - (input.length % 2)), head, bytes, odd]);
 };
 
-/** Snapshot files as a start finds them, whole ones and parts. */
+/** Complete and partial snapshot files, as a node finds them at startup. */
 export function snapshotFilesTarget(): Target {
   const folder = fs.mkdtempSync(join(tmpdir(), "quorate-fuzz-"));
-  const name = { lastIncludedIndex: 5, lastIncludedTerm: 2, snapshotId: idOf(CONTENT) };
-  const sound = joined([encodeHeader({ name, totalBytes: CONTENT.length }), CONTENT]);
+  const name = {
+    lastIncludedIndex: 5,
+    lastIncludedTerm: 2,
+    snapshotId: computeSnapshotId(CONTENT),
+  };
+  const valid = concatBytes([encodeHeader({ name, totalBytes: CONTENT.length }), CONTENT]);
   return {
     name: "snapshot-files",
-    seeds: [sound],
-    mutations: [mendHeader, mendHeader],
+    seeds: [valid],
+    mutations: [fixHeaderChecksum, fixHeaderChecksum],
     cost: { baseMs: 500 },
     check: async (input) => {
       fs.writeFileSync(join(folder, "5-2.snap"), input);
@@ -265,11 +282,11 @@ export function snapshotFilesTarget(): Target {
         const read = await readAll(current?.handle ?? null);
         await part?.handle?.close();
         const isSame = Buffer.compare(read.subarray(HEADER_BYTES), CONTENT) === 0;
-        hold(isSame, () => "takes another content for the snapshot's");
+        assertProperty(isSame, () => "takes another content for the snapshot's");
         return "ok";
       } catch (error) {
         if (!(error instanceof StorageError)) throw error;
-        return `refused ${error.code} ${await findPart(folder, input)}`;
+        return `refused ${error.code} ${await checkPartialSnapshot(folder, input)}`;
       }
     },
     close: () => {
@@ -279,10 +296,17 @@ export function snapshotFilesTarget(): Target {
   };
 }
 
-/** A snapshot that is received in pieces: sound if it is what was named, else gone. */
+/**
+ * A snapshot that is received in chunks must be accepted if it matches its id, and deleted
+ * otherwise.
+ */
 export function snapshotPiecesTarget(): Target {
   const folder = fs.mkdtempSync(join(tmpdir(), "quorate-fuzz-"));
-  const name = { lastIncludedIndex: 5, lastIncludedTerm: 2, snapshotId: idOf(CONTENT) };
+  const name = {
+    lastIncludedIndex: 5,
+    lastIncludedTerm: 2,
+    snapshotId: computeSnapshotId(CONTENT),
+  };
   return {
     name: "snapshot-pieces",
     seeds: [CONTENT],
@@ -292,19 +316,22 @@ export function snapshotPiecesTarget(): Target {
       const disk = new SnapshotDisk(folder, fail);
       const store = new FileSnapshotStore(disk, { current: null, part: null });
       const receiver = store.receive(name, CONTENT.length);
-      const dice = new SeededRandom(`pieces of ${crc32(input)}`);
+      const random = new SeededRandom(`pieces of ${crc32(input)}`);
       for (let at = 0; at < input.length;) {
-        const piece = input.slice(at, at + 1 + dice.exponential(120));
+        const piece = input.slice(at, at + 1 + random.exponential(120));
         at += piece.length;
         await new Promise<void>((done) => receiver.write(piece, done));
       }
-      const isSound = await new Promise<boolean>((done) => receiver.finish(done));
+      const isAccepted = await new Promise<boolean>((done) => receiver.finish(done));
       await store.close();
       const isSame = Buffer.compare(input, CONTENT) === 0;
-      hold(isSound === isSame, () => `${input.length} bytes are ${isSound ? "sound" : "refused"}`);
+      assertProperty(
+        isAccepted === isSame,
+        () => `${input.length} bytes are ${isAccepted ? "sound" : "refused"}`,
+      );
       const files = fs.readdirSync(folder);
       for (const file of files) fs.rmSync(join(folder, file));
-      hold(files.length === (isSame ? 1 : 0), () => `leaves ${files.length} files`);
+      assertProperty(files.length === (isSame ? 1 : 0), () => `leaves ${files.length} files`);
       return isSame ? "ok" : `refused ${Math.sign(input.length - CONTENT.length)}`;
     },
     close: () => {
@@ -314,22 +341,22 @@ export function snapshotPiecesTarget(): Target {
   };
 }
 
-function idOf(content: Uint8Array): string {
+function computeSnapshotId(content: Uint8Array): string {
   const hash = new ContentHash();
   hash.add(content);
   return hash.snapshotId();
 }
 
-/** Without a snapshot that the log begins with: what can be resumed. */
-async function findPart(folder: string, input: Uint8Array): Promise<string> {
+/** Checks the partial snapshot that a node without a current snapshot would resume. */
+async function checkPartialSnapshot(folder: string, input: Uint8Array): Promise<string> {
   fs.writeFileSync(join(folder, "9-2.0.part"), input);
   const nothing = { ...POINT, lastIncludedIndex: 0, lastIncludedTerm: 0 };
   const { part } = await findSnapshots(folder, nothing, null);
   if (part === null) return "no part";
   await part.handle?.close();
   const { storedBytes, totalBytes } = part;
-  hold(storedBytes >= 0 && storedBytes <= totalBytes, () => `resumes at ${storedBytes}`);
-  hold(Number.isSafeInteger(totalBytes), () => `resumes a part of ${totalBytes} bytes`);
+  assertProperty(storedBytes >= 0 && storedBytes <= totalBytes, () => `resumes at ${storedBytes}`);
+  assertProperty(Number.isSafeInteger(totalBytes), () => `resumes a part of ${totalBytes} bytes`);
   return "a part";
 }
 
@@ -343,7 +370,7 @@ async function readAll(handle: fs.promises.FileHandle | null): Promise<Uint8Arra
 }
 
 /** Makes the header's checksum right again. */
-const mendHeader: Mutation = (input) => {
+const fixHeaderChecksum: Mutation = (input) => {
   if (input.length < HEADER_BYTES) return input;
   const bytes = input.slice();
   new DataView(bytes.buffer).setUint32(12, crc32(bytes.subarray(16, HEADER_BYTES)));

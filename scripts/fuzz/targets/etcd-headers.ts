@@ -5,10 +5,10 @@ import { createClusterKey, issueNodeCertificate } from "@quorate/wire/pki";
 import { signToken } from "../../../packages/node/src/api/etcd/tokens/token-format.ts";
 import { Tokens } from "../../../packages/node/src/api/etcd/tokens/tokens.ts";
 import { AuthorityFilter } from "../../../packages/node/src/api/etcd/transport/encoding/authority-filter.ts";
-import { metadataOf } from "../../../packages/node/src/api/etcd/transport/encoding/metadata.ts";
-import { BYTE_MUTATIONS, joined } from "../mutations.ts";
+import { parseMetadata } from "../../../packages/node/src/api/etcd/transport/encoding/metadata.ts";
+import { BYTE_MUTATIONS, concatBytes } from "../mutations.ts";
 import type { Mutation, Target } from "../target.ts";
-import { hold } from "../target.ts";
+import { assertProperty } from "../target.ts";
 
 const latin1 = (bytes: Uint8Array): string => Buffer.from(bytes).toString("latin1");
 const bytesOf = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, "latin1"));
@@ -26,16 +26,19 @@ export function metadataTarget(): Target {
     check: (input) => {
       const lines = latin1(input).split("\n", 100);
       const headers = Object.fromEntries(lines.map((line) => line.split("=", 2))) as object;
-      const { token, requiresLeader, timeoutMs } = metadataOf({ ...headers });
+      const { token, requiresLeader, timeoutMs } = parseMetadata({ ...headers });
       const isValid = timeoutMs === null || (Number.isFinite(timeoutMs) && timeoutMs >= 0);
-      hold(isValid, () => `a timeout of ${timeoutMs ?? 0} ms`);
+      assertProperty(isValid, () => `a timeout of ${timeoutMs ?? 0} ms`);
       return `ok ${token === null} ${requiresLeader} ${timeoutMs === null}`;
     },
   };
 }
 
 function http2Frame(type: number, flags: number, body: Uint8Array = Buffer.of()): Uint8Array {
-  return joined([Buffer.of(0, 0, body.length, type, flags, 0, 0, 0, type === 1 ? 1 : 0), body]);
+  return concatBytes([
+    Buffer.of(0, 0, body.length, type, flags, 0, 0, 0, type === 1 ? 1 : 0),
+    body,
+  ]);
 }
 
 /** The frames of an HTTP/2 connection, from its preface. */
@@ -43,7 +46,7 @@ export function firstRequestTarget(): Target {
   const literal = (field: number, text: string): Uint8Array =>
     Uint8Array.of(field, text.length, ...bytesOf(text));
   const fields = [literal(0x45, "/etcdserverpb.KV/Range"), literal(0x41, "http://127.0.0.1:2379")];
-  const request = http2Frame(1, 5, joined([Uint8Array.of(0x83, 0x86), ...fields]));
+  const request = http2Frame(1, 5, concatBytes([Uint8Array.of(0x83, 0x86), ...fields]));
   const preface = bytesOf("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
   const [settings, ack] = [http2Frame(4, 0), http2Frame(4, 1)];
   const windowUpdate = http2Frame(8, 0, Uint8Array.of(0, 1, 0, 0));
@@ -53,21 +56,24 @@ export function firstRequestTarget(): Target {
       [preface, settings, ack, request],
       [preface, settings, windowUpdate, request, ack, request],
       [preface, http2Frame(4, 0, new Uint8Array(6)), request],
-    ].map((parts) => joined(parts)),
+    ].map((parts) => concatBytes(parts)),
     mutations: [],
     check: (input) => {
-      const dice = new SeededRandom(`chunks of ${crc32(input)}`);
-      const whole = repaired(input, () => input.length);
-      const split = repaired(input, () => 1 + dice.exponential(8));
-      hold([0, 9].includes(input.length - whole.length), () => "the repair changes a length");
-      hold(Buffer.compare(whole, split) === 0, () => "the result depends on the chunks");
+      const random = new SeededRandom(`chunks of ${crc32(input)}`);
+      const whole = applyFilter(input, () => input.length);
+      const split = applyFilter(input, () => 1 + random.exponential(8));
+      assertProperty(
+        [0, 9].includes(input.length - whole.length),
+        () => "the repair changes a length",
+      );
+      assertProperty(Buffer.compare(whole, split) === 0, () => "the result depends on the chunks");
       return `ok ${input.length - whole.length}`;
     },
   };
 }
 
-/** What node:http2 would get to read. */
-function repaired(input: Uint8Array, size: () => number): Uint8Array {
+/** Passes the input through the filter, and returns the bytes that node:http2 would read. */
+function applyFilter(input: Uint8Array, size: () => number): Uint8Array {
   const filter = new AuthorityFilter();
   filter.isAckDue = true;
   const bytes = Buffer.from(input);
@@ -75,7 +81,7 @@ function repaired(input: Uint8Array, size: () => number): Uint8Array {
   for (let at = 0; at < bytes.length;) {
     const chunk = bytes.subarray(at, at + size());
     at += chunk.length;
-    passed.push(filter.take(chunk));
+    passed.push(filter.process(chunk));
   }
   return Buffer.concat([...passed, filter.rest()]);
 }
@@ -103,18 +109,21 @@ export async function tokensTarget(): Promise<Target> {
       }).principalOf(token);
       if (principal === null) return "refused";
       const signed = { kind: "user", name: "alice", credential: { kind: "password", version: 7 } };
-      hold(JSON.stringify(principal) === JSON.stringify(signed), () => "a forged token is valid");
+      assertProperty(
+        JSON.stringify(principal) === JSON.stringify(signed),
+        () => "a forged token is valid",
+      );
       return "ok";
     },
   };
 }
 
 /** Changes the decoded bytes of the claims, the signature or a certificate. */
-const changeTokenPart: Mutation = (input, dice) => {
+const changeTokenPart: Mutation = (input, random) => {
   const [token = "", ...ca] = latin1(input).split("\n");
   const parts = token.split(".");
-  const at = dice.below(parts.length);
+  const at = random.below(parts.length);
   const part = new Uint8Array(Buffer.from(parts[at] ?? "", "base64url"));
-  parts[at] = Buffer.from(dice.pick(BYTE_MUTATIONS)(part, dice, part)).toString("base64url");
+  parts[at] = Buffer.from(random.pick(BYTE_MUTATIONS)(part, random, part)).toString("base64url");
   return bytesOf([parts.join("."), ...ca].join("\n"));
 };

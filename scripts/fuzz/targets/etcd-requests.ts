@@ -14,10 +14,10 @@ import {
 } from "../../../packages/node/src/api/etcd/transport/encoding/message-scan.ts";
 import { JSON_AMPLIFIERS } from "../amplifiers.ts";
 import { MIB } from "../cost.ts";
-import { joined } from "../mutations.ts";
+import { concatBytes } from "../mutations.ts";
 import { PROTOBUF_AMPLIFIERS, PROTOBUF_MUTATIONS } from "../protobuf.ts";
 import type { Amplifier, Mutation, Target } from "../target.ts";
-import { gist, hold } from "../target.ts";
+import { normalizeMessage, assertProperty } from "../target.ts";
 import { JSON_MUTATIONS } from "../text-mutations.ts";
 import type { AnyMethod } from "./etcd-samples.ts";
 import { ALL_METHODS, sampleRequests } from "./etcd-samples.ts";
@@ -37,18 +37,21 @@ const decodeRequest: Decode = ({ request }, message) => {
     throw malformed("the decoder has refused it", cause);
   }
   // If the two parsers read a message differently, the count would bound nothing.
-  const found = messagesWithin(request, decoded);
-  hold(found <= counted, () => `${counted} fields were counted, but ${found} messages decoded`);
+  const found = countNestedMessages(request, decoded);
+  assertProperty(
+    found <= counted,
+    () => `${counted} fields were counted, but ${found} messages decoded`,
+  );
   return decoded;
 };
 
-function messagesWithin(type: Message<unknown>, decoded: object): number {
+function countNestedMessages(type: Message<unknown>, decoded: object): number {
   let count = 0;
   for (const { name, type: inner, isRepeated } of type.fields) {
     const value = (decoded as Record<string, object | null>)[name] ?? null;
     if (value === null || !(inner instanceof Message)) continue;
     for (const one of isRepeated ? (value as object[]) : [value]) {
-      count += 1 + messagesWithin(inner, one);
+      count += 1 + countNestedMessages(inner, one);
     }
   }
   return count;
@@ -68,10 +71,11 @@ export function etcdRequestTargets(decode: Decode = decodeRequest): Target[] {
   const protobuf: Target = {
     name: "etcd-protobuf",
     seeds: messages,
-    mutations: PROTOBUF_MUTATIONS.map(afterMethod),
-    amplifiers: PROTOBUF_AMPLIFIERS.map(afterMethod),
+    mutations: PROTOBUF_MUTATIONS.map(keepingMethodByte),
+    amplifiers: PROTOBUF_AMPLIFIERS.map(keepingMethodByte),
     cost: { baseBytes: 32 * MIB, bytesPerByte: 16 },
-    check: (input) => behaviourOf(input, (method, body) => checkMessage(method, body, decode)),
+    check: (input) =>
+      classifyBehaviour(input, (method, body) => checkMessage(method, body, decode)),
   };
   const grpc: Target = {
     name: "etcd-grpc",
@@ -79,8 +83,8 @@ export function etcdRequestTargets(decode: Decode = decodeRequest): Target[] {
       ...frames,
       ...messages.map((input) => withMethod(input[0], gzipped(input.subarray(1)))),
     ],
-    mutations: PROTOBUF_MUTATIONS.map(inFrame).map(afterMethod),
-    amplifiers: PROTOBUF_AMPLIFIERS.map(inGzip).map(afterMethod),
+    mutations: PROTOBUF_MUTATIONS.map(inFrame).map(keepingMethodByte),
+    amplifiers: PROTOBUF_AMPLIFIERS.map(inGzip).map(keepingMethodByte),
     // A small input may be decompressed to the largest message, and each input is read twice.
     cost: { baseMs: 500, baseBytes: 80 * MIB, bytesPerByte: 64 },
     check: (input) => checkStream(input, () => new GrpcFraming("gzip"), decode),
@@ -88,8 +92,8 @@ export function etcdRequestTargets(decode: Decode = decodeRequest): Target[] {
   const json: Target = {
     name: "etcd-json",
     seeds: texts,
-    mutations: JSON_MUTATIONS.map(afterMethod),
-    amplifiers: JSON_AMPLIFIERS.map(afterMethod),
+    mutations: JSON_MUTATIONS.map(keepingMethodByte),
+    amplifiers: JSON_AMPLIFIERS.map(keepingMethodByte),
     cost: { baseMs: 500, baseBytes: 64 * MIB, bytesPerByte: 64 },
     check: (input) =>
       checkStream(
@@ -101,7 +105,7 @@ export function etcdRequestTargets(decode: Decode = decodeRequest): Target[] {
   return [protobuf, grpc, json];
 }
 
-function behaviourOf(
+function classifyBehaviour(
   input: Uint8Array,
   check: (method: AnyMethod, body: Uint8Array) => string,
 ): string {
@@ -110,7 +114,7 @@ function behaviourOf(
     return `ok ${method.path} ${check(method, input.subarray(1))}`;
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
-    return `refused ${error.code} ${gist(error.message)}`;
+    return `refused ${error.code} ${normalizeMessage(error.message)}`;
   }
 }
 
@@ -119,30 +123,30 @@ function checkMessage(method: AnyMethod, body: Uint8Array, decode: Decode): stri
   // Encoding and comparing cost far more than decoding, and would hide its cost.
   if (body.length > 2048) return "large";
   const again = decode(method, method.request.frame(request).subarray(GRPC_PREFIX_BYTES));
-  hold(isDeepStrictEqual(again, request), () => `${method.path} changes in a round trip`);
+  assertProperty(isDeepStrictEqual(again, request), () => `${method.path} changes in a round trip`);
   return String(Math.ceil(Math.log2(1 + body.length)));
 }
 
 /** The result must not depend on how the body is split into chunks. */
 function checkStream(
   input: Uint8Array,
-  framingOf: (method: AnyMethod) => Framing,
+  createFraming: (method: AnyMethod) => Framing,
   decode: Decode,
 ): string {
-  const dice = new SeededRandom(`chunks of ${crc32(input)}`);
+  const random = new SeededRandom(`chunks of ${crc32(input)}`);
   const read = (size: () => number): string =>
-    behaviourOf(input, (method, body) => {
-      const messages = messagesIn(body, framingOf(method), size);
+    classifyBehaviour(input, (method, body) => {
+      const messages = readMessages(body, createFraming(method), size);
       for (const message of messages) decode(method, message);
       return `${messages.length} ${messages.reduce((sum, message) => crc32(message, sum), 0)}`;
     });
   const whole = read(() => input.length);
-  const split = read(() => 1 + dice.exponential(1 + input.length / 32));
-  hold(whole === split, () => `in one chunk: ${whole}; in several: ${split}`);
+  const split = read(() => 1 + random.exponential(1 + input.length / 32));
+  assertProperty(whole === split, () => `in one chunk: ${whole}; in several: ${split}`);
   return whole.startsWith("ok") ? whole.replace(/ \d+$/u, "") : whole;
 }
 
-function messagesIn(body: Uint8Array, framing: Framing, size: () => number): Buffer[] {
+function readMessages(body: Uint8Array, framing: Framing, size: () => number): Buffer[] {
   const messages: Buffer[] = [];
   for (let at = 0; messages.length < MESSAGES_MAX;) {
     framing.expectedBytes();
@@ -152,7 +156,10 @@ function messagesIn(body: Uint8Array, framing: Framing, size: () => number): Buf
       message.catch(() => undefined);
       break;
     } else if (message !== null) {
-      hold(message.length <= MESSAGE_MAX_BYTES, () => `a message has ${message.length} bytes`);
+      assertProperty(
+        message.length <= MESSAGE_MAX_BYTES,
+        () => `a message has ${message.length} bytes`,
+      );
       messages.push(message);
     } else if (at < body.length) {
       framing.retain();
@@ -165,34 +172,34 @@ function messagesIn(body: Uint8Array, framing: Framing, size: () => number): Buf
 }
 
 function withMethod(method: number | undefined, body: Uint8Array): Uint8Array {
-  return joined([Uint8Array.of(method ?? 0), body]);
+  return concatBytes([Uint8Array.of(method ?? 0), body]);
 }
 
-function afterMethod<Rest>(
-  change: (body: Uint8Array, dice: SeededRandom, rest: Rest) => Uint8Array,
+function keepingMethodByte<Rest>(
+  change: (body: Uint8Array, random: SeededRandom, rest: Rest) => Uint8Array,
 ): typeof change {
-  return (input, dice, rest) => {
+  return (input, random, rest) => {
     const other = rest instanceof Uint8Array ? (rest.subarray(1) as Rest) : rest;
-    return withMethod(input[0], change(input.subarray(1), dice, other));
+    return withMethod(input[0], change(input.subarray(1), random, other));
   };
 }
 
 function inFrame(mutation: Mutation): Mutation {
-  return (frame, dice, other) => {
-    const message = mutation(messageOf(frame), dice, messageOf(other));
+  return (frame, random, other) => {
+    const message = mutation(unframe(frame), random, unframe(other));
     return frame[0] === 0 ? framed(0, message) : gzipped(message);
   };
 }
 
 /** Amplifies the message up to the port's limit or beyond it. The frame stays small. */
 function inGzip(amplifier: Amplifier): Amplifier {
-  return (frame, dice, bytes) => {
-    const messageBytes = dice.pick([bytes, MESSAGE_MAX_BYTES - 4096, MESSAGE_MAX_BYTES + 4096]);
-    return gzipped(amplifier(messageOf(frame), dice, messageBytes));
+  return (frame, random, bytes) => {
+    const messageBytes = random.pick([bytes, MESSAGE_MAX_BYTES - 4096, MESSAGE_MAX_BYTES + 4096]);
+    return gzipped(amplifier(unframe(frame), random, messageBytes));
   };
 }
 
-function messageOf(frame: Uint8Array): Uint8Array {
+function unframe(frame: Uint8Array): Uint8Array {
   const body = frame.subarray(GRPC_PREFIX_BYTES);
   try {
     return frame[0] === 0 ? body : gunzipSync(body, { maxOutputLength: 16 * 1024 });
@@ -208,5 +215,5 @@ function gzipped(message: Uint8Array): Uint8Array {
 function framed(flag: number, body: Uint8Array): Uint8Array {
   const prefix = Buffer.of(flag, 0, 0, 0, 0);
   prefix.writeUInt32BE(body.length, 1);
-  return joined([prefix, body]);
+  return concatBytes([prefix, body]);
 }

@@ -1,7 +1,7 @@
 import { RequestGenerator, SeededRandom } from "@quorate/sim";
 import type { Field, Method, MethodKind } from "@quorate/wire/etcd";
 import { Message, METHODS } from "@quorate/wire/etcd";
-import { txnRequestOf } from "../../../packages/sim/src/etcd/etcd-messages.ts";
+import { toTxnRequest } from "../../../packages/sim/src/etcd/etcd-messages.ts";
 
 export type AnyMethod = Method<object, object, MethodKind>;
 
@@ -40,19 +40,19 @@ export function sampleRequests(): Sample[] {
     ...ALL_METHODS.map(({ request }, at) => ({
       method: at,
       type: request,
-      request: filled(request, 3),
+      request: populateMessage(request, 3),
     })),
     ...Array.from({ length: TRANSACTIONS }, () => ({
       method,
       type,
-      request: txnRequestOf(generator.oneOf(["Txn"]).transaction),
+      request: toTxnRequest(generator.oneOf(["Txn"]).transaction),
     })),
   ];
 }
 
-function filled(message: Message<unknown>, depth: number): object {
-  const valueOf = ({ type }: Field): unknown => {
-    if (type instanceof Message) return depth === 0 ? {} : filled(type, depth - 1);
+function populateMessage(message: Message<unknown>, depth: number): object {
+  const sampleValue = ({ type }: Field): unknown => {
+    if (type instanceof Message) return depth === 0 ? {} : populateMessage(type, depth - 1);
     return typeof type === "string" ? SCALARS[type] : 1;
   };
   // Only one member of a oneof counts.
@@ -60,6 +60,9 @@ function filled(message: Message<unknown>, depth: number): object {
   const chosen = members[depth % members.length];
   const fields = message.fields.filter((field) => !field.isInOneOf || field === chosen);
   return Object.fromEntries(
-    fields.map((field) => [field.name, field.isRepeated ? [valueOf(field)] : valueOf(field)]),
+    fields.map((field) => [
+      field.name,
+      field.isRepeated ? [sampleValue(field)] : sampleValue(field),
+    ]),
   );
 }

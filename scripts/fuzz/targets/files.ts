@@ -15,9 +15,9 @@ import { simBackup } from "../../../packages/sim/src/founding/sim-backup.ts";
 import * as format from "../../../packages/wire/src/backup/backup-format.ts";
 import { JSON_AMPLIFIERS } from "../amplifiers.ts";
 import { MIB } from "../cost.ts";
-import { joined } from "../mutations.ts";
+import { concatBytes } from "../mutations.ts";
 import type { Mutation, Target } from "../target.ts";
-import { gist, hold } from "../target.ts";
+import { normalizeMessage, assertProperty } from "../target.ts";
 import { JSON_MUTATIONS } from "../text-mutations.ts";
 import { textTarget } from "./texts.ts";
 
@@ -26,21 +26,25 @@ const RECORDING = new URL("../../../packages/cli/test/playback/failover.jsonl.gz
 /** Each line passes through several asynchronous generators, and may be one byte long. */
 const LINES_COST = { usPerByte: 16, bytesPerByte: 6000 };
 
-/** The container. Its content is a snapshot, which has its own target. */
+/** The backup file's container format. Its content is a snapshot, which has its own target. */
 export function backupsTarget(): Target {
   const [empty, small] = [simBackup({}).bytes, simBackup({ a: "1", b: "2".repeat(900) }).bytes];
   const padder = new BackupPadder();
   return {
     name: "backups",
-    seeds: [joined([empty]), joined([small]), joined([padder.pass(small), padder.finish()])],
-    mutations: [mendHash, ...JSON_MUTATIONS.map(inHeader)],
+    seeds: [
+      concatBytes([empty]),
+      concatBytes([small]),
+      concatBytes([padder.pass(small), padder.finish()]),
+    ],
+    mutations: [fixHash, ...JSON_MUTATIONS.map(inHeader)],
     amplifiers: JSON_AMPLIFIERS.map(inHeader),
     check: (input) => {
-      const dice = new SeededRandom(`chunks of ${crc32(input)}`);
+      const random = new SeededRandom(`chunks of ${crc32(input)}`);
       const whole = readBackup(input, () => input.length);
-      const split = readBackup(input, () => 1 + dice.exponential(1 + input.length / 32));
-      hold(whole === split, () => `in one chunk: ${whole}; in several: ${split}`);
-      return gist(whole);
+      const split = readBackup(input, () => 1 + random.exponential(1 + input.length / 32));
+      assertProperty(whole === split, () => `in one chunk: ${whole}; in several: ${split}`);
+      return normalizeMessage(whole);
     },
   };
 }
@@ -60,25 +64,25 @@ function readBackup(input: Uint8Array, size: () => number): string {
     // The guess at a foreign file's kind depends on how much of it has arrived.
     return `refused ${error.code === "foreign" ? error.code : error.message}`;
   }
-  hold(Buffer.compare(mendHash(input), input) === 0, () => "a wrong hash is accepted");
+  assertProperty(Buffer.compare(fixHash(input), input) === 0, () => "a wrong hash is accepted");
   return `ok ${content}`;
 }
 
-function mendHash(input: Uint8Array): Uint8Array {
+function fixHash(input: Uint8Array): Uint8Array {
   const hashed = input.subarray(0, format.HASH_AT - format.TRAILER_BYTES);
-  return joined([hashed, createHash("sha256").update(hashed).digest()]);
+  return concatBytes([hashed, createHash("sha256").update(hashed).digest()]);
 }
 
 function inHeader<Rest>(
-  change: (header: Uint8Array, dice: Parameters<Mutation>[1], rest: Rest) => Uint8Array,
+  change: (header: Uint8Array, random: Parameters<Mutation>[1], rest: Rest) => Uint8Array,
 ): typeof change {
-  return (input, dice, rest) => {
+  return (input, random, rest) => {
     if (input.length < format.PREAMBLE_BYTES) return input;
     const preamble = Buffer.from(input.subarray(0, format.PREAMBLE_BYTES));
     const end = preamble.length + preamble.readUInt32BE(12);
-    const header = change(input.subarray(preamble.length, end), dice, rest);
+    const header = change(input.subarray(preamble.length, end), random, rest);
     preamble.writeUInt32BE(header.length, 12);
-    return mendHash(joined([preamble, header, input.subarray(end)]));
+    return fixHash(concatBytes([preamble, header, input.subarray(end)]));
   };
 }
 
@@ -99,7 +103,7 @@ export function importsTarget(): Target {
   ].map((document) => JSON.stringify(document));
   const env = "# comment\nexport A=1 # one\nB=\"two\\n\nlines\"\nC='$HOME'\n";
   const target = textTarget("imports", [exported.join("\n"), ...documents, env], (_text, input) =>
-    commandErrors(async () => {
+    classifyOutcome(async () => {
       const source = await openSource(Readable.from([input]), { flatten: false });
       const keys = await Readable.from(source.keys).toArray();
       if (source.kind === "lines") return `lines ${Math.min(3, keys.length)}`;
@@ -117,21 +121,21 @@ export function recordingsTarget(): Target {
   const trace = lines.find((line) => line.startsWith('{"kind":"trace"')) ?? "";
   const seeds = [inputs, [...inputs.slice(0, 8), trace]].map((some) => some.join("\n"));
   const target = textTarget("recordings", seeds, (_text, input) =>
-    commandErrors(async () => {
+    classifyOutcome(async () => {
       const episodes = new RecordedEpisodes();
-      let moments = 0;
-      for await (const _ of readRecording(Readable.from([input]), "file", episodes)) moments += 1;
-      return `${Math.min(moments, 12)} ${episodes.elections.length}`;
+      let itemCount = 0;
+      for await (const _ of readRecording(Readable.from([input]), "file", episodes)) itemCount += 1;
+      return `${Math.min(itemCount, 12)} ${episodes.elections.length}`;
     }),
   );
   return { ...target, cost: { ...LINES_COST, baseBytes: 32 * MIB } };
 }
 
-async function commandErrors(read: () => Promise<string>): Promise<string> {
+async function classifyOutcome(read: () => Promise<string>): Promise<string> {
   try {
     return `ok ${await read()}`;
   } catch (error) {
     if (!(error instanceof CommandError || error instanceof EncodingError)) throw error;
-    return `refused ${gist(error.message).slice(0, 30)}`;
+    return `refused ${normalizeMessage(error.message).slice(0, 30)}`;
   }
 }

@@ -19,9 +19,9 @@ import { KvSnapshotError } from "../../../packages/node/src/kv/encoding/snapshot
 import { ApplicationReader } from "../../../packages/node/src/kv/snapshot/application-records.ts";
 import { KvRestorer } from "../../../packages/node/src/kv/snapshot/kv-restorer.ts";
 import { MIB } from "../cost.ts";
-import { joined, replaced } from "../mutations.ts";
+import { concatBytes, spliceBytes } from "../mutations.ts";
 import type { Mutation, Target } from "../target.ts";
-import { hold } from "../target.ts";
+import { assertProperty } from "../target.ts";
 
 const KEYS = ["a", "b", "key"].map((text) => new TextEncoder().encode(text));
 const MANY_REVISIONS = Number.MAX_SAFE_INTEGER;
@@ -104,7 +104,7 @@ function sampleAccessCommands(key: Uint8Array): Uint8Array[] {
     name: "ann",
     credential: { kind: "certificate", serial: "1f" },
   };
-  const of = (principal: Principal | null): CommandEnvelope => ({
+  const envelopeFor = (principal: Principal | null): CommandEnvelope => ({
     clusterTimeMs: 1_000_000,
     session: null,
     principal,
@@ -115,7 +115,9 @@ function sampleAccessCommands(key: Uint8Array): Uint8Array[] {
     { ...ann, credential: { kind: "password", version: 1 } },
     ann,
   ] as const;
-  const list = senders.map((one) => ({ kind: "put", key, value: key, ...of(one) }) as const);
+  const list = senders.map(
+    (one) => ({ kind: "put", key, value: key, ...envelopeFor(one) }) as const,
+  );
   const commands: KvCommand[] = [
     { kind: "openSession", ttlMs: 60_000 },
     { kind: "leaseGrant", leaseId: "2f", ttlMs: 2000 },
@@ -125,13 +127,13 @@ function sampleAccessCommands(key: Uint8Array): Uint8Array[] {
   return [
     encodeCommand({ kind: "upgrade", level: 5 }),
     encodeCommand({ kind: "changeAccess", changes, wallClockMs: 1 }),
-    ...commands.map((command) => encodeCommand(command, of(ann))),
-    encodeCommand({ kind: "changeAccess", changes: removals }, of({ kind: "admin" })),
+    ...commands.map((command) => encodeCommand(command, envelopeFor(ann))),
+    encodeCommand({ kind: "changeAccess", changes: removals }, envelopeFor({ kind: "admin" })),
     encodeCommand({ kind: "upgrade", level: 6 }),
     encodeCommand({ kind: "markEtcdApi", isServed: true }),
-    encodeCommand({ kind: "upgrade", level: 8 }, { ...of(null), proposedAtMs: 2e12 }),
+    encodeCommand({ kind: "upgrade", level: 8 }, { ...envelopeFor(null), proposedAtMs: 2e12 }),
     ...commands.map((command) =>
-      encodeCommand(command, { ...of({ kind: "admin" }), proposedAtMs: 2e12 }),
+      encodeCommand(command, { ...envelopeFor({ kind: "admin" }), proposedAtMs: 2e12 }),
     ),
   ];
 }
@@ -163,14 +165,17 @@ function sampleStoreCommands(key: Uint8Array): KvCommand[] {
   ];
 }
 
-const FIRST_COMMANDS = sampleCommands().slice(0, 3);
-/** Then a user owns a session and a lease. */
-const SECURING_COMMANDS = sampleAccessCommands(Uint8Array.of(97)).slice(0, 4);
+const SETUP_COMMANDS = sampleCommands().slice(0, 3);
+/** These enable authentication, and give a user a session and a lease. */
+const AUTH_SETUP_COMMANDS = sampleAccessCommands(Uint8Array.of(97)).slice(0, 4);
 
-/** Commands of the log: an entry that is none changes nothing; every server does the same. */
+/**
+ * Log commands: an invalid one must change nothing, and a valid one must have the same result on
+ * every server.
+ */
 export function commandsTarget(): Target {
-  const witness = newStore();
-  let index = applyFirst(witness);
+  const store = newStore();
+  let index = applySetup(store);
   return {
     name: "commands",
     seeds: sampleCommands(),
@@ -178,10 +183,10 @@ export function commandsTarget(): Target {
     check: (input) => {
       const command = decodeCommand(input);
       if (command.kind !== "invalid") return `ok ${checkCommand(command, input)}`;
-      const before = witness.stateHash();
-      const result = witness.apply({ index: ++index, term: 1, kind: "command", data: input });
-      hold(result.kind === "invalid", () => `what is no command is ${result.kind}`);
-      hold(witness.stateHash() === before, () => "what is no command changes the state");
+      const before = store.stateHash();
+      const result = store.apply({ index: ++index, term: 1, kind: "command", data: input });
+      assertProperty(result.kind === "invalid", () => `what is no command is ${result.kind}`);
+      assertProperty(store.stateHash() === before, () => "what is no command changes the state");
       return `refused ${command.reason.replaceAll(/\d+/gu, "#")}`;
     },
   };
@@ -194,30 +199,33 @@ function checkCommand(
   const needsUsers = commandOffset(data) > 0 || command.kind === "changeAccess";
   const machines = [newStore(), newStore()];
   const results = machines.map((machine) => {
-    const index = applyFirst(machine, needsUsers) + 1;
+    const index = applySetup(machine, needsUsers) + 1;
     return machine.apply({ index, term: 1, kind: "command", data: data.slice() });
   });
   const [hash, otherHash] = machines.map((machine) => machine.stateHash());
-  hold(isDeepStrictEqual(results[0], results[1]), () => "two servers answer differently");
-  hold(hash === otherHash, () => "two servers have different states");
+  assertProperty(isDeepStrictEqual(results[0], results[1]), () => "two servers answer differently");
+  assertProperty(hash === otherHash, () => "two servers have different states");
   const { session } = command;
   const again = decodeCommand(encodeCommand(command, command));
-  hold(isDeepStrictEqual(again, command), () => `${command.kind} is another after a trip`);
+  assertProperty(
+    isDeepStrictEqual(again, command),
+    () => `${command.kind} is another after a trip`,
+  );
   const isConditional = "ifRevision" in command && command.ifRevision !== null;
   return `${command.kind} ${session === null} ${isConditional} ${results[0]?.kind}`;
 }
 
-/** Then there are a session and a key, and the whole store is known; tells the last index. */
-function applyFirst(machine: KvStateMachine, needsUsers = false): number {
-  const first = [...FIRST_COMMANDS, ...(needsUsers ? SECURING_COMMANDS : [])];
+/** Upgrades the store, opens a session and writes a key. Returns the last applied index. */
+function applySetup(machine: KvStateMachine, needsUsers = false): number {
+  const first = [...SETUP_COMMANDS, ...(needsUsers ? AUTH_SETUP_COMMANDS : [])];
   for (const [offset, data] of first.entries()) {
     machine.apply({ index: offset + 1, term: 1, kind: "command", data });
   }
   return first.length;
 }
 
-/** The bytes of a state, in pieces of `pieceBytes`. */
-function snapshotOf(machine: KvStateMachine, pieceBytes: number): Uint8Array {
+/** Serializes the state, reading it in chunks of `pieceBytes`. */
+function readSnapshot(machine: KvStateMachine, pieceBytes: number): Uint8Array {
   const pieces: Uint8Array[] = [];
   const snapshot = machine.snapshot();
   for (;;) {
@@ -226,7 +234,7 @@ function snapshotOf(machine: KvStateMachine, pieceBytes: number): Uint8Array {
     pieces.push(piece.slice());
   }
   snapshot.release();
-  return joined(pieces);
+  return concatBytes(pieces);
 }
 
 function sampleSnapshots(): Uint8Array[] {
@@ -241,35 +249,47 @@ function sampleSnapshots(): Uint8Array[] {
     apply(encodeCommand({ kind: "put", key, value: new Uint8Array(50).fill(index) }));
   }
   const secured = newStore();
-  applyFirst(secured, true);
+  applySetup(secured, true);
   return [
-    snapshotOf(empty, 100),
-    snapshotOf(full, 60),
-    snapshotOf(full, 10_000),
-    snapshotOf(secured, 100),
+    readSnapshot(empty, 100),
+    readSnapshot(full, 60),
+    readSnapshot(full, 10_000),
+    readSnapshot(secured, 100),
   ];
 }
 
-/** Snapshots of the store, in any pieces: whole and sound, or refused and the state as before. */
+/**
+ * Store snapshots, split into any chunks: each must either restore completely, or be rejected and
+ * leave the state unchanged.
+ */
 export function snapshotsTarget(): Target {
   return {
     name: "snapshots",
     seeds: sampleSnapshots(),
-    mutations: [mendBlocks, mendBlocks, changeInBlock, changeInBlock],
+    mutations: [fixBlockHeaders, fixBlockHeaders, changeInBlock, changeInBlock],
     cost: { baseMs: 1000, baseBytes: 32 * MIB },
     check: (input) => {
-      const dice = new SeededRandom(`pieces of ${crc32(input)}`);
-      const whole = restored(input, () => input.length);
-      const pieces = restored(input, () => 1 + dice.exponential(50));
-      hold(whole.error === pieces.error, () => `in pieces: ${pieces.error}, whole: ${whole.error}`);
+      const random = new SeededRandom(`pieces of ${crc32(input)}`);
+      const whole = restoreInChunks(input, () => input.length);
+      const pieces = restoreInChunks(input, () => 1 + random.exponential(50));
+      assertProperty(
+        whole.error === pieces.error,
+        () => `in pieces: ${pieces.error}, whole: ${whole.error}`,
+      );
       if (whole.error !== null) {
-        hold(whole.machine.keyCount === 0, () => "a refused snapshot changed the state");
+        assertProperty(whole.machine.keyCount === 0, () => "a refused snapshot changed the state");
         return `refused ${whole.error.replaceAll(/\d+/gu, "#")}`;
       }
-      hold(whole.machine.stateHash() === pieces.machine.stateHash(), () => "pieces change it");
-      hold(isDeepStrictEqual(whole.chunks, pieces.chunks), () => "pieces change the chunks");
-      const again = restored(snapshotOf(whole.machine, 70), () => 33);
-      hold(
+      assertProperty(
+        whole.machine.stateHash() === pieces.machine.stateHash(),
+        () => "pieces change it",
+      );
+      assertProperty(
+        isDeepStrictEqual(whole.chunks, pieces.chunks),
+        () => "pieces change the chunks",
+      );
+      const again = restoreInChunks(readSnapshot(whole.machine, 70), () => 33);
+      assertProperty(
         again.error === null && again.machine.stateHash() === whole.machine.stateHash(),
         () => `the snapshot of what was restored is refused: ${again.error}`,
       );
@@ -279,7 +299,7 @@ export function snapshotsTarget(): Target {
   };
 }
 
-function restored(
+function restoreInChunks(
   input: Uint8Array,
   size: () => number,
 ): {
@@ -313,36 +333,36 @@ const PREAMBLE_BYTES = 8;
 const BLOCK_HEAD_BYTES = 8;
 
 /** Makes every block's length and checksum right again. */
-const mendBlocks: Mutation = (input) => {
-  const blocks = blocksOf(input);
+const fixBlockHeaders: Mutation = (input) => {
+  const blocks = splitBlocks(input);
   for (const block of blocks.slice(1)) {
     if (block.length < BLOCK_HEAD_BYTES) continue;
     const view = new DataView(block.buffer);
     view.setUint32(0, block.length - BLOCK_HEAD_BYTES);
     view.setUint32(4, crc32(block.subarray(BLOCK_HEAD_BYTES)));
   }
-  return joined(blocks);
+  return concatBytes(blocks);
 };
 
-/** Another byte, a few more or less in a block whose checksum is right. */
-const changeInBlock: Mutation = (input, dice, other) => {
-  const blocks = blocksOf(input);
-  const at = dice.below(blocks.length);
+/** Replaces, inserts or removes a few bytes in a block, and fixes its checksum. */
+const changeInBlock: Mutation = (input, random, other) => {
+  const blocks = splitBlocks(input);
+  const at = random.below(blocks.length);
   const block = blocks[at] ?? input;
   if (block.length > BLOCK_HEAD_BYTES) {
-    const place = dice.between(BLOCK_HEAD_BYTES, block.length - 1);
-    const removed = dice.below(Math.min(3, block.length - place));
-    const from = dice.below(other.length + 1);
-    const piece = dice.chance(0.5)
-      ? other.slice(from, from + dice.below(40))
-      : Uint8Array.of(dice.below(256));
-    blocks[at] = replaced(block, { at: place, removed, piece });
+    const offset = random.between(BLOCK_HEAD_BYTES, block.length - 1);
+    const removed = random.below(Math.min(3, block.length - offset));
+    const from = random.below(other.length + 1);
+    const piece = random.chance(0.5)
+      ? other.slice(from, from + random.below(40))
+      : Uint8Array.of(random.below(256));
+    blocks[at] = spliceBytes(block, { at: offset, removed, piece });
   }
-  return mendBlocks(joined(blocks), dice, other);
+  return fixBlockHeaders(concatBytes(blocks), random, other);
 };
 
-/** The preamble, then copies of the blocks, as far as their lengths can be believed. */
-function blocksOf(input: Uint8Array): Uint8Array[] {
+/** Copies of the preamble and the blocks. A length that is too large is clamped. */
+function splitBlocks(input: Uint8Array): Uint8Array[] {
   const view = new DataView(input.buffer, input.byteOffset, input.byteLength);
   const blocks = [input.slice(0, PREAMBLE_BYTES)];
   for (let at = PREAMBLE_BYTES; at < input.length;) {
@@ -354,7 +374,7 @@ function blocksOf(input: Uint8Array): Uint8Array[] {
   return blocks;
 }
 
-/** Members of all kinds, encoded. */
+/** Encoded configurations with every kind of member. */
 export function sampleConfigurations(): Uint8Array[] {
   const address = (id: string): { id: string; address: string } => ({ id, address: `${id}:7001` });
   return [

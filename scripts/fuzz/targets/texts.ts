@@ -13,14 +13,14 @@ import { readCommandLine } from "../../../packages/node/src/config/command-line.
 import { ConfigError } from "../../../packages/node/src/config/config-error.ts";
 import { JSON_AMPLIFIERS } from "../amplifiers.ts";
 import type { Target } from "../target.ts";
-import { gist, hold } from "../target.ts";
+import { normalizeMessage, assertProperty } from "../target.ts";
 import { ARGUMENT_MUTATIONS, ARGUMENT_SEPARATOR, JSON_MUTATIONS } from "../text-mutations.ts";
 
 const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder();
 
 /** Every letter of `-abc` is a flag, and the libraries that split arguments are slow for thousands. */
-const ARGUMENTS = { inputMaxBytes: 2048, cost: { baseMs: 500, bytesPerByte: 16_000 } };
+const ARGUMENT_LIMITS = { inputMaxBytes: 2048, cost: { baseMs: 500, bytesPerByte: 16_000 } };
 
 export function textTarget(
   name: string,
@@ -64,7 +64,7 @@ export function daemonTargets(): Target[] {
     value === true ? [`--${key}`] : [`--${key}`, String(value)],
   );
   const line: Target = {
-    ...ARGUMENTS,
+    ...ARGUMENT_LIMITS,
     name: "quorated-arguments",
     seeds: [args, ["--help"], ["--version"]].map((each) =>
       ENCODER.encode(each.join(ARGUMENT_SEPARATOR)),
@@ -85,15 +85,15 @@ function checkDaemon(args: readonly string[]): string {
     if (line.kind !== "run") return `ok ${line.kind}`;
     const { electionTimeoutMs, heartbeatIntervalMs, tickIntervalMs } = line.config;
     const times = [electionTimeoutMs, heartbeatIntervalMs, tickIntervalMs];
-    hold(
+    assertProperty(
       times.every((ms) => Number.isSafeInteger(ms) && ms > 0),
       () => `times of ${times.join(", ")} ms`,
     );
     return "ok run";
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
-    hold(error.faults.length > 0, () => "refused without a fault");
-    const problems = new Set(error.faults.map(({ problem }) => gist(problem)));
+    assertProperty(error.faults.length > 0, () => "refused without a fault");
+    const problems = new Set(error.faults.map(({ problem }) => normalizeMessage(problem)));
     return `refused ${[...problems].slice(0, 3).join("; ")}`;
   }
 }
@@ -121,7 +121,7 @@ const RUN_FILE = {
   lastExit: { at: "2026-01-01T00:00:01.000Z", reason: "SIGKILL by quorate kill" },
 };
 
-/** What the command keeps of its local clusters. */
+/** The files in which the CLI records its local clusters. */
 export function clusterFileTargets(): Target[] {
   const root = mkdtempSync(join(tmpdir(), "quorate-fuzz-"));
   mkdirSync(join(root, "demo"));
@@ -130,12 +130,12 @@ export function clusterFileTargets(): Target[] {
     [JSON.stringify(CLUSTER_FILE), JSON.stringify({ ...CLUSTER_FILE, formatVersion: 1 })],
     (_, input) => {
       writeFileSync(join(root, "demo", "cluster.json"), input);
-      return commandErrors(() => readClusterFile(root, "demo")?.nodes.length);
+      return classifyOutcome(() => readClusterFile(root, "demo")?.nodes.length);
     },
   );
   const run = textTarget("run-file", [JSON.stringify(RUN_FILE)], (_, input) => {
     writeFileSync(join(root, "run.json"), input);
-    return commandErrors(() => readRunFile(root)?.lastExit === null);
+    return classifyOutcome(() => readRunFile(root)?.lastExit === null);
   });
   const close = (): Promise<void> => {
     rmSync(root, { recursive: true, force: true });
@@ -144,12 +144,12 @@ export function clusterFileTargets(): Target[] {
   return [{ ...file, close }, run];
 }
 
-function commandErrors(read: () => unknown): string {
+function classifyOutcome(read: () => unknown): string {
   try {
     return `ok ${String(read())}`;
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
-    return `refused ${gist(error.message.replace(/^\S+ /u, ""))}`;
+    return `refused ${normalizeMessage(error.message.replace(/^\S+ /u, ""))}`;
   }
 }
 
@@ -167,17 +167,17 @@ const COMMAND_LINES = [
   ["--help"],
 ] as const;
 
-/** The arguments of the command: what is understood is not run. */
+/** The CLI's arguments. They are only parsed: no command is run. */
 export function commandLineTarget(): Target {
   return {
-    ...ARGUMENTS,
+    ...ARGUMENT_LIMITS,
     name: "quorate-arguments",
     seeds: [["--help"], ["help"], ["--version"], ["ps"], ["status", "--timeout", "2s"]].map(
       (args) => ENCODER.encode(args.join(ARGUMENT_SEPARATOR)),
     ),
     mutations: [
       ...ARGUMENT_MUTATIONS,
-      (_, dice) => ENCODER.encode(dice.pick(COMMAND_LINES).join(ARGUMENT_SEPARATOR)),
+      (_, random) => ENCODER.encode(random.pick(COMMAND_LINES).join(ARGUMENT_SEPARATOR)),
     ],
     check: async (input) => {
       const args = DECODER.decode(input).split(ARGUMENT_SEPARATOR);
@@ -196,12 +196,15 @@ export function commandLineTarget(): Target {
             leaveToCommand: () => undefined,
           },
         },
-        (line) => addCommandsFor({ ...line, act: () => Promise.resolve() }, args),
+        (line) => addCommandsFor({ ...line, runAction: () => Promise.resolve() }, args),
       );
       if (code === 0) return `ok ${stdout.length > 0}`;
-      hold(code === 2, () => `exit code ${code}: ${stderr.slice(0, 300)}`);
-      hold(/error:|"code":/u.test(stderr), () => `no word of why: ${stderr.slice(0, 300)}`);
-      return `refused ${gist(stderr)}`;
+      assertProperty(code === 2, () => `exit code ${code}: ${stderr.slice(0, 300)}`);
+      assertProperty(
+        /error:|"code":/u.test(stderr),
+        () => `no word of why: ${stderr.slice(0, 300)}`,
+      );
+      return `refused ${normalizeMessage(stderr)}`;
     },
   };
 }
@@ -246,7 +249,10 @@ export function historyTarget(): Target {
         const history = await parseHistory(text.split("\n"));
         const lines = [history.header, ...history.operations].map((line) => JSON.stringify(line));
         const again = await parseHistory(lines);
-        hold(isDeepStrictEqual(again, history), () => "the history is another after a trip");
+        assertProperty(
+          isDeepStrictEqual(again, history),
+          () => "the history is another after a trip",
+        );
         const kinds = history.operations.map(({ op, outcome }) => `${op.kind} ${outcome}`);
         return `ok ${[...new Set(kinds)].toSorted().join(", ")}`;
       } catch (error) {

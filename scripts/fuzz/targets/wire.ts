@@ -12,12 +12,12 @@ import { isDeepStrictEqual } from "node:util";
 import { crc32 } from "node:zlib";
 import { allocatedBytes } from "../allocations.ts";
 import { MESSAGE_PACK_AMPLIFIERS, MESSAGE_PACK_MUTATIONS } from "../message-pack.ts";
-import { joined } from "../mutations.ts";
+import { concatBytes } from "../mutations.ts";
 import { bodyOf } from "../recordings.ts";
 import type { Mutation, Target } from "../target.ts";
-import { hold } from "../target.ts";
+import { assertProperty } from "../target.ts";
 
-/** Bodies of any message: what decodes can be sent on and is the same again. */
+/** Message bodies: any that decodes must survive an encode and decode round trip unchanged. */
 export function messagesTarget(name: string, bodies: readonly Uint8Array[]): Target {
   return {
     name,
@@ -25,15 +25,18 @@ export function messagesTarget(name: string, bodies: readonly Uint8Array[]): Tar
     mutations: MESSAGE_PACK_MUTATIONS,
     amplifiers: MESSAGE_PACK_AMPLIFIERS,
     check: (input) =>
-      decoded(input, decodeBody, (message) => {
+      checkDecode(input, decodeBody, (message) => {
         const again = decodeBody(bodyOf(encodeFrame(message)));
-        hold(isDeepStrictEqual(again, message), () => `${message.type} is another after a trip`);
+        assertProperty(
+          isDeepStrictEqual(again, message),
+          () => `${message.type} is another after a trip`,
+        );
         return shapeOf(message);
       }),
   };
 }
 
-/** Members as an entry of the log carries them. */
+/** The data of a configuration entry in the log. */
 export function configurationTarget(seeds: readonly Uint8Array[]): Target {
   return {
     name: "configuration",
@@ -41,9 +44,12 @@ export function configurationTarget(seeds: readonly Uint8Array[]): Target {
     mutations: MESSAGE_PACK_MUTATIONS,
     amplifiers: MESSAGE_PACK_AMPLIFIERS,
     check: (input) =>
-      decoded(input, decodeConfiguration, (configuration) => {
+      checkDecode(input, decodeConfiguration, (configuration) => {
         const again = decodeConfiguration(encodeConfiguration(configuration));
-        hold(isDeepStrictEqual(again, configuration), () => "members are others after a trip");
+        assertProperty(
+          isDeepStrictEqual(again, configuration),
+          () => "members are others after a trip",
+        );
         const { voters, votersOutgoing, learners, retired } = configuration;
         return [voters, votersOutgoing, learners, retired].map(({ length }) => length).join(" ");
       }),
@@ -55,21 +61,24 @@ export function entriesTarget(seeds: readonly Uint8Array[]): Target {
   return {
     name: "entries",
     seeds,
-    mutations: [mendChecksums, mendChecksums, swapRecords],
+    mutations: [fixChecksums, fixChecksums, swapRecords],
     check: (input) =>
-      decoded(input, decodeEntries, (entries) => {
+      checkDecode(input, decodeEntries, (entries) => {
         const same = Buffer.compare(encodeEntries(entries), input) === 0;
-        hold(same, () => `${entries.length} entries have other records after a trip`);
+        assertProperty(same, () => `${entries.length} entries have other records after a trip`);
         return [...new Set(entries.map(({ kind }) => kind))].join(" ");
       }),
   };
 }
 
-/** Decodes or is refused with a DecodeError, and costs no more than its size allows. */
-function decoded<Value>(
+/**
+ * Checks that the input decodes or fails with a DecodeError, and that allocations are proportional
+ * to its size.
+ */
+function checkDecode<Value>(
   input: Uint8Array,
   decode: (bytes: Uint8Array) => Value,
-  judge: (value: Value) => string,
+  checkValue: (value: Value) => string,
 ): string {
   const copy = input.slice();
   const before = allocatedBytes();
@@ -80,11 +89,17 @@ function decoded<Value>(
     if (!(error instanceof DecodeError)) throw error;
     return `refused ${error.code} ${error.field ?? ""}`;
   } finally {
-    const asked = allocatedBytes() - before;
-    hold(asked <= 64 * input.length + 4096, () => `asks for ${asked} bytes for ${input.length}`);
-    hold(Buffer.compare(copy, input) === 0, () => "the decoder changes the bytes that it reads");
+    const allocated = allocatedBytes() - before;
+    assertProperty(
+      allocated <= 64 * input.length + 4096,
+      () => `asks for ${allocated} bytes for ${input.length}`,
+    );
+    assertProperty(
+      Buffer.compare(copy, input) === 0,
+      () => "the decoder changes the bytes that it reads",
+    );
   }
-  return `ok ${judge(value)}`;
+  return `ok ${checkValue(value)}`;
 }
 
 /** The type, and which of its fields are null, empty or large. */
@@ -99,23 +114,23 @@ function shapeOf(message: WireMessage): string {
 
 const RECORD_HEAD_BYTES = 8;
 
-/** Makes every checksum right again, so that what is behind it is looked at. */
-const mendChecksums: Mutation = (input) => {
-  const records = recordsOf(input);
+/** Recomputes every checksum, so that the decoder goes on to parse the content. */
+const fixChecksums: Mutation = (input) => {
+  const records = splitRecords(input);
   for (const record of records) {
     const view = new DataView(record.buffer);
     if (record.length < RECORD_HEAD_BYTES) continue;
     view.setUint32(0, record.length - RECORD_HEAD_BYTES);
     view.setUint32(4, crc32(record.subarray(RECORD_HEAD_BYTES)));
   }
-  return joined(records);
+  return concatBytes(records);
 };
 
-const swapRecords: Mutation = (input, dice, other) =>
-  joined(dice.shuffle([...recordsOf(input), ...recordsOf(other)]).slice(0, 6));
+const swapRecords: Mutation = (input, random, other) =>
+  concatBytes(random.shuffle([...splitRecords(input), ...splitRecords(other)]).slice(0, 6));
 
-/** Copies of the records, as far as their lengths can be believed. */
-function recordsOf(input: Uint8Array): Uint8Array[] {
+/** Copies of the records. A length that is too large is clamped. */
+function splitRecords(input: Uint8Array): Uint8Array[] {
   const view = new DataView(input.buffer, input.byteOffset, input.byteLength);
   const records: Uint8Array[] = [];
   for (let at = 0; at < input.length;) {

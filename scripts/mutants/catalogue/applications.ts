@@ -10,7 +10,10 @@ const HANDOVER = "packages/node/test/applications/handover.slow.test.ts";
 const PERMITS = "packages/node/test/applications/permits.test.ts";
 const WATCHES = "packages/node/test/applications/watches.test.ts";
 
-/** Runs with applications must find these within the 30 seeds that CI runs: see their proof. */
+/**
+ * `npm run simulate -- --applications` must catch these within the 30 seeds that CI runs: see
+ * scripts/simulate/proof.
+ */
 export const OUTAGE_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
@@ -38,7 +41,10 @@ export const OUTAGE_MUTANTS: readonly Mutant[] = [
   },
 ];
 
-/** Breaks of what the client library promises. Runs with applications find these too: see their proof. */
+/**
+ * Mutants that violate the client library's guarantees. The application simulation catches these
+ * too: see scripts/simulate/proof.
+ */
 export const SIMULATED_APPLICATION_MUTANTS: readonly Mutant[] = [
   ...COMMAND_MUTANTS,
   ...VALUE_MUTANTS,
@@ -62,8 +68,8 @@ export const SIMULATED_APPLICATION_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "client-follows-a-stranger",
     file: `${CLIENT}/connection/lineage-guard.ts`,
-    find: "2 * taken.length > voterLinks.length",
-    replace: "taken.length > 0",
+    find: "2 * replacedLinks.length > voterLinks.length",
+    replace: "replacedLinks.length > 0",
     test: LINEAGES,
   },
   {
@@ -102,7 +108,7 @@ export const SIMULATED_APPLICATION_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "holder-ignores-its-key",
     file: `${CLIENT}/locks/holder.ts`,
-    find: "() => void guard(parts, holder, seenRevision)",
+    find: "() => void monitorHolderKey(deps, holder, seenRevision)",
     replace: "() => undefined",
     test: "packages/node/test/server/client-locks.slow.test.ts",
   },
@@ -187,7 +193,7 @@ export const APPLICATION_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "lock-waiter-ignores-its-key",
     file: `${CLIENT}/locks/wait-queue.ts`,
-    find: "this.#byKey.get(latin1Of(key))?.token !== token",
+    find: "this.#byKey.get(toLatin1(key))?.token !== token",
     replace: "false",
     test: HANDOVER,
   },
@@ -268,7 +274,7 @@ export const APPLICATION_MUTANTS: readonly Mutant[] = [
     name: "watch-avoids-its-only-node",
     file: `${CLIENT}/store/watch.ts`,
     find: "stopSearch = find(null);",
-    replace: "stopSearch = find(this.#failedAt);",
+    replace: "stopSearch = find(this.#failedEndpoint);",
     test: WATCHES,
   },
   {

@@ -10,7 +10,7 @@ const JOINING = "packages/node/test/founding/joining.slow.test.ts";
 const RUNS = "packages/node/test/founding/runs.slow.test.ts";
 const LATE = "packages/node/test/founding/late-volumes.slow.test.ts";
 
-/** The generated runs with late volumes must find these. */
+/** The simulation of data volumes that are mounted late must catch these. */
 export const LATE_VOLUME_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
@@ -38,7 +38,7 @@ export const LATE_VOLUME_MUTANTS: readonly Mutant[] = [
   },
 ];
 
-/** Breaks of `quorate init` and of automatic joining. Simulated hosts must notice each. */
+/** Mutants of `quorate init` and of automatic joining. The tests on simulated hosts must catch each. */
 export const AUTO_JOIN_MUTANTS: readonly Mutant[] = [
   ...LATE_VOLUME_MUTANTS,
   {
@@ -69,7 +69,7 @@ export const AUTO_JOIN_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "founding-reserved-node-never-follows",
     file: `${NODE}/waiting-node.ts`,
-    find: "if (plan !== null && this.#found(plan)) return;",
+    find: "if (plan !== null && this.#createCluster(plan)) return;",
     replace: "if (plan !== null) return;",
     test: INIT,
   },
@@ -85,7 +85,7 @@ export const AUTO_JOIN_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "restore-joins-the-replaced-lineage",
     file: `${NODE}/waiting-node.ts`,
-    find: "held?.restore?.replaces ?? []",
+    find: "reservation?.restore?.replaces ?? []",
     replace: '["none"]',
     test: RESTORE,
   },
@@ -109,8 +109,8 @@ export const AUTO_JOIN_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "founding-init-never-raises-its-ballot",
     file: `${WIRE}/init-plan.ts`,
-    find: "held.ballot + 1",
-    replace: "held.ballot",
+    find: "current.ballot + 1",
+    replace: "current.ballot",
     test: INIT,
   },
   {
@@ -125,7 +125,7 @@ export const AUTO_JOIN_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "founding-silence-before-the-term-counts",
     file: `${MEMBERS}/join-desk.ts`,
-    find: "Math.min(calledMs, ",
+    find: "Math.min(monitoredMs, ",
     replace: "Math.min(Infinity, ",
     test: JOINING,
   },
@@ -149,7 +149,7 @@ export const AUTO_JOIN_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "founding-join-is-not-resumed",
     file: `${NODE}/joiner.ts`,
-    find: "this.#rounds.start();",
+    find: "this.#loop.start();",
     replace: "",
     test: JOINING,
   },

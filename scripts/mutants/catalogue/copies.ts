@@ -8,20 +8,23 @@ const FORKS = `${NODE}/membership/forked-lineage.ts`;
 const SIMULATED = { rule: 36, test: "packages/node/test/copies/runs.slow.test.ts" } as const;
 const UNIT = { rule: 36, test: "packages/node/test/copies/acknowledgements.test.ts" } as const;
 
-/** Each removes one protection against clones and reverted disks. Runs with copies find them. */
+/**
+ * Each removes one protection against clones and reverted disks. The simulation of copied disks
+ * catches them.
+ */
 export const SIMULATED_COPY_MUTANTS: readonly Mutant[] = [
   {
     ...SIMULATED,
     name: "newcomer-displaces-connected-member",
     file: CHECK,
-    find: "if (rival === undefined) break;",
+    find: "if (duplicate === undefined) break;",
     replace: "break;",
   },
   {
     ...SIMULATED,
     name: "half-open-connection-counts-as-alive",
     file: CHECK,
-    find: "!(await rival.confirmAlive())",
+    find: "!(await duplicate.confirmAlive())",
     replace: "false",
   },
   {
@@ -63,7 +66,7 @@ export const SIMULATED_COPY_MUTANTS: readonly Mutant[] = [
     ...SIMULATED,
     name: "lost-entries-go-unnoticed",
     file: ACKNOWLEDGEMENTS,
-    find: "now.lastIndex >= owed",
+    find: "now.lastIndex >= requiredIndex",
     replace: "true",
   },
   {
@@ -77,7 +80,7 @@ export const SIMULATED_COPY_MUTANTS: readonly Mutant[] = [
     ...SIMULATED,
     name: "forked-lineages-exchange-messages",
     file: FORKS,
-    find: "const revision = forkOf(store, peer);",
+    find: "const revision = findForkRevision(store, peer);",
     replace: "const revision = null;",
   },
   {

@@ -76,7 +76,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     rule: 11,
     name: "leader-without-a-quorum-stays",
     file: "packages/node/src/raft/leader.ts",
-    find: "} else if (!hearsQuorum(state, leader)) {",
+    find: "} else if (!isQuorumActive(state, leader)) {",
     replace: "} else if (false) {",
   },
   {

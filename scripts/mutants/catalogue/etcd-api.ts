@@ -9,7 +9,7 @@ const VIEWS = { rule: "store", test: "packages/node/test/kv/range-view.test.ts" 
 const IDLE = { rule: "store", test: "packages/node/test/etcd-api/idle-watch.test.ts" } as const;
 const LOCKS = { rule: "store", test: "packages/node/test/etcd-api/locks.test.ts" } as const;
 
-/** Breaks of the front end for etcd's API. */
+/** Mutants of the front end for etcd's API. */
 export const ETCD_API_MUTANTS: readonly Mutant[] = [
   {
     ...FAILOVER,
@@ -70,14 +70,14 @@ export const ETCD_API_MUTANTS: readonly Mutant[] = [
   {
     ...LOCKS,
     name: "etcd-waiter-without-a-key-gets-the-lock",
-    file: `${API}/services/concurrency/queue.ts`,
+    file: `${API}/services/concurrency/lock-queue.ts`,
     find: "if (kvs[0]?.createRevision !== createRevision) throw sessionExpired();",
     replace: "if (kvs[0]?.createRevision !== createRevision) return revision;",
   },
   {
     ...LOCKS,
     name: "etcd-late-withdrawal-deletes-the-key-of-a-retry",
-    file: `${API}/services/concurrency/queue.ts`,
+    file: `${API}/services/concurrency/lock-queue.ts`,
     find: "await this.ifRevision(condition, deleteOperation(key), DETACHED);",
     replace: "await this.#transact([], deleteOperation(key), DETACHED);",
   },

@@ -5,14 +5,14 @@ import { COPY_MUTANTS } from "./copies.ts";
 import { DATA_SAFETY_MUTANTS } from "./data-safety.ts";
 import { ELECTION_MUTANTS } from "./elections.ts";
 import { ETCD_API_MUTANTS } from "./etcd-api.ts";
-import { rowMutants } from "./founding-rows.ts";
+import { scenarioMutants } from "./textbook-scenarios.ts";
 import { GENERATED_REQUEST_MUTANTS } from "./generated-requests.ts";
 import { MEMBER_MUTANTS } from "./members.ts";
 import { MIRROR_MUTANTS } from "./mirrors.ts";
 import { MISSED_BUG_MUTANTS } from "./missed-bugs.ts";
 import { PAST_BUG_MUTANTS } from "./past-bugs.ts";
 import { PERMISSION_MUTANTS } from "./permissions.ts";
-import { RARE_MEETING_MUTANTS } from "./rare-meetings.ts";
+import { RARE_INTERLEAVING_MUTANTS } from "./rare-interleavings.ts";
 import { RECOVERY_MUTANTS } from "./recovery.ts";
 import { REPLICATION_MUTANTS } from "./replication.ts";
 import { SIMULATED_ETCD_MUTANTS } from "./simulated-etcd.ts";
@@ -28,7 +28,7 @@ const OF_RULES: readonly Mutant[] = [
   ...MEMBER_MUTANTS,
   ...SNAPSHOT_AND_READ_MUTANTS,
   ...STORAGE_MUTANTS,
-  ...RARE_MEETING_MUTANTS,
+  ...RARE_INTERLEAVING_MUTANTS,
   ...SIMULATOR_MUTANTS,
   ...STORE_MUTANTS,
   ...GENERATED_REQUEST_MUTANTS,
@@ -47,4 +47,4 @@ const OF_RULES: readonly Mutant[] = [
 ];
 
 /** One break of each rule and row of docs/internals/raft-rules.md, and some of what judges the others. */
-export const MUTANTS: readonly Mutant[] = [...OF_RULES, ...rowMutants(OF_RULES)];
+export const MUTANTS: readonly Mutant[] = [...OF_RULES, ...scenarioMutants(OF_RULES)];

@@ -6,7 +6,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
     rule: 28,
     name: "members-stay-when-cut",
     file: "packages/node/src/raft/configuration-log.ts",
-    find: "(placed) => placed.index < index",
+    find: "(entry) => entry.index < index",
     replace: "() => true",
   },
   {
@@ -76,14 +76,14 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
     rule: 38,
     name: "another-lineage-is-let-in",
     file: "packages/node/src/transport/same-lineage.ts",
-    find: "hello.origin === shown",
+    find: "hello.origin === ownOrigin",
     replace: "true",
   },
   {
     rule: 63,
     name: "quorum-is-spent",
     file: "packages/node/src/raft/membership.ts",
-    find: "refuseForQuorum(state, leader, target)",
+    find: "checkTargetQuorum(state, leader, target)",
     replace: "null",
   },
   {

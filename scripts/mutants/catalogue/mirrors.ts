@@ -12,7 +12,10 @@ const SERVICE = {
   test: "packages/node/test/applications/services.slow.test.ts",
 } as const;
 
-/** Breaks of mirrors and registrations. Runs with applications find these too: see their proof. */
+/**
+ * Mutants of mirrors and service registrations. The application simulation catches these too: see
+ * scripts/simulate/proof.
+ */
 export const SIMULATED_MIRROR_MUTANTS: readonly Mutant[] = [
   {
     ...MIRROR,
@@ -25,8 +28,8 @@ export const SIMULATED_MIRROR_MUTANTS: readonly Mutant[] = [
     ...MIRROR,
     name: "mirror-shows-half-a-transaction",
     file: `${RECIPES}/mirror-table.ts`,
-    find: 'update.set(latin1Of(kv.key), type === "put"',
-    replace: 'this.#set(latin1Of(kv.key), type === "put"',
+    find: 'update.set(toLatin1(kv.key), type === "put"',
+    replace: 'this.#set(toLatin1(kv.key), type === "put"',
   },
   {
     ...MIRROR,
@@ -41,7 +44,7 @@ export const SIMULATED_MIRROR_MUTANTS: readonly Mutant[] = [
     file: `${RECIPES}/mirror.ts`,
     find: "this.#table.apply(update);",
     replace:
-      "this.#table.apply(update); this.#age.loaded(calls.context.nodes.lineage, momentOf(calls.context.platform));",
+      "this.#table.apply(update); this.#age.loaded(calls.context.nodes.lineage, readClock(calls.context.platform));",
   },
   {
     ...AGE,
@@ -87,13 +90,13 @@ export const MIRROR_MUTANTS: readonly Mutant[] = [
     name: "mirror-dates-a-read-by-its-reply",
     file: `${STORE}/watched-nodes.ts`,
     find: ".add(sent, revision)",
-    replace: ".add(momentOf(platform), revision)",
+    replace: ".add(readClock(platform), revision)",
   },
   {
     ...MIRROR,
     name: "mirror-shares-a-changeable-value",
     file: `${RECIPES}/read-only.ts`,
-    find: "{ value: copied(field) }",
+    find: "{ value: copyValue(field) }",
     replace: "{ value: field }",
   },
   {

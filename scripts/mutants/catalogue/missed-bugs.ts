@@ -23,7 +23,7 @@ export const MISSED_BUG_MUTANTS: readonly Mutant[] = [
     name: "repeated-transaction-reads-compacted-state",
     file: "packages/node/src/kv/store-change.ts",
     find: "before < state.versions.compactRevision",
-    replace: "known.revision < state.versions.compactRevision",
+    replace: "stored.revision < state.versions.compactRevision",
     test: "packages/node/test/kv/transaction-limits.test.ts",
   },
   {

@@ -10,7 +10,10 @@ const APPLY = { rule: "store", test: `${TESTS}/judged-at-apply.test.ts` } as con
 const CHANGES = { rule: "store", test: `${TESTS}/access-changes.test.ts` } as const;
 const SIMULATED = { rule: "store", test: `${TESTS}/simulated-permissions.slow.test.ts` } as const;
 
-/** Breaks of permissions. Runs with permissions find these too: see their proof. */
+/**
+ * Mutants of the permission checks. The permission simulation catches these too: see
+ * scripts/simulate/proof.
+ */
 export const SIMULATED_PERMISSION_MUTANTS: readonly Mutant[] = [
   {
     ...TRANSACTIONS,
@@ -43,7 +46,7 @@ export const SIMULATED_PERMISSION_MUTANTS: readonly Mutant[] = [
   {
     ...LEASES,
     name: "empty-lease-is-everybodys",
-    file: `${KV}/state/judge.ts`,
+    file: `${KV}/state/authorize.ts`,
     find: "return owner === NO_OWNER || owner === rights.owner;",
     replace: "return true;",
   },
@@ -51,8 +54,8 @@ export const SIMULATED_PERMISSION_MUTANTS: readonly Mutant[] = [
     ...APPLY,
     name: "only-the-leader-judges-a-write",
     file: COMMANDS,
-    find: "#change(command: Change): Changed {\n    const refusal = this.#refuse(command);",
-    replace: "#change(command: Change): Changed {\n    const refusal = null;",
+    find: "#change(command: Change): AppliedChange {\n    const refusal = this.#checkAccess(command);",
+    replace: "#change(command: Change): AppliedChange {\n    const refusal = null;",
   },
   {
     ...APPLY,
@@ -97,7 +100,7 @@ export const PERMISSION_MUTANTS: readonly Mutant[] = [
     ...TRANSACTIONS,
     name: "retry-reads-any-key",
     file: COMMANDS,
-    find: 'known.kind === "txn" ? this.#refuse(command) : null',
+    find: 'stored.kind === "txn" ? this.#checkAccess(command) : null',
     replace: "null",
   },
   {

@@ -4,7 +4,7 @@ const RUNS = "packages/node/test/recovery/runs.slow.test.ts";
 const PLAN = "packages/wire/test/recovery/plan.test.ts";
 const EMBEDDED = "packages/node/test/recovery/embedded.test.ts";
 
-/** Breaks of `quorate recover`. */
+/** Mutants of `quorate recover`. */
 export const RECOVERY_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
@@ -34,8 +34,8 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "recovery-forgets-that-tls-is-required",
     file: "packages/node/src/server/await-membership.ts",
-    find: "{ ...own, flags: sealed.flags }",
-    replace: "own",
+    find: "{ ...options, flags: sealed.flags }",
+    replace: "options",
     test: EMBEDDED,
   },
 ];

@@ -3,7 +3,10 @@ import type { Mutant } from "../mutant.ts";
 const SENDING = "packages/node/src/api/etcd/sending";
 const RUNS = { rule: "store", test: "packages/node/test/etcd-api/simulated.slow.test.ts" } as const;
 
-/** Breaks of the etcd front end's sessions and retries. Generated runs find them: see their proof. */
+/**
+ * Mutants of the etcd front end's sessions and retries. The etcd simulation catches them: see
+ * scripts/simulate/proof.
+ */
 export const SIMULATED_ETCD_MUTANTS: readonly Mutant[] = [
   {
     ...RUNS,
@@ -16,8 +19,8 @@ export const SIMULATED_ETCD_MUTANTS: readonly Mutant[] = [
     ...RUNS,
     name: "etcd-retry-takes-a-new-serial",
     file: `${SENDING}/sender.ts`,
-    find: "await retries.after(reply);",
-    replace: "this.#releaseSlot(sending, false); await retries.after(reply);",
+    find: "await retries.awaitRetry(reply);",
+    replace: "this.#releaseSlot(pending, false); await retries.awaitRetry(reply);",
   },
   {
     ...RUNS,
@@ -36,7 +39,7 @@ export const SIMULATED_ETCD_MUTANTS: readonly Mutant[] = [
   {
     ...RUNS,
     name: "etcd-unused-lane-keeps-its-connection",
-    file: `${SENDING}/lane.ts`,
+    file: `${SENDING}/principal-channel.ts`,
     find: "this.#parts.service.release(this.#requests);",
     replace: "",
   },

@@ -1,11 +1,11 @@
 import type { Mutant } from "../mutant.ts";
 
-/** What judges all others, the simulator and its checks: rule 62. */
+/** Mutants of the simulator and its checkers, on which the other checks rely: rule 62. */
 export const SIMULATOR_MUTANTS: readonly Mutant[] = [
   {
     rule: 62,
     name: "checks-say-yes",
-    file: "packages/node/src/sim/checkers/invariant-violation.ts",
+    file: "packages/node/src/model/checkers/invariant-violation.ts",
     find: "if (!condition)",
     replace: "if (false)",
     test: "packages/node/test/sim/checkers/ledgers.test.ts",
@@ -21,7 +21,7 @@ export const SIMULATOR_MUTANTS: readonly Mutant[] = [
   {
     rule: 62,
     name: "disks-never-forget",
-    file: "packages/node/src/sim/disk/sim-disk.ts",
+    file: "packages/node/src/model/disk/sim-disk.ts",
     find: "this.sync(survivors)",
     replace: "this.sync(this.#unsynced.length)",
     test: "packages/node/test/sim/disk/sim-disk.test.ts",
@@ -29,7 +29,7 @@ export const SIMULATOR_MUTANTS: readonly Mutant[] = [
   {
     rule: 62,
     name: "no-campaign-is-vacuous",
-    file: "packages/node/src/sim/checkers/coverage.ts",
+    file: "packages/node/src/model/checkers/coverage.ts",
     find: "this.count(mark) === 0",
     replace: "false",
     test: "packages/node/test/sim/checkers/coverage.test.ts",
@@ -37,7 +37,7 @@ export const SIMULATOR_MUTANTS: readonly Mutant[] = [
   {
     rule: 62,
     name: "lost-writes-are-fine",
-    file: "packages/node/src/sim/checkers/history.ts",
+    file: "packages/node/src/model/checkers/history.ts",
     find: "at === index",
     replace: "true",
     test: "packages/node/test/sim/checkers/history.test.ts",
@@ -45,7 +45,7 @@ export const SIMULATOR_MUTANTS: readonly Mutant[] = [
   {
     rule: 62,
     name: "any-commitment-is-good",
-    file: "packages/node/src/sim/checkers/commit-quorum.ts",
+    file: "packages/node/src/model/checkers/commit-quorum.ts",
     find: "durableHashOf(node) === chainHash",
     replace: "true",
     test: "packages/node/test/sim/checkers/progress.test.ts",
@@ -53,7 +53,7 @@ export const SIMULATOR_MUTANTS: readonly Mutant[] = [
   {
     rule: 62,
     name: "steps-are-not-judged",
-    file: "packages/node/src/sim/checkers/steps/step.ts",
+    file: "packages/node/src/model/checkers/steps/step.ts",
     find: 'requireInvariant(condition, "Rules',
     replace: 'requireInvariant(true, "Rules',
     test: "packages/node/test/sim/checkers/steps/vote-rules.test.ts",
@@ -61,7 +61,7 @@ export const SIMULATOR_MUTANTS: readonly Mutant[] = [
   {
     rule: 62,
     name: "two-leaders-are-fine",
-    file: "packages/node/src/sim/checkers/election-ledger.ts",
+    file: "packages/node/src/model/checkers/election-ledger.ts",
     find: "known === undefined || known === node",
     replace: "true",
     test: "packages/node/test/sim/checkers/ledgers.test.ts",
@@ -69,7 +69,7 @@ export const SIMULATOR_MUTANTS: readonly Mutant[] = [
   {
     rule: 62,
     name: "committed-entries-may-change",
-    file: "packages/node/src/sim/checkers/committed-ledger.ts",
+    file: "packages/node/src/model/checkers/committed-ledger.ts",
     find: "known.chainHash === chainHash",
     replace: "true",
     test: "packages/node/test/sim/checkers/ledgers.test.ts",
@@ -77,7 +77,7 @@ export const SIMULATOR_MUTANTS: readonly Mutant[] = [
   {
     rule: 62,
     name: "repeats-are-not-judged",
-    file: "packages/node/src/sim/checkers/session-ledger.ts",
+    file: "packages/node/src/model/checkers/session-ledger.ts",
     find: 'isRight,\n      "Exactly Once"',
     replace: 'true,\n      "Exactly Once"',
     test: "packages/node/test/sim/checkers/session-ledger.test.ts",
@@ -85,7 +85,7 @@ export const SIMULATOR_MUTANTS: readonly Mutant[] = [
   {
     rule: 62,
     name: "nobody-asks-for-completeness",
-    file: "packages/node/src/sim/checkers/cluster-checker.ts",
+    file: "packages/node/src/model/checkers/cluster-checker.ts",
     find: "this.ledger.leaderElected(",
     replace: "void (",
     test: "packages/node/test/sim/checkers/cluster-checker.test.ts",

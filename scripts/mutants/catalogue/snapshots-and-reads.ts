@@ -1,6 +1,6 @@
 import type { Mutant } from "../mutant.ts";
 
-/** Snapshots, reads, sessions and the handing over of leadership: rules 39 to 53. */
+/** Snapshots, reads, sessions and leadership transfer: rules 39 to 53. */
 export const SNAPSHOT_AND_READ_MUTANTS: readonly Mutant[] = [
   {
     rule: 39,
@@ -27,7 +27,7 @@ export const SNAPSHOT_AND_READ_MUTANTS: readonly Mutant[] = [
     rule: 42,
     name: "pieces-are-no-sign-of-a-leader",
     file: "packages/node/src/raft/install-snapshot.ts",
-    find: "heardLeader(state);",
+    find: "recordLeaderContact(state);",
     replace: "",
   },
   {

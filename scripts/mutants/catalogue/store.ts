@@ -1,10 +1,10 @@
 import type { Mutant } from "../mutant.ts";
 
-const AS_ETCD = "packages/node/test/etcd-model/store.test.ts";
+const ETCD_MODEL = "packages/node/test/etcd-model/store.test.ts";
 const LEASES = "packages/node/test/kv/leases.test.ts";
 const WATCHES = "packages/node/test/service/watch-hub.test.ts";
 
-/** The store's own rules, which are etcd's: docs/reference/protocol.md has them. */
+/** Mutants of the store's semantics, which follow etcd's: see docs/reference/protocol.md. */
 export const STORE_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
@@ -12,7 +12,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/kv/store-change.ts",
     find: "if (hasChanged) state.revision += 1;",
     replace: "state.revision += 1;",
-    test: AS_ETCD,
+    test: ETCD_MODEL,
   },
   {
     rule: "store",
@@ -20,7 +20,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/kv/transaction/transaction-draft.ts",
     find: "const isCurrent = revision === 0;",
     replace: "const isCurrent = revision === 0 && !this.hasWrites;",
-    test: AS_ETCD,
+    test: ETCD_MODEL,
   },
   {
     rule: "store",
@@ -28,7 +28,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/kv/mvcc/version-store.ts",
     find: "if (!this.#versions.isDeletion(version)) return;\n    const slot",
     replace: "const slot",
-    test: AS_ETCD,
+    test: ETCD_MODEL,
   },
   {
     rule: "store",
@@ -36,7 +36,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/kv/mvcc/revision-check.ts",
     find: "revision >= versions.compactRevision",
     replace: "true",
-    test: AS_ETCD,
+    test: ETCD_MODEL,
   },
   {
     rule: "store",
@@ -44,7 +44,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/kv/state/kv-state.ts",
     find: "if (hasKeys) this.revision",
     replace: "this.revision",
-    test: AS_ETCD,
+    test: ETCD_MODEL,
   },
   {
     rule: "store",

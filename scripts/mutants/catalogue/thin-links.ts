@@ -2,7 +2,10 @@ import type { Mutant } from "../mutant.ts";
 
 const test = "packages/sim/test/thin-links.slow.test.ts";
 
-/** Each removes one part of what carries bulk data over slow links. The simulator must notice: rule 62. */
+/**
+ * Each removes one mechanism for sending bulk data over low-bandwidth links. The simulator must
+ * catch it: rule 62.
+ */
 export const THIN_LINK_MUTANTS: readonly Mutant[] = [
   {
     rule: 62,

@@ -3,7 +3,10 @@ import type { Mutant } from "../mutant.ts";
 const CLIENT = "packages/client/src";
 const TESTS = "packages/node/test/applications";
 
-/** Breaks of TTLs, namespaces, transactions and JSON values. Runs with applications find these too. */
+/**
+ * Mutants of TTLs, namespaces, transactions and JSON values. The application simulation catches
+ * these too.
+ */
 export const VALUE_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",

@@ -7,7 +7,7 @@ import { InvariantViolation, simulate, simulateCopies, simulateLateVolumes } fro
 const overrides = { [process.argv[3] ?? "applications"]: true };
 const expected = new RegExp(process.argv[4] ?? "", "u");
 
-async function failureOf(seed: number): Promise<{ invariant: string; message: string } | null> {
+async function runSeed(seed: number): Promise<{ invariant: string; message: string } | null> {
   const run = { copies: simulateCopies, volumes: simulateLateVolumes }[process.argv[3] ?? ""];
   if (run === undefined) return (await simulate(seed, { overrides })).failure;
   try {
@@ -20,7 +20,7 @@ async function failureOf(seed: number): Promise<{ invariant: string; message: st
 }
 
 for (let seed = 1; seed <= Number(process.argv[2]); seed++) {
-  const failure = await failureOf(seed);
+  const failure = await runSeed(seed);
   if (failure === null) continue;
   const summary = `seed ${seed} broke "${failure.invariant}"`;
   if (!expected.test(failure.invariant)) {

@@ -3,7 +3,7 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { promisify } from "node:util";
-import { TryEnvironment } from "../../mutants/environment.ts";
+import { MutantEnvironment } from "../../mutants/environment.ts";
 import type { Mutant } from "../../mutants/mutant.ts";
 import { HEAP_FLAGS } from "../../test/heap-flags.ts";
 
@@ -20,7 +20,7 @@ export async function firstBrokenSeed(
   kind: "applications" | "permissions" | "etcd" | "volumes" | "copies",
   expected: RegExp,
 ): Promise<number> {
-  const environment = await TryEnvironment.open(mutant);
+  const environment = await MutantEnvironment.open(mutant);
   t.after(() => environment.close());
   const program = join(import.meta.dirname, "first-broken-seed.ts");
   const args = [...HEAP_FLAGS, program, String(SEEDS), kind, expected.source];
@@ -28,7 +28,7 @@ export async function firstBrokenSeed(
     env: environment.variables,
     signal: t.signal,
   });
-  assert.equal(await environment.whyUnfit(), null);
+  assert.equal(await environment.checkApplied(), null);
   t.diagnostic(stdout);
   const seed = /^seed (\d+) broke/mu.exec(stdout)?.[1];
   assert.ok(seed !== undefined, `none of ${SEEDS} seeds broke ${expected.source}`);

@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { test } from "node:test";
 import { LOST_CHANGE_MUTANT } from "../../mutants/catalogue/generated-requests.ts";
-import { TryEnvironment } from "../../mutants/environment.ts";
+import { MutantEnvironment } from "../../mutants/environment.ts";
 import { script } from "../../terminal/run-script.ts";
 
 /** CI runs 200. */
 const SEEDS = "60";
 
 test("simulations catch a snapshot that drops a change at the compaction revision", async (t) => {
-  const environment = await TryEnvironment.open(LOST_CHANGE_MUTANT);
+  const environment = await MutantEnvironment.open(LOST_CHANGE_MUTANT);
   t.after(() => environment.close());
   const { stdout } = await script("simulate", environment.variables).run(
     "--seeds",
@@ -21,7 +21,7 @@ test("simulations catch a snapshot that drops a change at the compaction revisio
     readonly savedIn: string | null;
   };
   if (savedIn !== null) rmSync(savedIn, { recursive: true });
-  assert.equal(await environment.whyUnfit(), null);
+  assert.equal(await environment.checkApplied(), null);
   const found = failures.filter(({ message }) => message.startsWith("a snapshot of"));
   assert.notEqual(found.length, 0, `the bug went unnoticed through ${SEEDS} seeds`);
   t.diagnostic(`found by seeds ${found.map(({ seed }) => seed).join(", ")}`);

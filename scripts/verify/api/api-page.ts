@@ -4,7 +4,7 @@
  * bundler's parser.
  */
 import { type Declaration, moduleAt } from "./modules.ts";
-import { type Outline, outlineOf, type Signature } from "./outline.ts";
+import { type Outline, createOutline, type Signature } from "./outline.ts";
 
 const ENTRY_POINTS: Readonly<Record<string, string>> = {
   "quorate/client": "packages/client/src/index.ts",
@@ -43,19 +43,19 @@ export function apiPage(): string {
 export function apiSections(entryPoints: Readonly<Record<string, string>>): string {
   return Object.entries(entryPoints)
     .flatMap(([title, path]) => {
-      const { described, others } = entriesOf(path);
-      const list = others.map(summaryOf).join("\n");
+      const { described, others } = collectEntries(path);
+      const list = others.map(formatSummary).join("\n");
       return [`## ${title}`, ...described.flatMap(describe), `### Other types of ${title}`, list];
     })
     .filter((block) => block !== "")
     .join("\n\n");
 }
 
-function entriesOf(path: string): { described: Entry[]; others: Entry[] } {
+function collectEntries(path: string): { described: Entry[]; others: Entry[] } {
   const [described, others] = [new Map<Declaration, Entry>(), new Map<Declaration, Entry>()];
   for (const { name, declaration, isTypeOnly } of moduleAt(path).exports()) {
     // Applications catch errors, and do not construct them.
-    const entry = { name, ...outlineOf(declaration, !isTypeOnly && !name.endsWith("Error")) };
+    const entry = { name, ...createOutline(declaration, !isTypeOnly && !name.endsWith("Error")) };
     const isData = entry.kind === "type" && !entry.members.some(({ isMethod }) => isMethod);
     (isData && !name.endsWith("Options") ? others : described).set(declaration, entry);
   }
@@ -63,7 +63,7 @@ function entriesOf(path: string): { described: Entry[]; others: Entry[] } {
   for (const entry of described.values()) {
     const bases = entry.kind === "function" || entry.kind === "constant" ? [] : entry.uses;
     for (const base of bases.filter((used) => !described.has(used))) {
-      described.set(base, others.get(base) ?? { name: base.name, ...outlineOf(base, false) });
+      described.set(base, others.get(base) ?? { name: base.name, ...createOutline(base, false) });
       others.delete(base);
     }
   }
@@ -85,12 +85,12 @@ function describe({ name, code, comment, members }: Entry): string[] {
   const shown = members.filter((member) => !/^(?:Symbol\.\w+|name)$/u.test(member.name));
   return [
     `### ${name}`,
-    lineOf({ code: head === name ? "" : head, comment }, false),
-    shown.map((member) => `- ${lineOf(member, isOptions)}`).join("\n"),
+    formatSignature({ code: head === name ? "" : head, comment }, false),
+    shown.map((member) => `- ${formatSignature(member, isOptions)}`).join("\n"),
   ];
 }
 
-function summaryOf({ name, code, members }: Entry): string {
+function formatSummary({ name, code, members }: Entry): string {
   if (name === "NodeStatus") {
     return "- `NodeStatus` has [the fields of a status](protocol.md#status).";
   }
@@ -101,7 +101,10 @@ function summaryOf({ name, code, members }: Entry): string {
 }
 
 /** A signature with the first sentence of its comment, or with the first paragraph if `isWhole`. */
-function lineOf({ code, comment }: Pick<Signature, "code" | "comment">, isWhole: boolean): string {
+function formatSignature(
+  { code, comment }: Pick<Signature, "code" | "comment">,
+  isWhole: boolean,
+): string {
   const [paragraph = ""] = comment.split(/\n\n|@throws|@param/u);
   const [sentence = ""] = paragraph.split(/(?<=\.)\s+(?=[A-Z`{])/u);
   const prose = (isWhole ? paragraph : sentence)

@@ -146,7 +146,7 @@ export class Module {
 
   /** Returns the names that the statement declares. */
   #declare(statement: ESTree.Program["body"][number], start: number): string[] {
-    return nodesOf(statement).flatMap((node) => {
+    return declarationNodes(statement).flatMap((node) => {
       if (node.id?.type !== "Identifier") return [];
       const { name } = node.id;
       // An overloaded function has its comment at the first signature.
@@ -157,7 +157,7 @@ export class Module {
   }
 }
 
-function nodesOf(statement: ESTree.Program["body"][number]): readonly DeclarationNode[] {
+function declarationNodes(statement: ESTree.Program["body"][number]): readonly DeclarationNode[] {
   switch (statement.type) {
     case "VariableDeclaration":
       return statement.declarations;

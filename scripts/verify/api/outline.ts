@@ -4,7 +4,7 @@ import type { Declaration, Module } from "./modules.ts";
 
 export interface Signature {
   readonly code: string;
-  /** The TSDoc comment, without its frame. */
+  /** The TSDoc comment, without its comment markers. */
   readonly comment: string;
   /** The declarations that the code names. */
   readonly uses: readonly Declaration[];
@@ -23,7 +23,10 @@ export interface Outline extends Signature {
 type MemberNode = ESTree.ClassElement | ESTree.TSSignature;
 
 /** @param isConstructible false for a class of which applications get only the type. */
-export function outlineOf({ module, node, start }: Declaration, isConstructible: boolean): Outline {
+export function createOutline(
+  { module, node, start }: Declaration,
+  isConstructible: boolean,
+): Outline {
   const head = (end: number, prefix = ""): Signature => {
     const signature = signatureOf(module, node, end);
     return { ...signature, code: `${prefix}${signature.code}`, comment: commentAt(module, start) };
@@ -59,7 +62,7 @@ export function outlineOf({ module, node, start }: Declaration, isConstructible:
 
 /** The fields of the first schema (wire's codec/schema.ts) inside `node`. */
 export function fieldsOf(module: Module, node: ESTree.Span): Member[] {
-  const schema = partsOf(node, node.end).find((part) => part.type === "ObjectExpression");
+  const schema = descendantsBefore(node, node.end).find((part) => part.type === "ObjectExpression");
   return (schema?.properties ?? []).flatMap((property) => {
     const { start, end } = property.type === "Property" ? property.key : property.argument;
     const name = module.text.slice(start, end);
@@ -104,7 +107,7 @@ function signatureOf(module: Module, node: ESTree.Span, end: number): Omit<Signa
   const { text } = module;
   let code = text.slice(node.start, end);
   const uses: Declaration[] = [];
-  for (const part of partsOf(node, end)) {
+  for (const part of descendantsBefore(node, end)) {
     const name = namedType(part);
     const used = name?.type === "Identifier" ? module.lookUp(name.name) : null;
     if (used !== null) uses.push(used);
@@ -135,11 +138,11 @@ function namedType(node: ESTree.Node): ESTree.Node | null {
 }
 
 /** The node and its descendants that start before `end`. */
-function partsOf(value: unknown, end: number): ESTree.Node[] {
+function descendantsBefore(value: unknown, end: number): ESTree.Node[] {
   if (typeof value !== "object" || value === null) return [];
-  if (Array.isArray(value)) return value.flatMap((item) => partsOf(item, end));
+  if (Array.isArray(value)) return value.flatMap((item) => descendantsBefore(item, end));
   const node = value as ESTree.Node;
-  return node.start >= end ? [] : [node, ...partsOf(Object.values(node), end)];
+  return node.start >= end ? [] : [node, ...descendantsBefore(Object.values(node), end)];
 }
 
 function commentAt({ comments, text }: Module, start: number): string {

@@ -2,7 +2,7 @@ import type { CompiledHistory } from "../model/compiled-history.ts";
 import { describeOperation } from "../report/describe-operation.ts";
 import { NO_REVISION } from "../model/terms.ts";
 import type { Tier, Violation, ViolationProblem } from "../format/verdict.ts";
-import { violationOf } from "./violations.ts";
+import { createViolation } from "./violations.ts";
 import type { PositionOf } from "./witness.ts";
 import { logPosition, orderByPosition } from "./witness.ts";
 
@@ -10,13 +10,13 @@ import { logPosition, orderByPosition } from "./witness.ts";
  * Checks log positions against real time, across all keys: an operation must not be positioned
  * after one that began only after it had ended. Returns null if none is.
  */
-export function findPositionAgainstTime(compiled: CompiledHistory): Violation | null {
+export function checkPositionOrder(compiled: CompiledHistory): Violation | null {
   const rows: number[] = [];
   const { table } = compiled;
   for (let row = 0; row < table.rows; row++) {
     if ((table.position[row] ?? -1) !== -1) rows.push(row);
   }
-  return findAgainstTime(compiled, rows, {
+  return checkRealTimeOrder(compiled, rows, {
     positionOf: logPosition(table),
     problem: "positionAgainstTime",
     tier: "witness",
@@ -25,14 +25,14 @@ export function findPositionAgainstTime(compiled: CompiledHistory): Violation | 
 }
 
 /** The same check for the revisions of writes. */
-export function findRevisionAgainstTime(compiled: CompiledHistory): Violation | null {
+export function checkRevisionOrder(compiled: CompiledHistory): Violation | null {
   const rows: number[] = [];
   const { table } = compiled;
   for (let row = 0; row < table.rows; row++) {
     const isWrite = table.readOnly[row] === 0 && table.required[row] === 1;
     if (isWrite && table.revision[row] !== NO_REVISION) rows.push(row);
   }
-  return findAgainstTime(compiled, rows, {
+  return checkRealTimeOrder(compiled, rows, {
     positionOf: (row) => table.revision[row] ?? NO_REVISION,
     problem: "revisionAgainstTime",
     tier: "witness",
@@ -40,22 +40,22 @@ export function findRevisionAgainstTime(compiled: CompiledHistory): Violation | 
   });
 }
 
-interface Numbering {
+interface OrderCheck {
   readonly positionOf: PositionOf;
   readonly problem: ViolationProblem;
   readonly tier: Tier;
   readonly noun: string;
 }
 
-function findAgainstTime(
+function checkRealTimeOrder(
   compiled: CompiledHistory,
   rows: readonly number[],
-  { positionOf, problem, tier, noun }: Numbering,
+  { positionOf, problem, tier, noun }: OrderCheck,
 ): Violation | null {
   const { table, operations } = compiled;
   let latest = -1;
   let latestCall = -Infinity;
-  for (const row of orderByPosition(table, byCall(compiled, rows), positionOf)) {
+  for (const row of orderByPosition(table, sortByCall(compiled, rows), positionOf)) {
     if ((table.end[row] ?? Infinity) < latestCall) {
       const describe = (one: number): string => {
         const operation = operations[table.source[one] ?? -1];
@@ -64,9 +64,9 @@ function findAgainstTime(
       };
       const explanation =
         `${describe(row)} ended at ${table.end[row]}, before ${describe(latest)} began at` +
-        ` ${table.call[latest]}, yet its ${noun} is ${numberOf(compiled, row, noun)}, which comes after` +
-        ` ${numberOf(compiled, latest, noun)}.`;
-      return violationOf(compiled, {
+        ` ${table.call[latest]}, yet its ${noun} is ${positionOrRevision(compiled, row, noun)}, which comes after` +
+        ` ${positionOrRevision(compiled, latest, noun)}.`;
+      return createViolation(compiled, {
         tier,
         problem,
         rows: [row, latest],
@@ -83,14 +83,18 @@ function findAgainstTime(
 }
 
 /** Sorts by call across all keys, which orders the rows that share a position. */
-function byCall({ table }: CompiledHistory, rows: readonly number[]): readonly number[] {
+function sortByCall({ table }: CompiledHistory, rows: readonly number[]): readonly number[] {
   const isSorted = rows.every(
     (row, at) => at === 0 || (table.call[rows[at - 1] ?? 0] ?? 0) <= (table.call[row] ?? 0),
   );
   return isSorted ? rows : rows.toSorted((a, b) => (table.call[a] ?? 0) - (table.call[b] ?? 0));
 }
 
-function numberOf({ table, operations }: CompiledHistory, row: number, noun: string): number {
+function positionOrRevision(
+  { table, operations }: CompiledHistory,
+  row: number,
+  noun: string,
+): number {
   if (noun === "log position") return table.position[row] ?? 0;
   const operation = operations[table.source[row] ?? -1];
   const result = operation?.outcome === "ok" ? operation.result : {};

@@ -11,12 +11,12 @@ import {
   TERM_UNLESS,
 } from "../model/terms.ts";
 import type { Tier, Violation, ViolationProblem } from "../format/verdict.ts";
-import { findRefused } from "./void-history.ts";
+import { findFailedWriter } from "./void-history.ts";
 
 /** Builds a violation from the rows involved. */
-export function violationOf(
+export function createViolation(
   compiled: CompiledHistory,
-  parts: {
+  details: {
     readonly tier: Tier;
     readonly problem: ViolationProblem;
     readonly rows: readonly number[];
@@ -24,7 +24,7 @@ export function violationOf(
     readonly explanation: string;
   },
 ): Violation {
-  const { tier, problem, rows, culprit, explanation } = parts;
+  const { tier, problem, rows, culprit, explanation } = details;
   const { table, operations, counts } = compiled;
   const operationOf = (row: number): Operation[] => {
     const operation = operations[table.source[row] ?? -1];
@@ -38,7 +38,7 @@ export function violationOf(
     problem,
     keys,
     window: rows.flatMap(operationOf),
-    writers: writersOf(compiled, rows).flatMap(operationOf),
+    writers: findWriters(compiled, rows).flatMap(operationOf),
     culprit: culprit === null ? null : (operationOf(culprit)[0] ?? null),
     explanation,
     counts,
@@ -53,7 +53,7 @@ export function windowViolation(
   tier: Tier,
 ): Violation {
   const { rows, culprit } = window;
-  return violationOf(compiled, {
+  return createViolation(compiled, {
     tier,
     problem: "notLinearizable",
     rows,
@@ -68,7 +68,7 @@ function cellsOf({ table }: CompiledHistory, row: number): number[] {
 }
 
 /** The rows outside `rows` that wrote values observed inside, sorted by call. */
-function writersOf(compiled: CompiledHistory, rows: readonly number[]): number[] {
+function findWriters(compiled: CompiledHistory, rows: readonly number[]): number[] {
   const { table, partitions } = compiled;
   const valueOf = (term: number): number => table.termValue[term] ?? ABSENT;
   const guards = rows.flatMap((row) => table.termsOf(row, TERM_GUARD));
@@ -96,7 +96,7 @@ function explainWindow(compiled: CompiledHistory, partition: Partition, window: 
   const who = operation?.client ?? "";
   const shown = describeRow(compiled, culprit);
   if (rows.length === 1) {
-    return `${who}'s ${shown} is impossible on its own: ${whyAlone(compiled, partition, culprit)}.`;
+    return `${who}'s ${shown} is impossible on its own: ${explainSingleOperation(compiled, partition, culprit)}.`;
   }
   const inWindow = best.filter((row) => rows.includes(row));
   const order = inWindow.map((row) => describeRow(compiled, row));
@@ -104,16 +104,20 @@ function explainWindow(compiled: CompiledHistory, partition: Partition, window: 
     order.length === 0
       ? "None of them can come first"
       : `The longest valid order is: ${order.join("; ")}`;
-  const then = stateAfter(compiled, partition, window);
+  const finalState = describeFinalState(compiled, partition, window);
   return [
     `No order of these ${rows.length} operations respects real time and explains every result.`,
-    `${before}.${then === "" ? "" : ` At that point ${then}.`}`,
+    `${before}.${finalState === "" ? "" : ` At that point ${finalState}.`}`,
     `${who}'s ${shown} cannot be ordered.`,
   ].join(" ");
 }
 
 /** Describes the culprit's keys after the longest valid order. */
-function stateAfter(compiled: CompiledHistory, partition: Partition, window: Window): string {
+function describeFinalState(
+  compiled: CompiledHistory,
+  partition: Partition,
+  window: Window,
+): string {
   const { table, keys } = compiled;
   const { firstCell, endCell } = partition;
   const values = window.startsAnywhere
@@ -152,12 +156,16 @@ function describeValue(
   return "its initial value";
 }
 
-function whyAlone(compiled: CompiledHistory, partition: Partition, row: number): string {
+function explainSingleOperation(
+  compiled: CompiledHistory,
+  partition: Partition,
+  row: number,
+): string {
   const { table, operations } = compiled;
   const operation = operations[table.source[row] ?? -1];
   const isRead = operation?.op.kind === "get" && operation.outcome === "ok";
   if (!isRead) return "no state of its keys gives this result";
-  const failed = findRefused(compiled, operation);
+  const failed = findFailedWriter(compiled, operation);
   if (failed !== null) {
     return `only ${failed.client} wrote that value, and was told that it had no effect`;
   }

@@ -5,16 +5,16 @@ import { NO_REVISION, TERM_EFFECT, TERM_GUARD } from "../model/terms.ts";
 import type { Void, VoidReason } from "../format/verdict.ts";
 
 /** Returns why a history is unusable, or null if it can be checked. */
-export function findVoid(compiled: CompiledHistory, usePositions: boolean): Void | null {
+export function checkUsable(compiled: CompiledHistory, usePositions: boolean): Void | null {
   const { counts, operations } = compiled;
   if (counts.completed === 0) {
     const explanation = `None of the ${operations.length} operations completed, so there is nothing to check.`;
-    return voidOf(compiled, "empty", explanation, []);
+    return voidVerdict(compiled, "empty", explanation, []);
   }
   return findOverlap(compiled) ?? (usePositions ? findSharedPosition(compiled) : null);
 }
 
-function voidOf(
+function voidVerdict(
   compiled: CompiledHistory,
   reason: VoidReason,
   explanation: string,
@@ -39,7 +39,7 @@ function findOverlap(compiled: CompiledHistory): Void | null {
           `Client ${operation.client} called "${describeOperation(operation)}" at ${operation.call}` +
           ` while its "${describeOperation(before)}" was in flight until ${before.return}:` +
           " a client must run one operation at a time, so the recording is unreliable.";
-        return voidOf(compiled, "overlap", explanation, [before, operation]);
+        return voidVerdict(compiled, "overlap", explanation, [before, operation]);
       }
     }
     if (operation.outcome !== "info") last.set(operation.client, operation);
@@ -72,7 +72,7 @@ function findSharedPosition(compiled: CompiledHistory): Void | null {
     const both = [other, row].flatMap((one) => operations[table.source[one] ?? -1] ?? []);
     const shown = both.map((one) => `${one.client}'s "${describeOperation(one)}"`).join(" and ");
     const explanation = `Two writes share log position ${position}: ${shown}.`;
-    return voidOf(compiled, "duplicate", explanation, both);
+    return voidVerdict(compiled, "duplicate", explanation, both);
   }
   return null;
 }
@@ -131,18 +131,21 @@ export function findDirtyStart(
     const effects = table.termsOf(row, TERM_EFFECT);
     if (effects.some((term) => table.termCell[term] === cell)) return null;
   }
-  if (findRefused(compiled, operation) !== null) return null;
+  if (findFailedWriter(compiled, operation) !== null) return null;
   const explanation =
     `${operation.client} read "${describeOperation(operation)}" before anything was written there:` +
     " the store was not empty at the start. Declare its contents in the header's `initial`.";
-  return voidOf(compiled, "dirtyStart", explanation, [operation]);
+  return voidVerdict(compiled, "dirtyStart", explanation, [operation]);
 }
 
 /**
  * The operation that tried to write what was read, and was reported to have had no effect; null if
  * there is none.
  */
-export function findRefused({ operations }: CompiledHistory, read: Operation): Operation | null {
+export function findFailedWriter(
+  { operations }: CompiledHistory,
+  read: Operation,
+): Operation | null {
   if (read.op.kind !== "get" || read.outcome !== "ok" || !("value" in read.result)) return null;
   const wanted = JSON.stringify([read.op.key, read.result.value]);
   const refused = operations.find(

@@ -52,11 +52,11 @@ export function findWatchFault(history: History): WatchFault | null {
   const streams = history.operations.filter(isOkWatch);
   if (streams.length === 0) return null;
   for (const stream of streams) {
-    const fault = findDisorder(stream);
+    const fault = checkStream(stream);
     if (fault !== null) return fault;
   }
   const known = new KnownChanges();
-  for (const operation of history.operations) known.addAnswer(operation);
+  for (const operation of history.operations) known.addReply(operation);
   for (const stream of streams) {
     const fault = known.addStream(stream);
     if (fault !== null) return fault;
@@ -89,7 +89,7 @@ function isInRange(op: WatchOperation, key: HistoryBytes): boolean {
   return compareBytes(key, op.from) >= 0 && (op.to === null || compareBytes(key, op.to) < 0);
 }
 
-function faultOf(
+function createFault(
   problem: ViolationProblem,
   event: { readonly key: HistoryBytes },
   operations: readonly Operation[],
@@ -99,24 +99,24 @@ function faultOf(
 }
 
 /** Finds violations that are evident from the stream alone. */
-function findDisorder(stream: OkWatch): WatchFault | null {
+function checkStream(stream: OkWatch): WatchFault | null {
   const { op, client } = stream;
   let last = op.fromRevision;
   let seen = new Set<string>();
   for (const event of eventsOf(stream)) {
     const what = `${client}'s stream delivered ${describeEvent(event)}`;
     if (!isInRange(op, event.key)) {
-      return faultOf("watchPhantom", event, [stream], `${what}, which is outside its range.`);
+      return createFault("watchPhantom", event, [stream], `${what}, which is outside its range.`);
     }
     if (event.revision < last) {
       const limit = last === op.fromRevision ? "was asked to start at" : "had reached";
       const explanation = `${what} after it ${limit} revision ${last}.`;
-      return faultOf("watchOrder", event, [stream], explanation);
+      return createFault("watchOrder", event, [stream], explanation);
     }
     if (event.revision > last) seen = new Set();
     last = event.revision;
     const key = bytesIdentity(event.key);
-    if (seen.has(key)) return faultOf("watchDuplicate", event, [stream], `${what} twice.`);
+    if (seen.has(key)) return createFault("watchDuplicate", event, [stream], `${what} twice.`);
     seen.add(key);
   }
   return null;
@@ -131,7 +131,7 @@ function findPhantomEvent(
     if (call !== undefined && call <= stream.return) continue;
     const why = call === undefined ? "which no client requested" : "before any client requested it";
     const explanation = `${stream.client}'s stream delivered ${describeEvent(event)}, ${why}.`;
-    return faultOf("watchPhantom", event, [stream], explanation);
+    return createFault("watchPhantom", event, [stream], explanation);
   }
   return null;
 }
@@ -168,34 +168,34 @@ class KnownChanges {
   readonly #changes = new Map<string, Change>();
   #sorted: Change[] | null = null;
 
-  addAnswer(operation: Operation): void {
+  addReply(operation: Operation): void {
     if (operation.outcome !== "ok") return;
     const { op, result } = operation;
     switch (op.kind) {
       case "get": {
         const { value, revision } = result as GetAnswer;
-        if (value !== null) this.#note(op.key, value, revision, operation);
+        if (value !== null) this.#record(op.key, value, revision, operation);
         break;
       }
       case "range":
         for (const { key, value, revision } of (result as RangeAnswer).entries) {
-          this.#note(key, value, revision, operation);
+          this.#record(key, value, revision, operation);
         }
         break;
       case "put":
       case "cas": {
         const answer = result as WriteAnswer;
-        if (answer.applied !== false) this.#note(op.key, op.value, answer.revision, operation);
+        if (answer.applied !== false) this.#record(op.key, op.value, answer.revision, operation);
         break;
       }
       case "delete": {
         const answer = result as WriteAnswer;
         // Unless the reply says that the key existed, the delete may have changed nothing.
-        if (answer.deleted === true) this.#note(op.key, null, answer.revision, operation);
+        if (answer.deleted === true) this.#record(op.key, null, answer.revision, operation);
         break;
       }
       case "txn":
-        this.#noteTransaction(operation, result as TransactionAnswer);
+        this.#recordTransaction(operation, result as TransactionAnswer);
         break;
       case "watch":
         break;
@@ -206,7 +206,7 @@ class KnownChanges {
   addStream(stream: OkWatch): WatchFault | null {
     for (const event of eventsOf(stream)) {
       const value = event.kind === "put" ? (event.value ?? null) : null;
-      const known = this.#note(event.key, value, event.revision, stream);
+      const known = this.#record(event.key, value, event.revision, stream);
       if (known === null || identityOf(known.value) === identityOf(value)) continue;
       const other =
         known.value === null
@@ -215,7 +215,7 @@ class KnownChanges {
       const explanation =
         `${stream.client}'s stream delivered ${describeEvent(event)}, but ${known.source.client}` +
         ` observed ${other}.`;
-      return faultOf("watchPhantom", event, [known.source, stream], explanation);
+      return createFault("watchPhantom", event, [known.source, stream], explanation);
     }
     return null;
   }
@@ -228,7 +228,7 @@ class KnownChanges {
     const delivered = new Set(events.map((event) => changeName(event.key, event.revision)));
     this.#sorted ??= [...this.#changes.values()].sort((a, b) => a.revision - b.revision);
     const sorted = this.#sorted;
-    for (let at = firstFrom(sorted, op.fromRevision); at < sorted.length; at++) {
+    for (let at = lowerBound(sorted, op.fromRevision); at < sorted.length; at++) {
       const change = sorted[at];
       if (change === undefined || change.revision > through) break;
       if (!isInRange(op, change.key) || delivered.has(changeName(change.key, change.revision))) {
@@ -241,12 +241,12 @@ class KnownChanges {
       const explanation =
         `${stream.client}'s stream from revision ${op.fromRevision} to ${through} skipped ${what}` +
         ` at revision ${change.revision}, which ${change.source.client} observed.`;
-      return faultOf("watchGap", change, [change.source, stream], explanation);
+      return createFault("watchGap", change, [change.source, stream], explanation);
     }
     return null;
   }
 
-  #noteTransaction(operation: Operation, answer: TransactionAnswer): void {
+  #recordTransaction(operation: Operation, answer: TransactionAnswer): void {
     const { succeeded, results, revision } = answer;
     if (operation.op.kind !== "txn" || revision === undefined) return;
     const last = new Map<string, Pick<Change, "key" | "value">>();
@@ -259,11 +259,11 @@ class KnownChanges {
       const existed = (results?.[at] as WriteAnswer | undefined)?.deleted === true;
       if (existed && !wasPutHere) last.set(name, { key: step.key, value: null });
     }
-    for (const { key, value } of last.values()) this.#note(key, value, revision, operation);
+    for (const { key, value } of last.values()) this.#record(key, value, revision, operation);
   }
 
   /** Records a change, or returns the one already known for that key and revision. */
-  #note(
+  #record(
     key: HistoryBytes,
     value: HistoryBytes | null,
     revision: number | undefined,
@@ -286,6 +286,6 @@ function identityOf(value: HistoryBytes | null): string | null {
   return value === null ? null : bytesIdentity(value);
 }
 
-function firstFrom(sorted: readonly Change[], revision: number): number {
+function lowerBound(sorted: readonly Change[], revision: number): number {
   return countWhile(sorted, (change) => change.revision < revision);
 }

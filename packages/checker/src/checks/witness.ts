@@ -54,25 +54,25 @@ export function orderByPosition(
   positionOf: PositionOf,
 ): readonly number[] {
   const order = sortByPosition(table, rows, positionOf);
-  const sharers = order.findIndex(
-    (row, at) => at > 0 && isSharedBy(table, order[at - 1] ?? 0, row),
+  const firstMisordered = order.findIndex(
+    (row, at) => at > 0 && isMisorderedTie(table, order[at - 1] ?? 0, row),
   );
-  return sharers === -1 ? order : orderSharers(table, order);
+  return firstMisordered === -1 ? order : sortTiesByRevision(table, order);
 }
 
 /** Whether two adjacent writes share a position and are out of revision order. */
-function isSharedBy(table: OperationTable, first: number, second: number): boolean {
+function isMisorderedTie(table: OperationTable, first: number, second: number): boolean {
   const isWrite = table.readOnly[first] === 0 && table.readOnly[second] === 0;
   const [position, next] = [table.position[first] ?? -1, table.position[second] ?? -1];
   const isShared = position === next && position !== -1;
   return isWrite && isShared && (table.revision[first] ?? 0) > (table.revision[second] ?? 0);
 }
 
-function orderSharers(table: OperationTable, order: readonly number[]): readonly number[] {
+function sortTiesByRevision(table: OperationTable, order: readonly number[]): readonly number[] {
   const ordered: number[] = [];
   for (const row of order) {
     let at = ordered.length;
-    while (at > 0 && isSharedBy(table, ordered[at - 1] ?? 0, row)) at -= 1;
+    while (at > 0 && isMisorderedTie(table, ordered[at - 1] ?? 0, row)) at -= 1;
     ordered.splice(at, 0, row);
   }
   return ordered;

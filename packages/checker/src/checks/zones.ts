@@ -22,7 +22,7 @@ interface Zone {
 }
 
 /** The `writer` of the key's initial value. */
-const FROM_THE_START = -2;
+const INITIAL_WRITER = -2;
 const NO_ROW = -1;
 
 /**
@@ -33,17 +33,19 @@ const NO_ROW = -1;
  * and no backward zone lies within a forward one.
  */
 export function checkZones(compiled: CompiledHistory, partition: Partition): ZonesOutcome {
-  const zones = zonesOf(compiled, partition);
+  const zones = buildZones(compiled, partition);
   if (zones === null) return { kind: "notApplicable" };
   const { table } = compiled;
   for (const { writer, firstEnd, firstEndRow, lastCallRow } of zones) {
     if (writer === NO_ROW) return { kind: "none", rows: [lastCallRow] };
-    if (writer === FROM_THE_START || firstEnd >= (table.call[writer] ?? 0)) continue;
+    if (writer === INITIAL_WRITER || firstEnd >= (table.call[writer] ?? 0)) continue;
     return { kind: "none", rows: [writer, firstEndRow] };
   }
-  const clash = clashOf(zones);
-  if (clash === null) return { kind: hasRevisions(table, partition) ? "notApplicable" : "order" };
-  return { kind: "none", rows: clash.flatMap((zone) => rowsOf(zone)) };
+  const conflict = findConflict(zones);
+  if (conflict === null) {
+    return { kind: hasRevisions(table, partition) ? "notApplicable" : "order" };
+  }
+  return { kind: "none", rows: conflict.flatMap((zone) => rowsOf(zone)) };
 }
 
 function rowsOf({ writer, firstEndRow, lastCallRow }: Zone): number[] {
@@ -51,7 +53,7 @@ function rowsOf({ writer, firstEndRow, lastCallRow }: Zone): number[] {
 }
 
 /** Finds two values, each of which would have to precede the other. */
-function clashOf(zones: readonly Zone[]): readonly [Zone, Zone] | null {
+function findConflict(zones: readonly Zone[]): readonly [Zone, Zone] | null {
   const forward = zones.filter((zone) => zone.firstEnd < zone.lastCall);
   forward.sort((a, b) => a.firstEnd - b.firstEnd);
   for (let at = 1; at < forward.length; at++) {
@@ -61,8 +63,8 @@ function clashOf(zones: readonly Zone[]): readonly [Zone, Zone] | null {
   }
   for (const zone of zones) {
     if (zone.firstEnd < zone.lastCall) continue;
-    const around = lastBefore(forward, zone.lastCall);
-    if (around !== undefined && zone.firstEnd < around.lastCall) return [around, zone];
+    const enclosing = lastBefore(forward, zone.lastCall);
+    if (enclosing !== undefined && zone.firstEnd < enclosing.lastCall) return [enclosing, zone];
   }
   return null;
 }
@@ -73,7 +75,7 @@ function lastBefore(forward: readonly Zone[], time: number): Zone | undefined {
 }
 
 /** Returns null if the key has anything other than reads and puts of unique values. */
-function zonesOf(compiled: CompiledHistory, partition: Partition): Zone[] | null {
+function buildZones(compiled: CompiledHistory, partition: Partition): Zone[] | null {
   const { table, initialValues } = compiled;
   const { firstRow, endRow, firstValue, endValue, firstCell, endCell } = partition;
   if (endCell - firstCell !== 1) return null;
@@ -83,7 +85,7 @@ function zonesOf(compiled: CompiledHistory, partition: Partition): Zone[] | null
   zones[initial === ABSENT ? absent : initial - firstValue] = {
     ...newZone(),
     firstEnd: -Infinity,
-    writer: FROM_THE_START,
+    writer: INITIAL_WRITER,
   };
   for (let row = firstRow; row < endRow; row++) {
     if (isLeftOut(table, row)) continue;

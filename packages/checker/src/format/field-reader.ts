@@ -21,12 +21,12 @@ export class HistoryError extends QuorateError {
   constructor(
     code: HistoryErrorCode,
     message: string,
-    place: ErrorOptions & { readonly line: number; readonly field?: string },
+    options: ErrorOptions & { readonly line: number; readonly field?: string },
   ) {
-    super(`line ${place.line}: ${message}`, place);
+    super(`line ${options.line}: ${message}`, options);
     this.code = code;
-    this.line = place.line;
-    this.field = place.field ?? null;
+    this.line = options.line;
+    this.field = options.field ?? null;
   }
 }
 
@@ -62,10 +62,10 @@ export class FieldReader {
    * Rejects fields that are not in `known`, so that a misspelled condition is never silently
    * ignored.
    */
-  only(fields: Fields, known: readonly string[], place: string): void {
+  allowOnly(fields: Fields, known: readonly string[], path: string): void {
     for (const name of Object.keys(fields)) {
       if (!known.includes(name)) {
-        this.fail(place === "" ? name : `${place}.${name}`, `is not one of ${known.join(", ")}`);
+        this.fail(path === "" ? name : `${path}.${name}`, `is not one of ${known.join(", ")}`);
       }
     }
   }

@@ -44,7 +44,7 @@ function parseLine(read: FieldReader, text: string): Fields {
 }
 
 function readHeader(read: FieldReader, fields: Fields): HistoryHeader {
-  read.only(fields, ["history", "note", "initial"], "");
+  read.allowOnly(fields, ["history", "note", "initial"], "");
   if (fields["history"] !== 1) {
     read.fail("history", "only version 1 of the format is supported", "badHeader");
   }
@@ -59,11 +59,11 @@ function readHeader(read: FieldReader, fields: Fields): HistoryHeader {
   };
 }
 
-function readInitial(read: FieldReader, value: unknown, place: string): InitialEntry {
-  const entry = read.object(value, place);
-  read.only(entry, ["key", "value", "revision"], place);
-  const key = read.bytes(entry["key"], `${place}.key`);
-  const held = { key, value: read.bytes(entry["value"], `${place}.value`) };
-  if (entry["revision"] === undefined) return held;
-  return { ...held, revision: read.count(entry["revision"], `${place}.revision`) };
+function readInitial(read: FieldReader, value: unknown, path: string): InitialEntry {
+  const entry = read.object(value, path);
+  read.allowOnly(entry, ["key", "value", "revision"], path);
+  const key = read.bytes(entry["key"], `${path}.key`);
+  const pair = { key, value: read.bytes(entry["value"], `${path}.value`) };
+  if (entry["revision"] === undefined) return pair;
+  return { ...pair, revision: read.count(entry["revision"], `${path}.revision`) };
 }

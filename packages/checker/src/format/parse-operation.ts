@@ -16,26 +16,26 @@ const OPERATION_FIELDS = ["client", "call", "return", "op", "outcome", "result",
 
 /** Validates one line's object as an operation. Throws HistoryError. */
 export function readOperation(read: FieldReader, fields: Fields): Operation {
-  read.only(fields, OPERATION_FIELDS, "");
+  read.allowOnly(fields, OPERATION_FIELDS, "");
   const client = read.text(fields["client"], "client");
   const call = read.time(fields["call"], "call");
   const op = readBody(read, fields["op"]);
   const outcome = fields["outcome"];
   if (outcome === "info") {
-    return { client, call, op, outcome, ...giveUp(read, fields) } as Operation;
+    return { client, call, op, outcome, ...readOptionalReturn(read, fields) } as Operation;
   }
   const end = read.time(fields["return"], "return");
   if (end < call) read.fail("return", "must not be before the call", "badTime");
   if (outcome === "fail") return { client, call, return: end, op, outcome } as Operation;
   if (outcome !== "ok") read.fail("outcome", "must be ok, fail or info");
   const result = readAnswer(read, op, read.object(fields["result"], "result"));
-  const known = { client, call, return: end, op, outcome, result };
+  const operation = { client, call, return: end, op, outcome, result };
   const { index } = fields as { readonly index?: unknown };
-  if (index === undefined) return known as Operation;
-  return { ...known, index: read.count(index, "index") } as Operation;
+  if (index === undefined) return operation as Operation;
+  return { ...operation, index: read.count(index, "index") } as Operation;
 }
 
-function giveUp(read: FieldReader, fields: Fields): { readonly return?: number } {
+function readOptionalReturn(read: FieldReader, fields: Fields): { readonly return?: number } {
   const end = fields["return"];
   return end === undefined || end === null ? {} : { return: read.time(end, "return") };
 }
@@ -45,15 +45,15 @@ function readBody(read: FieldReader, value: unknown): HistoryOperationBody {
   const { kind } = op as { readonly kind?: unknown };
   switch (kind) {
     case "get":
-      read.only(op, ["kind", "key"], "op");
+      read.allowOnly(op, ["kind", "key"], "op");
       return { kind, key: read.bytes(op["key"], "op.key") };
     case "put":
       return readPut(read, op);
     case "delete":
-      read.only(op, ["kind", "key", "ifRevision"], "op");
-      return { kind, key: read.bytes(op["key"], "op.key"), ...ifRevisionOf(read, op) };
+      read.allowOnly(op, ["kind", "key", "ifRevision"], "op");
+      return { kind, key: read.bytes(op["key"], "op.key"), ...readIfRevision(read, op) };
     case "cas":
-      read.only(op, ["kind", "key", "expect", "value"], "op");
+      read.allowOnly(op, ["kind", "key", "expect", "value"], "op");
       return {
         kind,
         key: read.bytes(op["key"], "op.key"),
@@ -65,7 +65,7 @@ function readBody(read: FieldReader, value: unknown): HistoryOperationBody {
     case "range":
       return readRange(read, op);
     case "watch":
-      read.only(op, ["kind", "from", "to", "fromRevision"], "op");
+      read.allowOnly(op, ["kind", "from", "to", "fromRevision"], "op");
       return {
         kind,
         from: read.bytes(op["from"], "op.from"),
@@ -77,25 +77,25 @@ function readBody(read: FieldReader, value: unknown): HistoryOperationBody {
   }
 }
 
-function ifRevisionOf(read: FieldReader, op: Fields): { readonly ifRevision?: number } {
+function readIfRevision(read: FieldReader, op: Fields): { readonly ifRevision?: number } {
   const value = op["ifRevision"];
   return value === undefined ? {} : { ifRevision: read.count(value, "op.ifRevision") };
 }
 
 function readPut(read: FieldReader, op: Fields): HistoryOperationBody {
-  read.only(op, ["kind", "key", "value", "ifRevision", "expect"], "op");
+  read.allowOnly(op, ["kind", "key", "value", "ifRevision", "expect"], "op");
   const put = {
     kind: "put",
     key: read.bytes(op["key"], "op.key"),
     value: read.bytes(op["value"], "op.value"),
-    ...ifRevisionOf(read, op),
+    ...readIfRevision(read, op),
   } as const;
   if (op["expect"] === undefined) return put;
   return { ...put, expect: read.bytesOrNull(op["expect"], "op.expect") };
 }
 
 function readRange(read: FieldReader, op: Fields): HistoryOperationBody {
-  read.only(op, ["kind", "from", "to", "limit"], "op");
+  read.allowOnly(op, ["kind", "from", "to", "limit"], "op");
   const range = {
     kind: "range",
     from: read.bytes(op["from"], "op.from"),
@@ -108,7 +108,7 @@ function readRange(read: FieldReader, op: Fields): HistoryOperationBody {
 }
 
 function readTransaction(read: FieldReader, op: Fields): HistoryOperationBody {
-  read.only(op, ["kind", "compares", "success", "failure"], "op");
+  read.allowOnly(op, ["kind", "compares", "success", "failure"], "op");
   const compares = read.list(op["compares"] ?? [], "op.compares");
   const steps = (branch: string): TransactionStep[] =>
     read
@@ -126,10 +126,10 @@ function readCompare(read: FieldReader, value: unknown, field: string): Compare 
   const compare = read.object(value, field);
   const key = read.bytes(compare["key"], `${field}.key`);
   if (compare["revision"] === undefined) {
-    read.only(compare, ["key", "value"], field);
+    read.allowOnly(compare, ["key", "value"], field);
     return { key, value: read.bytesOrNull(compare["value"], `${field}.value`) };
   }
-  read.only(compare, ["key", "revision"], field);
+  read.allowOnly(compare, ["key", "revision"], field);
   return { key, revision: read.count(compare["revision"], `${field}.revision`) };
 }
 
@@ -137,7 +137,7 @@ function readStep(read: FieldReader, value: unknown, field: string): Transaction
   const step = read.object(value, field);
   const key = read.bytes(step["key"], `${field}.key`);
   const { kind } = step as { readonly kind?: unknown };
-  read.only(step, kind === "put" ? ["kind", "key", "value"] : ["kind", "key"], field);
+  read.allowOnly(step, kind === "put" ? ["kind", "key", "value"] : ["kind", "key"], field);
   if (kind === "put") return { kind, key, value: read.bytes(step["value"], `${field}.value`) };
   if (kind === "get" || kind === "delete") return { kind, key };
   return read.fail(`${field}.kind`, "must be get, put or delete");
@@ -152,13 +152,13 @@ function readAnswer(read: FieldReader, op: HistoryOperationBody, result: Fields)
     case "cas":
       return readWriteAnswer(read, result, "result");
     case "txn": {
-      read.only(result, ["succeeded", "results", "revision"], "result");
+      read.allowOnly(result, ["succeeded", "results", "revision"], "result");
       const succeeded = read.flag(result["succeeded"], "result.succeeded");
       const steps = succeeded ? op.success : op.failure;
-      return { succeeded, ...stepAnswersOf(read, steps, result), ...revisionOf(read, result) };
+      return { succeeded, ...readStepAnswers(read, steps, result), ...readRevision(read, result) };
     }
     case "range":
-      read.only(result, ["entries"], "result");
+      read.allowOnly(result, ["entries"], "result");
       return {
         entries: read
           .list(result["entries"], "result.entries")
@@ -169,32 +169,32 @@ function readAnswer(read: FieldReader, op: HistoryOperationBody, result: Fields)
   }
 }
 
-function revisionOf(
+function readRevision(
   read: FieldReader,
   fields: Fields,
-  place = "result",
+  path = "result",
 ): { readonly revision?: number } {
   const value = fields["revision"];
-  return value === undefined ? {} : { revision: read.count(value, `${place}.revision`) };
+  return value === undefined ? {} : { revision: read.count(value, `${path}.revision`) };
 }
 
-function readGetAnswer(read: FieldReader, result: Fields, place: string): GetAnswer {
-  read.only(result, ["value", "revision"], place);
-  const value = read.bytesOrNull(result["value"], `${place}.value`);
-  return { value, ...revisionOf(read, result, place) };
+function readGetAnswer(read: FieldReader, result: Fields, path: string): GetAnswer {
+  read.allowOnly(result, ["value", "revision"], path);
+  const value = read.bytesOrNull(result["value"], `${path}.value`);
+  return { value, ...readRevision(read, result, path) };
 }
 
-function readWriteAnswer(read: FieldReader, result: Fields, place: string): WriteAnswer {
-  read.only(result, ["applied", "revision", "created", "deleted"], place);
+function readWriteAnswer(read: FieldReader, result: Fields, path: string): WriteAnswer {
+  read.allowOnly(result, ["applied", "revision", "created", "deleted"], path);
   const flags: Record<string, boolean> = {};
   for (const name of ["applied", "created", "deleted"]) {
     const value = result[name];
-    if (value !== undefined) flags[name] = read.flag(value, `${place}.${name}`);
+    if (value !== undefined) flags[name] = read.flag(value, `${path}.${name}`);
   }
-  return { ...flags, ...revisionOf(read, result, place) };
+  return { ...flags, ...readRevision(read, result, path) };
 }
 
-function stepAnswersOf(
+function readStepAnswers(
   read: FieldReader,
   steps: readonly TransactionStep[],
   result: Fields,
@@ -206,27 +206,27 @@ function stepAnswersOf(
   }
   return {
     results: results.map((answer, at) => {
-      const place = `result.results[${at}]`;
-      const fields = read.object(answer, place);
+      const path = `result.results[${at}]`;
+      const fields = read.object(answer, path);
       return steps[at]?.kind === "get"
-        ? readGetAnswer(read, fields, place)
-        : readWriteAnswer(read, fields, place);
+        ? readGetAnswer(read, fields, path)
+        : readWriteAnswer(read, fields, path);
     }),
   };
 }
 
-function readEntry(read: FieldReader, value: unknown, place: string): RangeEntry {
-  const entry = read.object(value, place);
-  read.only(entry, ["key", "value", "revision"], place);
+function readEntry(read: FieldReader, value: unknown, path: string): RangeEntry {
+  const entry = read.object(value, path);
+  read.allowOnly(entry, ["key", "value", "revision"], path);
   return {
-    key: read.bytes(entry["key"], `${place}.key`),
-    value: read.bytes(entry["value"], `${place}.value`),
-    ...revisionOf(read, entry, place),
+    key: read.bytes(entry["key"], `${path}.key`),
+    value: read.bytes(entry["value"], `${path}.value`),
+    ...readRevision(read, entry, path),
   };
 }
 
 function readWatchAnswer(read: FieldReader, result: Fields): object {
-  read.only(result, ["events", "throughRevision"], "result");
+  read.allowOnly(result, ["events", "throughRevision"], "result");
   const events = read
     .list(result["events"], "result.events")
     .map((event, at) => readEvent(read, event, `result.events[${at}]`));
@@ -235,16 +235,16 @@ function readWatchAnswer(read: FieldReader, result: Fields): object {
   return { events, throughRevision: read.count(through, "result.throughRevision") };
 }
 
-function readEvent(read: FieldReader, value: unknown, place: string): WatchEvent {
-  const event = read.object(value, place);
+function readEvent(read: FieldReader, value: unknown, path: string): WatchEvent {
+  const event = read.object(value, path);
   const { kind } = event as { readonly kind?: unknown };
-  const key = read.bytes(event["key"], `${place}.key`);
-  const revision = read.count(event["revision"], `${place}.revision`);
+  const key = read.bytes(event["key"], `${path}.key`);
+  const revision = read.count(event["revision"], `${path}.revision`);
   if (kind === "put") {
-    read.only(event, ["kind", "key", "value", "revision"], place);
-    return { kind, key, revision, value: read.bytes(event["value"], `${place}.value`) };
+    read.allowOnly(event, ["kind", "key", "value", "revision"], path);
+    return { kind, key, revision, value: read.bytes(event["value"], `${path}.value`) };
   }
-  read.only(event, ["kind", "key", "revision"], place);
-  if (kind !== "delete") read.fail(`${place}.kind`, "must be put or delete");
+  read.allowOnly(event, ["kind", "key", "revision"], path);
+  if (kind !== "delete") read.fail(`${path}.kind`, "must be put or delete");
   return { kind, key, revision };
 }

@@ -7,11 +7,11 @@ interface ValueUse {
   /** By value: the number of rows that write it, plus one if it is an initial value. */
   readonly writers: Int32Array;
   /** By value: the earliest end of a completed row that observed it, or Infinity. */
-  readonly seenBy: Float64Array;
+  readonly firstReadEnd: Float64Array;
   /**
    * By cell: whether a result depends on the key not having a given value, or on having any value.
    */
-  readonly isDelicate: Uint8Array;
+  readonly isWriteSensitive: Uint8Array;
   /** By cell: whether a completed row saw that the key is absent. */
   readonly isSeenAbsent: Uint8Array;
 }
@@ -24,22 +24,25 @@ interface ValueUse {
  */
 export function boundIndeterminate(compiled: CompiledHistory, partition: Partition): void {
   const { table } = compiled;
-  const open: number[] = [];
+  const indeterminate: number[] = [];
   for (let row = partition.firstRow; row < partition.endRow; row++) {
-    if (table.required[row] === 0) open.push(row);
+    if (table.required[row] === 0) indeterminate.push(row);
   }
-  if (open.length === 0) return;
-  const use = valueUseOf(compiled, partition);
-  for (const row of open) {
-    const end = seenBefore(table, row, partition, use);
+  if (indeterminate.length === 0) return;
+  const use = collectValueUse(compiled, partition);
+  for (const row of indeterminate) {
+    const end = latestEffectTime(table, row, partition, use);
     if (end === Infinity || !isOnlyBranch(table, row, partition, use)) continue;
     table.required[row] = 1;
     table.end[row] = Math.max(end, table.call[row] ?? 0);
   }
-  for (const row of open) {
-    const twin = table.twin[row] ?? -1;
-    const isTwinPlaced = twin !== -1 && table.required[twin] === 1;
-    if (table.required[row] === 0 && (isTwinPlaced || isUseless(table, row, partition, use))) {
+  for (const row of indeterminate) {
+    const otherBranch = table.otherBranch[row] ?? -1;
+    const tookOtherBranch = otherBranch !== -1 && table.required[otherBranch] === 1;
+    if (
+      table.required[row] === 0 &&
+      (tookOtherBranch || isUnobserved(table, row, partition, use))
+    ) {
       // An end before the call marks the row as left out of every search.
       table.end[row] = -Infinity;
     }
@@ -51,12 +54,15 @@ export function isLeftOut(table: OperationTable, row: number): boolean {
   return table.end[row] === -Infinity;
 }
 
-function valueUseOf({ table, initialValues }: CompiledHistory, partition: Partition): ValueUse {
+function collectValueUse(
+  { table, initialValues }: CompiledHistory,
+  partition: Partition,
+): ValueUse {
   const { firstValue, endValue, firstCell, endCell } = partition;
   const use: ValueUse = {
     writers: new Int32Array(endValue - firstValue),
-    seenBy: new Float64Array(endValue - firstValue).fill(Infinity),
-    isDelicate: new Uint8Array(endCell - firstCell),
+    firstReadEnd: new Float64Array(endValue - firstValue).fill(Infinity),
+    isWriteSensitive: new Uint8Array(endCell - firstCell),
     isSeenAbsent: new Uint8Array(endCell - firstCell),
   };
   for (let cell = firstCell; cell < endCell; cell++) {
@@ -64,16 +70,16 @@ function valueUseOf({ table, initialValues }: CompiledHistory, partition: Partit
     if (value >= 0) use.writers[value - firstValue] = 1;
   }
   for (let row = partition.firstRow; row < partition.endRow; row++) {
-    noteRange(table, row, use, firstCell);
+    recordRange(table, row, use, firstCell);
     const end = table.firstTerm[row + 1] ?? 0;
     for (let term = table.firstTerm[row] ?? 0; term < end; term++) {
-      noteTerm(table, row, term, { use, partition });
+      recordTerm(table, row, term, { use, partition });
     }
   }
   return use;
 }
 
-function noteRange(table: OperationTable, row: number, use: ValueUse, firstCell: number): void {
+function recordRange(table: OperationTable, row: number, use: ValueUse, firstCell: number): void {
   const from = table.rangeFrom[row] ?? -1;
   if (from === -1) return;
   for (let cell = from; cell < (table.rangeTo[row] ?? 0); cell++) {
@@ -81,7 +87,7 @@ function noteRange(table: OperationTable, row: number, use: ValueUse, firstCell:
   }
 }
 
-function noteTerm(
+function recordTerm(
   table: OperationTable,
   row: number,
   term: number,
@@ -95,15 +101,18 @@ function noteTerm(
       if (value >= 0) use.writers[at] = (use.writers[at] ?? 0) + 1;
       break;
     case TERM_UNLESS:
-      use.isDelicate[cell] = 1;
+      use.isWriteSensitive[cell] = 1;
       break;
     case TERM_GUARD:
-      if (value === PRESENT) use.isDelicate[cell] = 1;
+      if (value === PRESENT) use.isWriteSensitive[cell] = 1;
       if (value === ABSENT) use.isSeenAbsent[cell] = 1;
       // An observation by an indeterminate operation is as uncertain as the operation itself.
-      if (value >= 0 && table.required[row] === 0) use.isDelicate[cell] = 1;
+      if (value >= 0 && table.required[row] === 0) use.isWriteSensitive[cell] = 1;
       if (value >= 0 && table.required[row] === 1) {
-        use.seenBy[at] = Math.min(use.seenBy[at] ?? Infinity, table.end[row] ?? Infinity);
+        use.firstReadEnd[at] = Math.min(
+          use.firstReadEnd[at] ?? Infinity,
+          table.end[row] ?? Infinity,
+        );
       }
       break;
     default:
@@ -112,7 +121,7 @@ function noteTerm(
 }
 
 /** The time by which the row certainly took effect, or Infinity if it may not have. */
-function seenBefore(
+function latestEffectTime(
   table: OperationTable,
   row: number,
   partition: Partition,
@@ -124,7 +133,7 @@ function seenBefore(
     const value = table.termValue[term] ?? 0;
     const at = value - partition.firstValue;
     if (table.termKind[term] !== TERM_EFFECT || value < 0 || use.writers[at] !== 1) continue;
-    before = Math.min(before, use.seenBy[at] ?? Infinity);
+    before = Math.min(before, use.firstReadEnd[at] ?? Infinity);
   }
   return before;
 }
@@ -136,11 +145,11 @@ function isOnlyBranch(
   partition: Partition,
   use: ValueUse,
 ): boolean {
-  const twin = table.twin[row] ?? -1;
-  return twin === -1 || seenBefore(table, twin, partition, use) === Infinity;
+  const otherBranch = table.otherBranch[row] ?? -1;
+  return otherBranch === -1 || latestEffectTime(table, otherBranch, partition, use) === Infinity;
 }
 
-function isUseless(
+function isUnobserved(
   table: OperationTable,
   row: number,
   partition: Partition,
@@ -152,8 +161,9 @@ function isUseless(
     const value = table.termValue[term] ?? 0;
     const at = value - partition.firstValue;
     const cell = (table.termCell[term] ?? 0) - partition.firstCell;
-    if (use.isDelicate[cell] === 1) return false;
-    const isSeen = value === ABSENT ? use.isSeenAbsent[cell] === 1 : use.seenBy[at] !== Infinity;
+    if (use.isWriteSensitive[cell] === 1) return false;
+    const isSeen =
+      value === ABSENT ? use.isSeenAbsent[cell] === 1 : use.firstReadEnd[at] !== Infinity;
     if (isSeen) return false;
   }
   return true;

@@ -19,7 +19,7 @@ export function compareBytes(left: HistoryBytes, right: HistoryBytes): number {
 }
 
 /** Interns strings, numbering them from 0 in order of first appearance. */
-export class TextNumbers {
+export class StringInterner {
   #maps: Map<string, number>[] = [new Map()];
   #count = 0;
 
@@ -28,7 +28,7 @@ export class TextNumbers {
   }
 
   /** The string's number, assigning one if it is new. */
-  of(text: string): number {
+  intern(text: string): number {
     const known = this.find(text);
     if (known !== -1) return known;
     let map = this.#maps.at(-1);

@@ -8,7 +8,7 @@ import { ABSENT, aboveRevision, OperationTable } from "./terms.ts";
 import type { HistoryCounts } from "../format/verdict.ts";
 
 /** Whether the operation takes part in the order. Watches are checked against revisions instead. */
-function isPlaced(operation: Operation): boolean {
+function needsOrdering(operation: Operation): boolean {
   const { op, outcome } = operation;
   if (op.kind === "watch" || outcome === "fail") return false;
   return outcome === "ok" || (op.kind !== "get" && op.kind !== "range");
@@ -19,8 +19,8 @@ export function compileHistory({ header, operations }: History): CompiledHistory
   const groups = new KeyGroups();
   const initial = header.initial ?? [];
   for (const { key } of initial) groups.addKey(key);
-  for (const operation of operations) if (isPlaced(operation)) groups.add(operation);
-  groups.settle();
+  for (const operation of operations) if (needsOrdering(operation)) groups.add(operation);
+  groups.assignCells();
   const rankOf = rankRevisions(operations, initial);
   const table = new OperationTable();
   const builder = new RowBuilder(table, groups, rankOf);
@@ -28,7 +28,7 @@ export function compileHistory({ header, operations }: History): CompiledHistory
   const initialRevisions = new Int32Array(groups.keys.length).fill(aboveRevision(0));
   const initialOfCell = new Map(initial.map((entry) => [groups.cellOf(entry.key), entry]));
   const partitions: Partition[] = [];
-  const buckets = bucketsOf(operations, byCall, groups);
+  const buckets = groupOperations(operations, byCall, groups);
   buckets.forEach((bucket, group) => {
     const firstRow = table.rows;
     const firstValue = builder.values;
@@ -37,7 +37,7 @@ export function compileHistory({ header, operations }: History): CompiledHistory
     for (let cell = firstCell; cell < endCell && initialOfCell.size > 0; cell++) {
       const entry = initialOfCell.get(cell);
       if (entry === undefined) continue;
-      initialValues[cell] = builder.valueOf(cell, entry.value);
+      initialValues[cell] = builder.internValue(cell, entry.value);
       if (entry.revision !== undefined) initialRevisions[cell] = rankOf(entry.revision);
     }
     for (const source of bucket) {
@@ -56,7 +56,7 @@ export function compileHistory({ header, operations }: History): CompiledHistory
     initialRevisions,
     values: builder.values,
     byCall,
-    counts: countsOf(operations, groups, partitions),
+    counts: countOperations(operations, groups, partitions),
     rankOf,
   };
   for (const partition of partitions) boundIndeterminate(compiled, partition);
@@ -78,7 +78,7 @@ function orderByCall(operations: readonly Operation[]): number[] {
 }
 
 /** The operations of each group of keys, in the order of their calls. */
-function bucketsOf(
+function groupOperations(
   operations: readonly Operation[],
   byCall: readonly number[],
   groups: KeyGroups,
@@ -86,7 +86,7 @@ function bucketsOf(
   const buckets: number[][] = groups.firstCell.slice(1).map(() => []);
   for (const source of byCall) {
     const operation = operations[source];
-    if (operation === undefined || !isPlaced(operation)) continue;
+    if (operation === undefined || !needsOrdering(operation)) continue;
     const cell = cellOfOperation(operation, groups);
     if (cell !== -1) buckets[groups.groupOfCell[cell] ?? 0]?.push(source);
   }
@@ -126,35 +126,37 @@ function rankRevisions(
 ): (revision: number) => number {
   const all: number[] = [];
   let greatest = 0;
-  const see = (revision: number | undefined): void => {
+  const visit = (revision: number | undefined): void => {
     if (revision === undefined) return;
     all.push(revision);
     greatest = Math.max(greatest, revision);
   };
-  for (const { revision } of initial) see(revision);
-  for (const operation of operations) forEachRevision(operation, see);
+  for (const { revision } of initial) visit(revision);
+  for (const operation of operations) forEachRevision(operation, visit);
   if (greatest <= REVISION_MAX) return (revision) => revision;
   const sorted = Float64Array.from([0, ...all]).sort();
   return (revision) => countWhile(sorted, (other) => other < revision);
 }
 
-function forEachRevision(operation: Operation, see: (revision?: number) => void): void {
+function forEachRevision(operation: Operation, visit: (revision?: number) => void): void {
   const { op } = operation;
-  if (op.kind === "put" || op.kind === "delete") see(op.ifRevision);
+  if (op.kind === "put" || op.kind === "delete") visit(op.ifRevision);
   if (op.kind === "txn") {
-    for (const compare of op.compares) if ("revision" in compare) see(compare.revision);
+    for (const compare of op.compares) if ("revision" in compare) visit(compare.revision);
   }
   if (operation.outcome !== "ok") return;
   const { result } = operation;
-  if ("revision" in result) see(result.revision);
+  if ("revision" in result) visit(result.revision);
   if ("results" in result) {
-    for (const reply of result.results as readonly (GetAnswer | WriteAnswer)[]) see(reply.revision);
+    for (const reply of result.results as readonly (GetAnswer | WriteAnswer)[]) {
+      visit(reply.revision);
+    }
   }
-  if ("entries" in result) for (const entry of result.entries) see(entry.revision);
-  if ("events" in result) for (const event of result.events) see(event.revision);
+  if ("entries" in result) for (const entry of result.entries) visit(entry.revision);
+  if ("events" in result) for (const event of result.events) visit(event.revision);
 }
 
-function countsOf(
+function countOperations(
   operations: readonly Operation[],
   groups: KeyGroups,
   partitions: readonly Partition[],

@@ -18,7 +18,7 @@ export interface CompiledHistory {
   readonly operations: readonly Operation[];
   readonly table: OperationTable;
   readonly partitions: readonly Partition[];
-  /** By cell. */
+  /** The key of each cell. A cell is one key's slot in the state. */
   readonly keys: readonly HistoryBytes[];
   /** The initial contents of the cells. */
   readonly initialValues: Int32Array;

@@ -1,5 +1,5 @@
 import { countWhile } from "./binary-search.ts";
-import { bytesIdentity, compareBytes, TextNumbers } from "./bytes-identity.ts";
+import { bytesIdentity, compareBytes, StringInterner } from "./bytes-identity.ts";
 import type { HistoryBytes, Operation, RangeAnswer, RangeOperation } from "../format/operation.ts";
 
 interface Range {
@@ -21,8 +21,8 @@ export class KeyGroups {
   /** The first cell of each group, followed by the end of the last group. */
   firstCell: number[] = [0];
   groupOfCell: Int32Array = new Int32Array(0);
-  readonly #numbers = new TextNumbers();
-  readonly #found: HistoryBytes[] = [];
+  readonly #numbers = new StringInterner();
+  readonly #keysByNumber: HistoryBytes[] = [];
   readonly #parent: number[] = [];
   readonly #ranges: Range[] = [];
   /** Key numbers in byte order. Computed only if the history has range reads. */
@@ -60,18 +60,18 @@ export class KeyGroups {
   }
 
   addKey(key: HistoryBytes): number {
-    const number = this.#numbers.of(bytesIdentity(key));
-    if (number === this.#found.length) {
-      this.#found.push(key);
+    const number = this.#numbers.intern(bytesIdentity(key));
+    if (number === this.#keysByNumber.length) {
+      this.#keysByNumber.push(key);
       this.#parent.push(number);
     }
     return number;
   }
 
   /** Assigns every key its cell. Call after all keys have been added. */
-  settle(): void {
+  assignCells(): void {
     if (this.#ranges.length > 0) this.#joinRanges();
-    const order = this.#sorted ?? this.#found.map((_, number) => number);
+    const order = this.#sorted ?? this.#keysByNumber.map((_, number) => number);
     const members = new Map<number, number[]>();
     for (const number of order) {
       const root = this.#root(number);
@@ -79,13 +79,13 @@ export class KeyGroups {
       if (group === undefined) members.set(root, [number]);
       else group.push(number);
     }
-    this.cellOfKey = new Int32Array(this.#found.length);
-    this.groupOfCell = new Int32Array(this.#found.length);
+    this.cellOfKey = new Int32Array(this.#keysByNumber.length);
+    this.groupOfCell = new Int32Array(this.#keysByNumber.length);
     for (const group of members.values()) {
       for (const number of group) {
         this.cellOfKey[number] = this.keys.length;
         this.groupOfCell[this.keys.length] = this.firstCell.length - 1;
-        this.keys.push(this.#found[number] ?? "");
+        this.keys.push(this.#keysByNumber[number] ?? "");
       }
       this.firstCell.push(this.keys.length);
     }
@@ -104,8 +104,10 @@ export class KeyGroups {
   }
 
   #joinRanges(): void {
-    this.#sorted = this.#found.map((_, number) => number);
-    this.#sorted.sort((a, b) => compareBytes(this.#found[a] ?? "", this.#found[b] ?? ""));
+    this.#sorted = this.#keysByNumber.map((_, number) => number);
+    this.#sorted.sort((a, b) =>
+      compareBytes(this.#keysByNumber[a] ?? "", this.#keysByNumber[b] ?? ""),
+    );
     const seen = new Set<string>();
     for (const range of this.#ranges) {
       const [begin, end] = this.#span(range.from, range.to);
@@ -129,7 +131,10 @@ export class KeyGroups {
   }
 
   #lowerBound(key: HistoryBytes): number {
-    return countWhile(this.#sorted ?? [], (at) => compareBytes(this.#found[at] ?? "", key) < 0);
+    return countWhile(
+      this.#sorted ?? [],
+      (at) => compareBytes(this.#keysByNumber[at] ?? "", key) < 0,
+    );
   }
 
   #join(left: number, right: number): void {

@@ -84,11 +84,12 @@ export class Replay {
   #place(row: number, at: number): boolean {
     const table = this.#table;
     if ((table.end[row] ?? 0) < this.#latestCall) return false;
-    const needed = this.#unplaced.size === 0 ? [] : this.#neededBy(row, this.#state, at, CHAIN_MAX);
+    const needed =
+      this.#unplaced.size === 0 ? [] : this.#findEnablingWrites(row, this.#state, at, CHAIN_MAX);
     if (needed === null) return false;
     for (const one of needed) if (!this.#append(one)) return false;
     if (!this.#append(row)) return false;
-    for (const one of needed) this.#take(one);
+    for (const one of needed) this.#markPlaced(one);
     return true;
   }
 
@@ -99,7 +100,7 @@ export class Replay {
     return table.apply(row, this.#state.values, this.#state.revisions, this.#base);
   }
 
-  #take(row: number): void {
+  #markPlaced(row: number): void {
     this.#isPlaced.add(row);
     for (const cell of this.#cellsOf(row, TERM_EFFECT)) {
       const left = (this.#unplaced.get(cell) ?? []).filter((other) => other !== row);
@@ -109,19 +110,24 @@ export class Replay {
   }
 
   /** The writes to insert so that the state allows `row`, or null if none help. */
-  #neededBy(row: number, state: CellState, at: number, chainMax: number): number[] | null {
-    if (this.#after(state, [row]) !== null) return [];
+  #findEnablingWrites(
+    row: number,
+    state: CellState,
+    at: number,
+    chainMax: number,
+  ): number[] | null {
+    if (this.#stateAfter(state, [row]) !== null) return [];
     if (chainMax === 0) return null;
     const candidates = this.#candidatesFor(row, at);
     for (const candidate of candidates) {
-      if (this.#after(state, [candidate, row]) !== null) return [candidate];
+      if (this.#stateAfter(state, [candidate, row]) !== null) return [candidate];
     }
     for (const candidate of candidates.slice(0, CHAIN_TRIES_MAX)) {
-      const before = this.#neededBy(candidate, state, at, chainMax - 1);
-      const next = before === null ? null : this.#after(state, [...before, candidate]);
+      const before = this.#findEnablingWrites(candidate, state, at, chainMax - 1);
+      const next = before === null ? null : this.#stateAfter(state, [...before, candidate]);
       if (before === null || next === null) continue;
-      if (before.length > 0 || this.#isWanted(candidate, row)) {
-        const others = this.#neededBy(row, next, at, chainMax - 1);
+      if (before.length > 0 || this.#isReadBy(candidate, row)) {
+        const others = this.#findEnablingWrites(row, next, at, chainMax - 1);
         const all = [...before, candidate, ...(others ?? [])];
         if (others !== null && new Set(all).size === all.length) return all;
       }
@@ -130,7 +136,7 @@ export class Replay {
   }
 
   /** The state after applying `rows`, or null if they are not allowed. */
-  #after({ values, revisions }: CellState, rows: readonly number[]): CellState | null {
+  #stateAfter({ values, revisions }: CellState, rows: readonly number[]): CellState | null {
     const next = { values: values.slice(), revisions: revisions.slice() };
     for (const row of rows) {
       if (!this.#table.apply(row, next.values, next.revisions, this.#base)) return null;
@@ -146,25 +152,25 @@ export class Replay {
     const table = this.#table;
     const latest = this.#endsAfter[at] ?? Infinity;
     const found = new Set<number>();
-    for (const cell of this.#seenCells(row)) {
+    for (const cell of this.#observedCells(row)) {
       for (const candidate of this.#unplaced.get(cell) ?? []) {
         if ((table.call[candidate] ?? 0) > latest) break;
-        const isOver = (table.end[candidate] ?? 0) < this.#latestCall;
-        if (isOver || this.#isPlaced.has(table.twin[candidate] ?? -1)) continue;
+        const hasEnded = (table.end[candidate] ?? 0) < this.#latestCall;
+        if (hasEnded || this.#isPlaced.has(table.otherBranch[candidate] ?? -1)) continue;
         found.add(candidate);
       }
     }
     const rows = [...found];
-    const wanted = rows.filter((one) => this.#isWanted(one, row));
-    const others = rows.filter((one) => !this.#isWanted(one, row));
+    const wanted = rows.filter((one) => this.#isReadBy(one, row));
+    const others = rows.filter((one) => !this.#isReadBy(one, row));
     // Try last the writes whose values are observed elsewhere, since they are needed there.
     const free = others.filter((one) => table.required[one] === 0);
     const seen = others.filter((one) => table.required[one] === 1);
     return [...wanted, ...free, ...seen].slice(0, TRIES_MAX);
   }
 
-  /** Whether it writes a value that the row sees. */
-  #isWanted(candidate: number, row: number): boolean {
+  /** Whether `candidate` writes a value that `row` observes. */
+  #isReadBy(candidate: number, row: number): boolean {
     const table = this.#table;
     const guards = this.#table.termsOf(row, TERM_GUARD);
     const seen = new Set(guards.map((term) => table.termValue[term] ?? -1));
@@ -176,7 +182,7 @@ export class Replay {
     return this.#table.termsOf(row, kind).map((term) => this.#table.termCell[term] ?? 0);
   }
 
-  #seenCells(row: number): number[] {
+  #observedCells(row: number): number[] {
     const cells = [...this.#cellsOf(row, TERM_GUARD), ...this.#cellsOf(row, TERM_UNLESS)];
     const from = this.#table.rangeFrom[row] ?? -1;
     const to = from === -1 ? -1 : (this.#table.rangeTo[row] ?? 0);
@@ -186,28 +192,29 @@ export class Replay {
 
   /** Places the reads that are valid before the row at `at`, which was called at `nextCall`. */
   #placeReads(at: number, nextCall: number): boolean {
-    this.#awaitReads(this.#endsAfter[at] ?? Infinity);
+    this.#queueReads(this.#endsAfter[at] ?? Infinity);
     if (this.#waiting.length === 0) return true;
     const table = this.#table;
-    const left: number[] = [];
-    let leftEnds = Infinity;
+    const deferred: number[] = [];
+    let earliestDeferredEnd = Infinity;
     for (const read of this.#waiting) {
       const end = table.end[read] ?? 0;
       if (end < this.#latestCall) return false;
-      const mayCome = leftEnds >= (table.call[read] ?? 0);
+      const canBeNext = earliestDeferredEnd >= (table.call[read] ?? 0);
       // Insert writes for a read only at its last opportunity.
-      const isLast = end < Math.max(this.#latestCall, nextCall);
-      const isRight = mayCome && (isLast || this.#after(this.#state, [read]) !== null);
-      if (isRight && this.#place(read, at)) continue;
-      left.push(read);
-      leftEnds = Math.min(leftEnds, end);
+      const isLastChance = end < Math.max(this.#latestCall, nextCall);
+      const shouldPlace =
+        canBeNext && (isLastChance || this.#stateAfter(this.#state, [read]) !== null);
+      if (shouldPlace && this.#place(read, at)) continue;
+      deferred.push(read);
+      earliestDeferredEnd = Math.min(earliestDeferredEnd, end);
     }
-    this.#waiting = left;
+    this.#waiting = deferred;
     return true;
   }
 
   /** Queues the reads that were called no later than `endsAfter`. */
-  #awaitReads(endsAfter: number): void {
+  #queueReads(endsAfter: number): void {
     const { reads } = this.#rows;
     for (; this.#nextRead < reads.length; this.#nextRead++) {
       const read = reads[this.#nextRead] ?? 0;

@@ -1,4 +1,4 @@
-import { bytesIdentity, compareBytes, TextNumbers } from "./bytes-identity.ts";
+import { bytesIdentity, compareBytes, StringInterner } from "./bytes-identity.ts";
 import type { KeyGroups } from "./key-groups.ts";
 import type {
   Compare,
@@ -35,7 +35,7 @@ export class RowBuilder {
   readonly #groups: KeyGroups;
   readonly #rankOf: (revision: number) => number;
   /** Values are numbered per key, so a value's number also identifies its key. */
-  readonly #values = new TextNumbers();
+  readonly #values = new StringInterner();
 
   constructor(table: OperationTable, groups: KeyGroups, rankOf: (revision: number) => number) {
     this.#table = table;
@@ -48,8 +48,8 @@ export class RowBuilder {
     return this.#values.count;
   }
 
-  valueOf(cell: number, bytes: HistoryBytes): number {
-    return this.#values.of(`${cell} ${bytesIdentity(bytes)}`);
+  internValue(cell: number, bytes: HistoryBytes): number {
+    return this.#values.intern(`${cell} ${bytesIdentity(bytes)}`);
   }
 
   /** Adds the rows of an operation that did, or may have done, something. */
@@ -91,16 +91,16 @@ export class RowBuilder {
 
   #addGet(row: number, key: HistoryBytes, answer: GetAnswer): void {
     const cell = this.#groups.cellOf(key);
-    this.#table.addTerm(TERM_GUARD, cell, ...this.#seen(cell, answer));
-    this.#noteRevision(row, answer.value === null ? undefined : answer.revision);
+    this.#table.addTerm(TERM_GUARD, cell, ...this.#encodeRead(cell, answer));
+    this.#recordRevision(row, answer.value === null ? undefined : answer.revision);
   }
 
-  #seen(cell: number, answer: GetAnswer): [value: number, revision: number] {
+  #encodeRead(cell: number, answer: GetAnswer): [value: number, revision: number] {
     if (answer.value === null) return [ABSENT, NO_REVISION];
-    return [this.valueOf(cell, answer.value), this.#rank(answer.revision)];
+    return [this.internValue(cell, answer.value), this.#rank(answer.revision)];
   }
 
-  #noteRevision(row: number, revision: number | undefined): void {
+  #recordRevision(row: number, revision: number | undefined): void {
     const known = Math.max(this.#table.revision[row] ?? NO_REVISION, this.#rank(revision));
     this.#table.revision[row] = known;
   }
@@ -122,10 +122,13 @@ export class RowBuilder {
       table.addTerm(TERM_GUARD, cell, existed ? PRESENT : ABSENT, NO_REVISION);
     }
     const { op } = operation;
-    const value = op.kind === "put" || op.kind === "cas" ? this.valueOf(cell, op.value) : ABSENT;
+    const value =
+      op.kind === "put" || op.kind === "cas" ? this.internValue(cell, op.value) : ABSENT;
     const revision = this.#rank(answer.revision);
     table.addTerm(TERM_EFFECT, cell, value, revision);
-    if (value !== ABSENT || answer.deleted !== undefined) this.#noteRevision(row, answer.revision);
+    if (value !== ABSENT || answer.deleted !== undefined) {
+      this.#recordRevision(row, answer.revision);
+    }
     // A delete that found no key is a read that reports the store's revision.
     if (answer.deleted === false) table.readOnly[row] = 1;
   }
@@ -143,7 +146,10 @@ export class RowBuilder {
   }
 
   #matchValue(cell: number, value: HistoryBytes | null): Match {
-    return { value: value === null ? ABSENT : this.valueOf(cell, value), revision: NO_REVISION };
+    return {
+      value: value === null ? ABSENT : this.internValue(cell, value),
+      revision: NO_REVISION,
+    };
   }
 
   #matchRevision(revision: number): Match {
@@ -151,7 +157,7 @@ export class RowBuilder {
     return { value: PRESENT, revision: this.#rank(revision) };
   }
 
-  #matchOf(cell: number, compare: Compare): Match {
+  #matchCompare(cell: number, compare: Compare): Match {
     if ("revision" in compare) return this.#matchRevision(compare.revision);
     return this.#matchValue(cell, compare.value);
   }
@@ -159,7 +165,7 @@ export class RowBuilder {
   #addCompares(op: TransactionOperation, kind: number): void {
     for (const compare of op.compares) {
       const cell = this.#groups.cellOf(compare.key);
-      const { value, revision } = this.#matchOf(cell, compare);
+      const { value, revision } = this.#matchCompare(cell, compare);
       this.#table.addTerm(kind, cell, value, revision);
     }
   }
@@ -194,7 +200,7 @@ export class RowBuilder {
     const before = effects.get(cell);
     if (step.kind === "get") {
       if (reply === undefined || !("value" in reply)) return;
-      const [value, rank] = this.#seen(cell, reply);
+      const [value, rank] = this.#encodeRead(cell, reply);
       // A get observes the writes of earlier steps.
       if (before === undefined) guards.add(cell, value, rank);
       else if (before[0] !== value) guards.add(cell, IMPOSSIBLE, NO_REVISION);
@@ -206,7 +212,7 @@ export class RowBuilder {
       if (before === undefined) guards.add(cell, existed ? PRESENT : ABSENT, NO_REVISION);
       else if ((before[0] !== ABSENT) !== existed) guards.add(cell, IMPOSSIBLE, NO_REVISION);
     }
-    const value = step.kind === "put" ? this.valueOf(cell, step.value) : ABSENT;
+    const value = step.kind === "put" ? this.internValue(cell, step.value) : ABSENT;
     effects.set(cell, [value, this.#rank(revision ?? answer.revision)]);
   }
 
@@ -225,8 +231,8 @@ export class RowBuilder {
     }
     const [first, second] = rows;
     if (first === undefined || second === undefined) return;
-    this.#table.twin[first] = second;
-    this.#table.twin[second] = first;
+    this.#table.otherBranch[first] = second;
+    this.#table.otherBranch[second] = first;
   }
 
   #addRange(row: number, op: RangeOperation, { entries }: RangeAnswer): void {
@@ -236,11 +242,16 @@ export class RowBuilder {
     let newest: number | undefined;
     for (const entry of entries) {
       const cell = this.#groups.cellOf(entry.key);
-      table.addTerm(TERM_GUARD, cell, this.valueOf(cell, entry.value), this.#rank(entry.revision));
+      table.addTerm(
+        TERM_GUARD,
+        cell,
+        this.internValue(cell, entry.value),
+        this.#rank(entry.revision),
+      );
       if (entry.revision !== undefined) newest = Math.max(newest ?? 0, entry.revision);
     }
-    this.#noteRevision(row, newest);
-    if (!isRangeAnswer(op, entries)) {
+    this.#recordRevision(row, newest);
+    if (!isValidRangeAnswer(op, entries)) {
       const cell = this.#groups.cellOf(last?.key ?? "");
       table.addTerm(TERM_GUARD, cell, IMPOSSIBLE, NO_REVISION);
       return;
@@ -266,7 +277,7 @@ class TermList {
 }
 
 /** Whether entries are in order, within the range, and not more than were asked for. */
-function isRangeAnswer(op: RangeOperation, entries: RangeAnswer["entries"]): boolean {
+function isValidRangeAnswer(op: RangeOperation, entries: RangeAnswer["entries"]): boolean {
   if (op.limit !== undefined && entries.length > op.limit) return false;
   return entries.every((entry, at) => {
     const before = entries[at - 1];

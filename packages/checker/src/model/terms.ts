@@ -46,11 +46,11 @@ export class OperationTable {
   end: Float64Array = new Float64Array(1024);
   /** 1 if the row must be placed, 0 if it is optional. */
   required: Uint8Array = new Uint8Array(1024);
-  /** 1: it changes nothing, whatever the state. */
+  /** 1 if the row never changes the state. */
   readOnly: Uint8Array = new Uint8Array(1024);
-  /** The log position, -1: none. */
+  /** The log position, or -1 if there is none. */
   position: Float64Array = new Float64Array(1024);
-  /** The store's revision that a write made, by rank, or that a read saw; -1: none. */
+  /** The rank of the revision that a write produced or a read observed, or -1 if there is none. */
   revision: Int32Array = new Int32Array(1024);
   /** First term; the row's terms end where the next row's begin. */
   firstTerm: Int32Array = new Int32Array(1025);
@@ -60,7 +60,7 @@ export class OperationTable {
   rangeFrom: Int32Array = new Int32Array(1024);
   rangeTo: Int32Array = new Int32Array(1024);
   /** The other branch of an indeterminate transaction, or -1. At most one of the two is placed. */
-  twin: Int32Array = new Int32Array(1024);
+  otherBranch: Int32Array = new Int32Array(1024);
 
   termKind: Uint8Array = new Uint8Array(2048);
   termCell: Int32Array = new Int32Array(2048);
@@ -80,7 +80,7 @@ export class OperationTable {
     this.revision[row] = NO_REVISION;
     this.rangeFrom[row] = -1;
     this.rangeTo[row] = -1;
-    this.twin[row] = -1;
+    this.otherBranch[row] = -1;
     this.firstTerm[row] = this.terms;
     this.firstTerm[row + 1] = this.terms;
     return row;
@@ -125,7 +125,7 @@ export class OperationTable {
       allMatch &&= this.#surelyMatches(term, values, revisions, base);
     }
     if (hasUnless && allMatch) return false;
-    if (this.rangeFrom[row] !== -1 && !this.#holdsRange(row, values, base)) return false;
+    if (this.rangeFrom[row] !== -1 && !this.#matchesRange(row, values, base)) return false;
     for (; term < end; term++) {
       if (!this.#write(term, values, revisions, base)) return false;
     }
@@ -136,15 +136,15 @@ export class OperationTable {
     const cell = (this.termCell[term] ?? 0) - base;
     const value = this.termValue[term] ?? 0;
     const revision = this.termRevision[term] ?? 0;
-    const held = values[cell] ?? 0;
-    if (held === ANYTHING) {
+    const current = values[cell] ?? 0;
+    if (current === ANYTHING) {
       if (value === PRESENT || value === IMPOSSIBLE) return value === PRESENT;
       values[cell] = value;
       if (value !== ABSENT && revision !== NO_REVISION) revisions[cell] = revision;
       return true;
     }
-    if (value === PRESENT ? held === ABSENT : held !== value) return false;
-    if (revision === NO_REVISION || held === ABSENT) return true;
+    if (value === PRESENT ? current === ABSENT : current !== value) return false;
+    if (revision === NO_REVISION || current === ABSENT) return true;
     return observeRevision(revisions, cell, revision);
   }
 
@@ -153,19 +153,19 @@ export class OperationTable {
     const cell = (this.termCell[term] ?? 0) - base;
     const value = this.termValue[term] ?? 0;
     const revision = this.termRevision[term] ?? 0;
-    const held = values[cell] ?? 0;
-    if (held === ANYTHING) return false;
-    if (value === PRESENT ? held === ABSENT : held !== value) return false;
-    return revision === NO_REVISION || held === ABSENT || revisions[cell] === revision;
+    const current = values[cell] ?? 0;
+    if (current === ANYTHING) return false;
+    if (value === PRESENT ? current === ABSENT : current !== value) return false;
+    return revision === NO_REVISION || current === ABSENT || revisions[cell] === revision;
   }
 
-  #holdsRange(row: number, values: Int32Array, base: number): boolean {
+  #matchesRange(row: number, values: Int32Array, base: number): boolean {
     const to = (this.rangeTo[row] ?? 0) - base;
     let found = 0;
     for (let cell = (this.rangeFrom[row] ?? 0) - base; cell < to; cell++) {
-      const held = values[cell] ?? 0;
-      if (held === ANYTHING) values[cell] = ABSENT;
-      else if (held !== ABSENT) found++;
+      const current = values[cell] ?? 0;
+      if (current === ANYTHING) values[cell] = ABSENT;
+      else if (current !== ABSENT) found++;
     }
     const end = this.firstTerm[row + 1] ?? 0;
     return found === end - (this.firstTerm[row] ?? 0);
@@ -175,11 +175,13 @@ export class OperationTable {
     const cell = (this.termCell[term] ?? 0) - base;
     const value = this.termValue[term] ?? 0;
     const revision = this.termRevision[term] ?? 0;
-    const held = values[cell] ?? 0;
+    const current = values[cell] ?? 0;
     const bound = boundOf(revisions[cell] ?? 0);
-    if (value === ABSENT && held === ABSENT) return revision === NO_REVISION || revision >= bound;
+    if (value === ABSENT && current === ABSENT) {
+      return revision === NO_REVISION || revision >= bound;
+    }
     // Deleting a possibly absent key may change nothing, so the revision may be only the store's.
-    const isKeyRevision = revision !== NO_REVISION && (held !== ANYTHING || value !== ABSENT);
+    const isKeyRevision = revision !== NO_REVISION && (current !== ANYTHING || value !== ABSENT);
     if (isKeyRevision && revision <= bound) return false;
     values[cell] = value;
     if (!isKeyRevision) revisions[cell] = aboveRevision(bound);
@@ -189,25 +191,25 @@ export class OperationTable {
 
   #growRows(): void {
     const size = this.source.length * 2;
-    this.source = grown(this.source, new Int32Array(size));
-    this.call = grown(this.call, new Float64Array(size));
-    this.end = grown(this.end, new Float64Array(size));
-    this.required = grown(this.required, new Uint8Array(size));
-    this.readOnly = grown(this.readOnly, new Uint8Array(size));
-    this.position = grown(this.position, new Float64Array(size));
-    this.revision = grown(this.revision, new Int32Array(size));
-    this.firstTerm = grown(this.firstTerm, new Int32Array(size + 1));
-    this.rangeFrom = grown(this.rangeFrom, new Int32Array(size));
-    this.rangeTo = grown(this.rangeTo, new Int32Array(size));
-    this.twin = grown(this.twin, new Int32Array(size));
+    this.source = copyInto(this.source, new Int32Array(size));
+    this.call = copyInto(this.call, new Float64Array(size));
+    this.end = copyInto(this.end, new Float64Array(size));
+    this.required = copyInto(this.required, new Uint8Array(size));
+    this.readOnly = copyInto(this.readOnly, new Uint8Array(size));
+    this.position = copyInto(this.position, new Float64Array(size));
+    this.revision = copyInto(this.revision, new Int32Array(size));
+    this.firstTerm = copyInto(this.firstTerm, new Int32Array(size + 1));
+    this.rangeFrom = copyInto(this.rangeFrom, new Int32Array(size));
+    this.rangeTo = copyInto(this.rangeTo, new Int32Array(size));
+    this.otherBranch = copyInto(this.otherBranch, new Int32Array(size));
   }
 
   #growTerms(): void {
     const size = this.termKind.length * 2;
-    this.termKind = grown(this.termKind, new Uint8Array(size));
-    this.termCell = grown(this.termCell, new Int32Array(size));
-    this.termValue = grown(this.termValue, new Int32Array(size));
-    this.termRevision = grown(this.termRevision, new Int32Array(size));
+    this.termKind = copyInto(this.termKind, new Uint8Array(size));
+    this.termCell = copyInto(this.termCell, new Int32Array(size));
+    this.termValue = copyInto(this.termValue, new Int32Array(size));
+    this.termRevision = copyInto(this.termRevision, new Int32Array(size));
   }
 }
 
@@ -220,7 +222,7 @@ function observeRevision(revisions: Int32Array, cell: number, revision: number):
   return true;
 }
 
-function grown<A extends Int32Array | Float64Array | Uint8Array>(old: A, bigger: A): A {
+function copyInto<A extends Int32Array | Float64Array | Uint8Array>(old: A, bigger: A): A {
   bigger.set(old);
   return bigger;
 }

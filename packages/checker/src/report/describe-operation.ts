@@ -18,25 +18,25 @@ const BYTES_SHOWN = 24;
 export function describeBytes(bytes: HistoryBytes | null): string {
   if (bytes === null) return "nothing";
   if (typeof bytes === "string") {
-    const shown = cut(bytes);
+    const shown = truncate(bytes);
     return /^[\w.:/@+-]+$/u.test(bytes) ? shown : visibleText(JSON.stringify(shown));
   }
-  return `${bytesOfHistory(bytes).length} bytes ${cut(bytes.b64)}`;
+  return `${bytesOfHistory(bytes).length} bytes ${truncate(bytes.b64)}`;
 }
 
-function cut(text: string): string {
+function truncate(text: string): string {
   return text.length <= BYTES_SHOWN ? text : `${text.slice(0, BYTES_SHOWN - 1)}…`;
 }
 
 /** Formats an operation and its result on one line: `get k → v`. */
 export function describeOperation(operation: Operation): string {
-  const asked = describeAsked(operation);
-  if (operation.outcome === "fail") return `${asked} → failed`;
-  if (operation.outcome === "info") return `${asked} → ?`;
-  return `${asked} → ${describeAnswer(operation)}`;
+  const request = describeRequest(operation);
+  if (operation.outcome === "fail") return `${request} → failed`;
+  if (operation.outcome === "info") return `${request} → ?`;
+  return `${request} → ${describeAnswer(operation)}`;
 }
 
-function describeAsked({ op }: Operation): string {
+function describeRequest({ op }: Operation): string {
   switch (op.kind) {
     case "get":
       return `get ${describeBytes(op.key)}`;
@@ -96,7 +96,7 @@ function describeAnswer(operation: Operation & { readonly outcome: "ok" }): stri
       const replies = results.map((one) =>
         "value" in one ? describeGet(one) : describeWrite(one),
       );
-      return [succeeded ? "true" : "false", ...replies, ...revisionOf(revision)].join(", ");
+      return [succeeded ? "true" : "false", ...replies, ...describeRevision(revision)].join(", ");
     }
     case "range": {
       const { entries } = result as RangeAnswer;
@@ -113,17 +113,17 @@ function describeAnswer(operation: Operation & { readonly outcome: "ok" }): stri
   }
 }
 
-function revisionOf(revision: number | undefined): string[] {
+function describeRevision(revision: number | undefined): string[] {
   return revision === undefined ? [] : [`revision ${revision}`];
 }
 
 function describeGet({ value, revision }: GetAnswer): string {
-  return [describeBytes(value), ...(value === null ? [] : revisionOf(revision))].join(", ");
+  return [describeBytes(value), ...(value === null ? [] : describeRevision(revision))].join(", ");
 }
 
 function describeWrite(answer: WriteAnswer): string {
   if (answer.applied === false) return "condition false";
   const existed = answer.created === undefined ? answer.deleted : !answer.created;
   const presence = existed === undefined ? [] : [existed ? "existed" : "did not exist"];
-  return ["ok", ...presence, ...revisionOf(answer.revision)].join(", ");
+  return ["ok", ...presence, ...describeRevision(answer.revision)].join(", ");
 }

@@ -63,9 +63,9 @@ function describeKeys(keys: Violation["keys"]): string {
 
 function describeCounts(counts: HistoryCounts): string {
   const { operations, completed, failed, indeterminate, watches, keys } = counts;
-  const parts = [`${count(completed)} completed`];
-  if (failed > 0) parts.push(`${count(failed)} failed`);
-  if (indeterminate > 0) parts.push(`${count(indeterminate)} with unknown outcome`);
+  const parts = [`${formatCount(completed)} completed`];
+  if (failed > 0) parts.push(`${formatCount(failed)} failed`);
+  if (indeterminate > 0) parts.push(`${formatCount(indeterminate)} with unknown outcome`);
   if (watches > 0) parts.push(plural(watches, "watch stream"));
   return `${plural(operations, "operation")} on ${plural(keys, "key")} (${parts.join(", ")})`;
 }
@@ -83,11 +83,11 @@ function describeTiers(decidedBy: Readonly<Partial<Record<Tier, number>>>): stri
 
 function plural(number: number, noun: string): string {
   if (number === 1) return `1 ${noun}`;
-  return `${count(number)} ${noun === "group of keys" ? "groups of keys" : `${noun}s`}`;
+  return `${formatCount(number)} ${noun === "group of keys" ? "groups of keys" : `${noun}s`}`;
 }
 
 /** Adds thousands separators, independently of the locale. */
-function count(number: number): string {
+function formatCount(number: number): string {
   return String(number).replace(/\B(?=(?:\d{3})+$)/gu, ",");
 }
 
@@ -99,27 +99,27 @@ interface Line {
 
 /**
  * Draws operations as a table, each with a bar from its call to its return. Overlapping operations
- * may have happened in either order. `✗` marks the culprit, and `·` marks the `beside` operations,
- * which are shown for what they wrote. Bars preserve the order of calls and returns but are not to
- * scale, and end in `▸` if the operation never returned. Times are in µs since the first call.
+ * may have happened in either order. `✗` marks the culprit, and `·` marks the `writers`, which are
+ * shown for what they wrote. Bars preserve the order of calls and returns but are not to scale, and
+ * end in `▸` if the operation never returned. Times are in µs since the first call.
  */
 function drawWindow(
   operations: readonly Operation[],
   culprit: Operation | null = null,
-  beside: readonly Operation[] = [],
+  writers: readonly Operation[] = [],
 ): string[] {
   const lines = operations.slice(0, LINES_MAX).map((operation, at) => ({
     operation,
-    mark: `${operation === culprit ? "✗" : " "} ${letterOf(at)}`,
+    mark: `${operation === culprit ? "✗" : " "} ${rowLabel(at)}`,
   }));
-  for (const operation of beside.slice(0, LINES_MAX)) lines.push({ operation, mark: "  ·" });
+  for (const operation of writers.slice(0, LINES_MAX)) lines.push({ operation, mark: "  ·" });
   lines.sort((a, b) => a.operation.call - b.operation.call);
   const drawn = drawLines(lines);
-  const left = operations.length + beside.length - lines.length;
+  const left = operations.length + writers.length - lines.length;
   return left === 0 ? drawn : [...drawn, `  and ${left} more operations`];
 }
 
-function letterOf(at: number): string {
+function rowLabel(at: number): string {
   const letter = String.fromCodePoint(65 + (at % 26));
   return at < 26 ? letter : `${letter}${Math.floor(at / 26)}`;
 }
@@ -166,10 +166,12 @@ function formatTime(time: number | null): string {
 /** Maps each time to a column, evenly spaced and in order. */
 function timeColumns(operations: readonly Operation[]): (time: number) => number {
   const times = operations.flatMap((operation) => [operation.call, endOf(operation)]);
-  const moments = [...new Set(times.filter((time) => time !== Infinity))].sort((a, b) => a - b);
-  const last = Math.max(1, moments.length - 1);
+  const distinctTimes = [...new Set(times.filter((time) => time !== Infinity))].sort(
+    (a, b) => a - b,
+  );
+  const last = Math.max(1, distinctTimes.length - 1);
   const columns = new Map(
-    moments.map((time, at) => [time, Math.round((at * (BAR_WIDTH - 1)) / last)]),
+    distinctTimes.map((time, at) => [time, Math.round((at * (BAR_WIDTH - 1)) / last)]),
   );
   return (time) => columns.get(time) ?? BAR_WIDTH;
 }

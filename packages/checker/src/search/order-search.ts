@@ -1,7 +1,7 @@
 import { ExactMemo, HashMemo, MEMO_SLOTS_MAX } from "./memo.ts";
 import type { PlacementProblem } from "./placement-problem.ts";
 import { ValueDemand } from "./placement-problem.ts";
-import { NO_ROOM, NO_STATE, StateSpace } from "./state-space.ts";
+import { POOL_FULL, NO_STATE, StateSpace } from "./state-space.ts";
 import { ANYTHING, TERM_EFFECT } from "../model/terms.ts";
 
 /** `more`: the allowed steps are used up. `noRoom`: the search has reached a memory limit. */
@@ -35,7 +35,7 @@ export class OrderSearch {
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
   readonly #head: number;
-  /** By place: the indexes of the row's call and return events. */
+  /** By place (index in `problem.rows`): the indexes of the row's call and return events. */
   readonly #callAt: Int32Array;
   readonly #returnAt: Int32Array;
   readonly #isPlaced: Uint8Array;
@@ -46,10 +46,10 @@ export class OrderSearch {
   readonly #stackLast: Int32Array;
   #depth = 0;
   #state = 0;
-  #at: number;
-  #left: number;
-  #high = 0;
-  #low = 0;
+  #eventIndex: number;
+  #requiredLeft: number;
+  #hashHigh = 0;
+  #hashLow = 0;
   /** The longest order so far, as places. */
   #best: Int32Array = new Int32Array(0);
   #bestState = 0;
@@ -91,19 +91,20 @@ export class OrderSearch {
     this.#stackState = new Int32Array(size);
     this.#stackForced = new Uint8Array(size);
     this.#stackLast = new Int32Array(size);
-    this.#left = required.reduce((sum, one) => sum + one, 0);
-    this.#at = this.#next[this.#head] ?? 0;
+    this.#requiredLeft = required.reduce((sum, one) => sum + one, 0);
+    this.#eventIndex = this.#next[this.#head] ?? 0;
   }
 
   /** Continues for at most `stepsMax` steps. */
   run(stepsMax: number): SearchOutcome {
     const until = this.steps + stepsMax;
-    while (this.#left > 0) {
+    while (this.#requiredLeft > 0) {
       if (this.steps >= until) return "more";
       this.steps++;
-      const event = this.#at === this.#head ? -1 : (this.problem.events[this.#at] ?? -1);
+      const event =
+        this.#eventIndex === this.#head ? -1 : (this.problem.events[this.#eventIndex] ?? -1);
       if (event < 0) {
-        this.#noteStuck(this.#at);
+        this.#recordDeadEnd(this.#eventIndex);
         if (!this.#backtrack()) return "none";
       } else if (!this.#advance(event)) return "noRoom";
     }
@@ -113,11 +114,11 @@ export class OrderSearch {
   /** Places or skips the row called at the current event. Returns false at the memory limit. */
   #advance(place: number): boolean {
     const state = this.#stepTo(place);
-    if (state === NO_ROOM || (this.#exact ?? this.#hashed).isFull) return false;
+    if (state === POOL_FULL || (this.#exact ?? this.#hashed).isFull) return false;
     if (state !== NO_STATE && this.#tryPlace(place, state)) {
-      this.#at = this.#next[this.#head] ?? 0;
+      this.#eventIndex = this.#next[this.#head] ?? 0;
     } else {
-      this.#at = this.#next[this.#at] ?? 0;
+      this.#eventIndex = this.#next[this.#eventIndex] ?? 0;
     }
     return true;
   }
@@ -136,40 +137,40 @@ export class OrderSearch {
 
   #stepTo(place: number): number {
     const { rows, required } = this.problem;
-    if (required[place] === 0 && !this.#mayTake(place)) return NO_STATE;
+    if (required[place] === 0 && !this.#mayPlace(place)) return NO_STATE;
     const state = this.states.step(this.#state, rows[place] ?? 0);
     // An optional row that changes nothing can be left out.
     return state === this.#state && required[place] === 0 ? NO_STATE : state;
   }
 
   /** Whether an optional row is worth trying. */
-  #mayTake(place: number): boolean {
-    const { rows, after, twin, startsAnywhere } = this.problem;
-    if (startsAnywhere && this.#isOnAnything(rows[place] ?? 0)) return false;
+  #mayPlace(place: number): boolean {
+    const { rows, after, otherBranch, startsAnywhere } = this.problem;
+    if (startsAnywhere && this.#writesOnlyUnknownCells(rows[place] ?? 0)) return false;
     const first = after[place] ?? -1;
-    const other = twin[place] ?? -1;
+    const other = otherBranch[place] ?? -1;
     if (first !== -1 && this.#isPlaced[first] === 0) return false;
     if (other !== -1 && this.#isPlaced[other] === 1) return false;
-    return !this.#isSpareOnSpare(place);
+    return !this.#isRedundantOverwrite(place);
   }
 
   /** Overwriting one unobserved value of unknown revision with another gains nothing. */
-  #isSpareOnSpare(place: number): boolean {
+  #isRedundantOverwrite(place: number): boolean {
     const { rows, table, partition, isSpare, isSeen } = this.problem;
     if (isSpare[place] === 0) return false;
     const cell = table.termCell[table.firstTerm[rows[place] ?? 0] ?? 0] ?? 0;
-    const held = this.states.valueAt(this.#state, cell);
-    if (held < 0 || isSeen[held - partition.firstValue] === 1) return false;
+    const current = this.states.valueAt(this.#state, cell);
+    if (current < 0 || isSeen[current - partition.firstValue] === 1) return false;
     return this.states.revisionAt(this.#state, cell) < 0;
   }
 
   /** Whether a row writes only to cells that may hold anything, which cannot help another row. */
-  #isOnAnything(row: number): boolean {
+  #writesOnlyUnknownCells(row: number): boolean {
     const { table } = this.problem;
     const end = table.firstTerm[row + 1] ?? 0;
     for (let term = table.firstTerm[row] ?? 0; term < end; term++) {
-      const held = this.states.valueAt(this.#state, table.termCell[term] ?? 0);
-      if (table.termKind[term] === TERM_EFFECT && held !== ANYTHING) return false;
+      const current = this.states.valueAt(this.#state, table.termCell[term] ?? 0);
+      if (table.termKind[term] === TERM_EFFECT && current !== ANYTHING) return false;
     }
     return true;
   }
@@ -181,17 +182,17 @@ export class OrderSearch {
     // A read that is valid now can be placed now without loss, so it is never backtracked on its
     // own.
     const isForced = isRequired && table.readOnly[row] === 1 && state === this.#state;
-    this.#demand.take(row, isRequired);
+    this.#demand.remove(row, isRequired);
     if (!isForced) {
-      this.#toggle(place);
-      if (!this.#losesNothing(row) || !this.#isNew(place, state)) {
-        this.#toggle(place);
-        this.#demand.giveBack(row, isRequired);
+      this.#toggleHash(place);
+      if (!this.#keepsNeededValues(row) || !this.#isNew(place, state)) {
+        this.#toggleHash(place);
+        this.#demand.restore(row, isRequired);
         return false;
       }
-      this.#toggle(place);
+      this.#toggleHash(place);
     }
-    this.#toggle(place);
+    this.#toggleHash(place);
     this.#unlink(place);
     this.#isPlaced[place] = 1;
     this.#stackPlace[this.#depth] = place;
@@ -200,27 +201,27 @@ export class OrderSearch {
     this.#stackLast[this.#depth] = Math.max(place, this.#lastPlaced());
     this.#depth++;
     this.#state = state;
-    if (isRequired) this.#left--;
+    if (isRequired) this.#requiredLeft--;
     return true;
   }
 
   /**
    * Whether the row overwrites no value that a remaining row must read and none can write again.
    */
-  #losesNothing(row: number): boolean {
+  #keepsNeededValues(row: number): boolean {
     if (!this.#looksAhead) return true;
     const { table } = this.problem;
     const end = table.firstTerm[row + 1] ?? 0;
     for (let term = table.firstTerm[row] ?? 0; term < end; term++) {
       if (table.termKind[term] !== TERM_EFFECT) continue;
-      const held = this.states.valueAt(this.#state, table.termCell[term] ?? 0);
-      if (held !== table.termValue[term] && !this.#demand.allowsLoss(held)) return false;
+      const current = this.states.valueAt(this.#state, table.termCell[term] ?? 0);
+      if (current !== table.termValue[term] && !this.#demand.mayOverwrite(current)) return false;
     }
     return true;
   }
 
   #isNew(place: number, state: number): boolean {
-    if (this.#exact === null) return this.#hashed.add(state, this.#high, this.#low);
+    if (this.#exact === null) return this.#hashed.add(state, this.#hashHigh, this.#hashLow);
     return this.#exact.add(state, this.#describePlaced(place));
   }
 
@@ -241,7 +242,7 @@ export class OrderSearch {
     return this.#depth === 0 ? -1 : (this.#stackLast[this.#depth - 1] ?? -1);
   }
 
-  #noteStuck(at: number): void {
+  #recordDeadEnd(at: number): void {
     if (at !== this.#head && at > this.furthest) this.furthest = at;
     const reach = at === this.#head ? this.problem.events.length : at;
     if (reach < this.#bestFurthest) return;
@@ -260,21 +261,21 @@ export class OrderSearch {
       const place = this.#stackPlace[this.#depth] ?? 0;
       const isRequired = this.problem.required[place] === 1;
       this.#state = this.#stackState[this.#depth] ?? 0;
-      this.#toggle(place);
+      this.#toggleHash(place);
       this.#isPlaced[place] = 0;
-      this.#demand.giveBack(this.problem.rows[place] ?? 0, isRequired);
-      if (isRequired) this.#left++;
+      this.#demand.restore(this.problem.rows[place] ?? 0, isRequired);
+      if (isRequired) this.#requiredLeft++;
       this.#relink(place);
       if (this.#stackForced[this.#depth] === 1) continue;
-      this.#at = this.#next[this.#callAt[place] ?? 0] ?? 0;
+      this.#eventIndex = this.#next[this.#callAt[place] ?? 0] ?? 0;
       return true;
     }
     return false;
   }
 
-  #toggle(place: number): void {
-    this.#high ^= this.#zobristHigh[place] ?? 0;
-    this.#low ^= this.#zobristLow[place] ?? 0;
+  #toggleHash(place: number): void {
+    this.#hashHigh ^= this.#zobristHigh[place] ?? 0;
+    this.#hashLow ^= this.#zobristLow[place] ?? 0;
   }
 
   #unlink(place: number): void {

@@ -23,7 +23,7 @@ export interface PlacementProblem {
   /** 1 if the row must be placed, before its end; 0 if it is optional. */
   readonly required: Uint8Array;
   /** The place of a mutually exclusive row, or -1. */
-  readonly twin: Int32Array;
+  readonly otherBranch: Int32Array;
   /** The place of an equivalent row that must be placed first, or -1. */
   readonly after: Int32Array;
   /** 1 if the row's value is never observed, so that it only overwrites the previous one. */
@@ -55,11 +55,11 @@ export function partitionProblem(
   for (let row = partition.firstRow; row < partition.endRow; row++) {
     if (!isLeftOut(table, row)) chosen.push({ row, required: table.required[row] === 1 });
   }
-  return problemOf(compiled, partition, chosen, false);
+  return createProblem(compiled, partition, chosen, false);
 }
 
 /** `chosen` must be sorted by call, which is the order of the rows. */
-export function problemOf(
+export function createProblem(
   compiled: CompiledHistory,
   partition: Partition,
   chosen: readonly ChosenRow[],
@@ -75,16 +75,16 @@ export function problemOf(
     partition,
     rows,
     required,
-    twin: twinsOf(table, rows),
-    ...chainOf(table, { rows, required }, isSeen, partition.firstValue),
+    otherBranch: pairBranches(table, rows),
+    ...chainEquivalentWrites(table, { rows, required }, isSeen, partition.firstValue),
     isSeen,
-    events: eventsOf(table, rows, required),
+    events: buildEvents(table, rows, required),
     startsAnywhere,
   };
 }
 
 /** What the cells of the partition hold before the first row. */
-export function startOf(problem: PlacementProblem): {
+export function initialState(problem: PlacementProblem): {
   readonly values: Int32Array;
   readonly revisions: Int32Array;
 } {
@@ -103,23 +103,24 @@ export function startOf(problem: PlacementProblem): {
   };
 }
 
-function twinsOf(table: OperationTable, rows: Int32Array): Int32Array {
-  const twins = new Int32Array(rows.length).fill(-1);
-  // Twins are adjacent, because they have the same call and the same source.
+function pairBranches(table: OperationTable, rows: Int32Array): Int32Array {
+  const otherBranches = new Int32Array(rows.length).fill(-1);
+  // The two branches of a transaction are adjacent, because they have the same call and the same
+  // source.
   for (let place = 1; place < rows.length; place++) {
-    if (table.twin[rows[place] ?? 0] === rows[place - 1]) {
-      twins[place] = place - 1;
-      twins[place - 1] = place;
+    if (table.otherBranch[rows[place] ?? 0] === rows[place - 1]) {
+      otherBranches[place] = place - 1;
+      otherBranches[place - 1] = place;
     }
   }
-  return twins;
+  return otherBranches;
 }
 
 /**
  * Chains equivalent optional, unconditional writes so that they are tried in one fixed order.
  * Writes are equivalent if they write the same value, or values that no row observes.
  */
-function chainOf(
+function chainEquivalentWrites(
   table: OperationTable,
   { rows, required }: { readonly rows: Int32Array; readonly required: Uint8Array },
   isSeen: Uint8Array,
@@ -160,7 +161,7 @@ function seenValues(
   return isSeen;
 }
 
-function eventsOf(table: OperationTable, rows: Int32Array, required: Uint8Array): Int32Array {
+function buildEvents(table: OperationTable, rows: Int32Array, required: Uint8Array): Int32Array {
   const ends: number[] = [];
   for (let place = 0; place < rows.length; place++) if (required[place] === 1) ends.push(place);
   const endOf = (place: number): number => table.end[rows[place] ?? 0] ?? Infinity;
@@ -200,17 +201,17 @@ export class ValueDemand {
   }
 
   /** Call when a row is placed. */
-  take(row: number, isRequired: boolean): void {
+  remove(row: number, isRequired: boolean): void {
     this.#count(row, isRequired, -1);
   }
 
   /** Call when a placement is undone. */
-  giveBack(row: number, isRequired: boolean): void {
+  restore(row: number, isRequired: boolean): void {
     this.#count(row, isRequired, 1);
   }
 
   /** Whether the value may be overwritten: no remaining row needs it, or one can write it again. */
-  allowsLoss(value: number): boolean {
+  mayOverwrite(value: number): boolean {
     if (value < 0) return true;
     const at = value - this.#firstValue;
     return (this.#readers[at] ?? 0) === 0 || (this.#writers[at] ?? 0) > 0;

@@ -2,7 +2,7 @@ import { isLeftOut } from "../model/bound-indeterminate.ts";
 import type { CompiledHistory, Partition } from "../model/compiled-history.ts";
 import { OrderSearch } from "./order-search.ts";
 import type { ChosenRow } from "./placement-problem.ts";
-import { problemOf } from "./placement-problem.ts";
+import { createProblem } from "./placement-problem.ts";
 import type { OperationTable } from "../model/terms.ts";
 import { ABSENT, PRESENT, TERM_EFFECT, TERM_UNLESS } from "../model/terms.ts";
 
@@ -71,13 +71,13 @@ class Shrinker {
 
   #find(hint: WindowHint): readonly ChosenRow[] | null {
     if ("rows" in hint) return this.#fromRows(hint.rows);
-    return "suspect" in hint ? this.#around(hint.suspect) : this.#fromPrefix(hint.furthest);
+    return "suspect" in hint ? this.#fromSuspect(hint.suspect) : this.#fromPrefix(hint.furthest);
   }
 
   /** Tries the rows shortly before the suspect's end, from an arbitrary start state. */
-  #around(suspect: number): readonly ChosenRow[] | null {
+  #fromSuspect(suspect: number): readonly ChosenRow[] | null {
     const prefix = this.#rowsUntil(this.#compiled.table.end[suspect] ?? 0);
-    const shortest = this.#shortestEnd(prefix, SUSPECT_ROWS_MAX, STEPS_PER_SUSPECT);
+    const shortest = this.#shortestSuffix(prefix, SUSPECT_ROWS_MAX, STEPS_PER_SUSPECT);
     return shortest === prefix ? null : shortest;
   }
 
@@ -91,7 +91,7 @@ class Shrinker {
       row,
       required: required && wanted.has(row),
     }));
-    if (this.#hasNoOrder(relaxed, false)) return this.#useful(relaxed);
+    if (this.#hasNoOrder(relaxed, false)) return this.#relevantRows(relaxed);
     return this.#fromPrefix(-1);
   }
 
@@ -111,7 +111,7 @@ class Shrinker {
       if (this.#hasNoOrderUntil(ends[middle] ?? 0)) high = middle;
       else low = middle + 1;
     }
-    return this.#shortestEnd(this.#rowsUntil(ends[high] ?? Infinity));
+    return this.#shortestSuffix(this.#rowsUntil(ends[high] ?? Infinity));
   }
 
   /** The ends of required rows, from a time on, ascending. */
@@ -150,7 +150,7 @@ class Shrinker {
   }
 
   /** Drops early rows, if the rest has no order from any start state. */
-  #shortestEnd(
+  #shortestSuffix(
     prefix: readonly ChosenRow[],
     rowsMax = Infinity,
     stepsMax = STEPS_PER_SEARCH,
@@ -160,7 +160,7 @@ class Shrinker {
       const suffix = this.#rowsFrom(prefix, from);
       if (!this.#hasNoOrder(suffix, true, stepsMax)) continue;
       this.#startsAnywhere = true;
-      return this.#useful(suffix);
+      return this.#relevantRows(suffix);
     }
     return prefix;
   }
@@ -180,8 +180,8 @@ class Shrinker {
 
   #dropHalves(rows: readonly ChosenRow[]): readonly ChosenRow[] {
     let kept = rows;
-    for (let size = requiredOf(kept).length >>> 1; size >= 2; size >>>= 1) {
-      const required = requiredOf(kept);
+    for (let size = requiredRows(kept).length >>> 1; size >= 2; size >>>= 1) {
+      const required = requiredRows(kept);
       for (let from = 0; from < required.length; from += size) {
         kept = this.#without(kept, new Set(required.slice(from, from + size))) ?? kept;
       }
@@ -191,19 +191,19 @@ class Shrinker {
 
   #dropOneByOne(rows: readonly ChosenRow[]): readonly ChosenRow[] {
     let kept = rows;
-    for (const row of requiredOf(kept)) kept = this.#without(kept, new Set([row])) ?? kept;
+    for (const row of requiredRows(kept)) kept = this.#without(kept, new Set([row])) ?? kept;
     return kept;
   }
 
-  /** The rows without those in `left`, or null if they would then have an order. */
-  #without(rows: readonly ChosenRow[], left: ReadonlySet<number>): readonly ChosenRow[] | null {
+  /** The rows without those in `dropped`, or null if they would then have an order. */
+  #without(rows: readonly ChosenRow[], dropped: ReadonlySet<number>): readonly ChosenRow[] | null {
     const { table } = this.#compiled;
     const fewer: ChosenRow[] = [];
     for (const { row, required } of rows) {
-      if (!left.has(row)) fewer.push({ row, required });
+      if (!dropped.has(row)) fewer.push({ row, required });
       else if (table.readOnly[row] === 0) fewer.push({ row, required: false });
     }
-    return this.#hasNoOrder(fewer, this.#startsAnywhere) ? this.#useful(fewer) : null;
+    return this.#hasNoOrder(fewer, this.#startsAnywhere) ? this.#relevantRows(fewer) : null;
   }
 
   #hasNoOrder(
@@ -219,35 +219,38 @@ class Shrinker {
   }
 
   #search(rows: readonly ChosenRow[], startsAnywhere: boolean, looksAhead = true): OrderSearch {
-    const useful = this.#useful(rows);
-    const problem = problemOf(this.#compiled, this.#partition, useful, startsAnywhere);
+    const useful = this.#relevantRows(rows);
+    const problem = createProblem(this.#compiled, this.#partition, useful, startsAnywhere);
     return new OrderSearch(problem, { memo: "exact", looksAhead });
   }
 
-  #useful(rows: readonly ChosenRow[]): readonly ChosenRow[] {
-    return usefulRows(this.#compiled, this.#partition, rows);
+  #relevantRows(rows: readonly ChosenRow[]): readonly ChosenRow[] {
+    return relevantRows(this.#compiled, this.#partition, rows);
   }
 
   #finish(rows: readonly ChosenRow[]): Window | null {
     // Without look-ahead, the search stops at the row that exposes the contradiction.
     const search = this.#search(rows, this.#startsAnywhere, false);
     if (search.run(STEPS_FIRST_SEARCH) !== "none") return null;
-    const required = requiredOf(rows);
+    const required = requiredRows(rows);
     const culprit = search.problem.rows[search.culprit()] ?? required.at(-1) ?? 0;
     const best = search.best().rows;
     return { rows: required, culprit, best, startsAnywhere: this.#startsAnywhere };
   }
 }
 
-function requiredOf(rows: readonly ChosenRow[]): number[] {
+function requiredRows(rows: readonly ChosenRow[]): number[] {
   return rows.filter(({ required }) => required).map(({ row }) => row);
 }
 
 /** What the rows of a problem depend on. */
 interface Dependencies {
   readonly seen: ReadonlySet<number>;
-  /** By cell of the partition. */
-  readonly isDelicate: Uint8Array;
+  /**
+   * By cell of the partition: 1 if a row depends on the key's presence, or on its not having some
+   * value.
+   */
+  readonly isWriteSensitive: Uint8Array;
   readonly isSeenAbsent: Uint8Array;
 }
 
@@ -255,17 +258,17 @@ interface Dependencies {
  * Drops the optional writes that no other row could need: their value is never observed, and no row
  * depends on the key's presence or on its not having some value.
  */
-function usefulRows(
+function relevantRows(
   { table }: CompiledHistory,
   partition: Partition,
   rows: readonly ChosenRow[],
 ): readonly ChosenRow[] {
-  const { seen, isDelicate, isSeenAbsent } = dependenciesOf(table, partition, rows);
+  const { seen, isWriteSensitive, isSeenAbsent } = dependenciesOf(table, partition, rows);
   const isWanted = (term: number): boolean => {
     if (table.termKind[term] !== TERM_EFFECT) return false;
     const cell = (table.termCell[term] ?? 0) - partition.firstCell;
     const value = table.termValue[term] ?? 0;
-    if (isDelicate[cell] === 1 || seen.has(value)) return true;
+    if (isWriteSensitive[cell] === 1 || seen.has(value)) return true;
     return value === ABSENT && isSeenAbsent[cell] === 1;
   };
   return rows.filter(({ row, required }) => {
@@ -282,7 +285,7 @@ function dependenciesOf(
   rows: readonly ChosenRow[],
 ): Dependencies {
   const seen = new Set<number>();
-  const isDelicate = new Uint8Array(endCell - firstCell);
+  const isWriteSensitive = new Uint8Array(endCell - firstCell);
   const isSeenAbsent = new Uint8Array(endCell - firstCell);
   for (const { row } of rows) {
     const from = table.rangeFrom[row] ?? -1;
@@ -293,10 +296,10 @@ function dependenciesOf(
       const cell = (table.termCell[term] ?? 0) - firstCell;
       const value = table.termValue[term] ?? 0;
       if (kind === TERM_EFFECT) continue;
-      if (kind === TERM_UNLESS || value === PRESENT) isDelicate[cell] = 1;
+      if (kind === TERM_UNLESS || value === PRESENT) isWriteSensitive[cell] = 1;
       else if (value === ABSENT) isSeenAbsent[cell] = 1;
       else seen.add(value);
     }
   }
-  return { seen, isDelicate, isSeenAbsent };
+  return { seen, isWriteSensitive, isSeenAbsent };
 }

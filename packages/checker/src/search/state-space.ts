@@ -1,5 +1,5 @@
 import type { PlacementProblem } from "./placement-problem.ts";
-import { startOf } from "./placement-problem.ts";
+import { initialState } from "./placement-problem.ts";
 import type { OperationTable } from "../model/terms.ts";
 
 /** Maximum size of one search's state pool, in 32-bit integers: 256 MB. */
@@ -7,7 +7,7 @@ const POOL_MAX: number = 2 ** 26;
 
 /** Results of a step: the row is not allowed, or the pool is full. */
 export const NO_STATE = -1;
-export const NO_ROOM = -2;
+export const POOL_FULL = -2;
 
 /** Interns the states that a search visits, identifying each by a number. */
 export class StateSpace {
@@ -16,7 +16,7 @@ export class StateSpace {
   readonly #width: number;
   #pool: Int32Array;
   #states = 0;
-  /** Open addressing: the number of the state + 1; 0: free. */
+  /** A hash table with open addressing. A slot holds a state's number plus one, or 0 if it is free. */
   #slots = new Int32Array(64);
   readonly #values: Int32Array;
   readonly #revisions: Int32Array;
@@ -24,7 +24,7 @@ export class StateSpace {
   constructor(problem: PlacementProblem) {
     this.#table = problem.table;
     this.#base = problem.partition.firstCell;
-    const { values, revisions } = startOf(problem);
+    const { values, revisions } = initialState(problem);
     this.#width = values.length;
     this.#values = values;
     this.#revisions = revisions;
@@ -75,7 +75,7 @@ export class StateSpace {
     }
     const size = this.#width * 2;
     const from = this.#states * size;
-    if (from + size > POOL_MAX) return NO_ROOM;
+    if (from + size > POOL_MAX) return POOL_FULL;
     if (from + size > this.#pool.length) {
       const bigger = new Int32Array(this.#pool.length * 2);
       bigger.set(this.#pool);

@@ -1,7 +1,7 @@
 import { type AccessInfo, isAccessName, type RoleInfo, type UserInfo } from "@quorate/wire";
 import { type AuthChange, RequestError } from "@quorate/client/lib";
 
-import { requestKeys } from "../target/request.ts";
+import { sendRequest } from "../target/request.ts";
 import { jsonCount } from "../output/json.ts";
 import type { CommandContext } from "../input/context.ts";
 import { CommandError } from "../shell/errors.ts";
@@ -19,7 +19,7 @@ export function accessNameArgument(what: "user" | "role"): (text: string) => str
 }
 
 export function readAccess(context: CommandContext): Promise<AccessInfo> {
-  return requestKeys(context, { isWrite: false }, (client) => client.auth.info());
+  return sendRequest(context, { isWrite: false }, (client) => client.auth.info());
 }
 
 /** Applies `changes` together. Resolves with the access revision. */
@@ -27,7 +27,7 @@ export function requestChanges(
   context: CommandContext,
   changes: readonly AuthChange[],
 ): Promise<number> {
-  return requestKeys(context, { isWrite: true }, async (client) => {
+  return sendRequest(context, { isWrite: true }, async (client) => {
     try {
       return (await client.auth.change(changes)).accessRevision;
     } catch (error) {
@@ -38,35 +38,35 @@ export function requestChanges(
 
 /** Null for the failures that any request can have. */
 function explainRefusal(error: RequestError, [first]: readonly AuthChange[]): CommandError | null {
-  const refused = (reason: ExitReason, ...remedies: string[]): CommandError =>
+  const toCommandError = (reason: ExitReason, ...remedies: string[]): CommandError =>
     new CommandError(reason, error.message, { try: remedies, cause: error });
   const user = first !== undefined && "user" in first ? first.user : "USER";
   switch (error.code) {
     case "userExists":
-      return refused(
+      return toCommandError(
         "failed",
         `quorate user get ${user}`,
         `quorate user credentials ${user} --out FILE   (a new certificate)`,
       );
     case "roleExists":
-      return refused("failed", "quorate role list");
+      return toCommandError("failed", "quorate role list");
     case "userNotFound":
-      return refused("notFound", "quorate user list");
+      return toCommandError("notFound", "quorate user list");
     case "roleNotFound":
-      return refused("notFound", "quorate role list", "quorate role add ROLE");
+      return toCommandError("notFound", "quorate role list", "quorate role add ROLE");
     default:
       return null;
   }
 }
 
-/** Applies `changes` together, and prints `done`. */
+/** Applies `changes` together, and prints `message`. */
 export async function changeAccess(
   context: CommandContext,
   changes: readonly AuthChange[],
-  done: string,
+  message: string,
 ): Promise<void> {
   const accessRevision = await requestChanges(context, changes);
-  context.printer.line(done);
+  context.printer.line(message);
   context.printer.document("AccessChange", { accessRevision: jsonCount(accessRevision) });
 }
 

@@ -49,7 +49,7 @@ export function dayText(timeMs: number): string {
   return isoTime(timeMs).slice(0, 10);
 }
 
-/** A record may hold any integer, but a Date ends earlier. */
+/** Clamps the time, because a record may hold an integer beyond the range of a Date. */
 export function isoTime(timeMs: number): string {
   return new Date(Math.min(timeMs, Date.UTC(9999, 11, 31))).toISOString();
 }
@@ -60,11 +60,11 @@ export function permissionJson({ type, key, rangeEnd }: KeyPermission): JsonValu
 
 export function userJson(user: UserInfo): Record<string, JsonValue> {
   const { name, roles, hasPassword, revokedSerials } = user;
-  const unrecorded = periodsOf(user).map(({ fromMs, untilMs }) => ({
+  const unrecorded = unrecordedPeriods(user).map(({ fromMs, untilMs }) => ({
     issuedFrom: isoTime(fromMs),
     issuedUntil: isoTime(untilMs),
   }));
-  const certificates = certificatesOf(user).map(({ serial, issuer, expiresAtMs }) => ({
+  const certificates = recordedCertificates(user).map(({ serial, issuer, expiresAtMs }) => ({
     serial,
     issuer,
     expiresAt: isoTime(expiresAtMs),
@@ -80,12 +80,12 @@ export function userJson(user: UserInfo): Record<string, JsonValue> {
 }
 
 /** The records of single certificates. */
-export function certificatesOf({ certificates }: UserInfo): UserCertificate[] {
+export function recordedCertificates({ certificates }: UserInfo): UserCertificate[] {
   return certificates.filter((record) => periodOfRecord(record) === null);
 }
 
 /** The periods between a backup and its restore, whose certificates need no record. */
-export function periodsOf({ certificates }: UserInfo): IssuePeriod[] {
+export function unrecordedPeriods({ certificates }: UserInfo): IssuePeriod[] {
   return certificates.flatMap((record) => periodOfRecord(record) ?? []);
 }
 

@@ -8,7 +8,7 @@ import { issueUserCertificate, parseClusterKey, writeSecretFile } from "@quorate
 
 import type { Target } from "../cluster/target.ts";
 import { resolveTarget } from "../target/resolve-target.ts";
-import { requestFrom } from "../target/request.ts";
+import { sendRequestTo } from "../target/request.ts";
 import { fileFailure } from "../shell/file-failure.ts";
 import type { CommandContext } from "../input/context.ts";
 import { CommandError } from "../shell/errors.ts";
@@ -24,7 +24,7 @@ export interface NewCredentials {
 }
 
 /** @throws CommandError `usage` if the command was not given the cluster key. */
-export function clusterKeyOf({ clusterKey }: Target): ClusterKey {
+export function requireClusterKey({ clusterKey }: Target): ClusterKey {
   if (clusterKey !== undefined) return parseClusterKey(readFileSync(clusterKey, "utf8"));
   throw new CommandError("usage", "this needs the cluster key", {
     why: [
@@ -42,11 +42,11 @@ export async function prepareCredentials(
   { out, days }: { readonly out: string; readonly days?: number | undefined },
 ): Promise<NewCredentials> {
   const target = resolveTarget(context);
-  const key = clusterKeyOf(target);
+  const key = requireClusterKey(target);
   const path = out === "-" ? null : withHome(out);
-  const mode = path === null ? "create" : writeModeOf(path, user, key.clusterId);
+  const mode = path === null ? "create" : chooseWriteMode(path, user, key.clusterId);
   const statuses = await memberStatuses(context, target);
-  refuseOtherSigner(statuses, key);
+  requireSameSigner(statuses, key);
   const newest = statuses.toSorted((a, b) => b.configurationIndex - a.configurationIndex)[0];
   const endpoints = newest?.members.map(({ address }) => address) ?? target.endpoints;
   const validity = days === undefined ? {} : { expiresAtMs: Date.now() + days * DAY_MS };
@@ -62,7 +62,7 @@ export async function prepareCredentials(
 }
 
 /** Only the same user's older credentials are replaced. Any other file may be the only copy of a key. */
-function writeModeOf(path: string, user: string, clusterId: string): "create" | "replace" {
+function chooseWriteMode(path: string, user: string, clusterId: string): "create" | "replace" {
   try {
     accessSync(dirname(path), constants.W_OK);
   } catch (error) {
@@ -95,7 +95,7 @@ function writeFile(path: string, text: string, mode: "create" | "replace", user:
 
 /** The statuses of the members that reply promptly. */
 function memberStatuses(context: CommandContext, target: Target): Promise<NodeStatus[]> {
-  return requestFrom(context, target, { isWrite: false }, async (client) => {
+  return sendRequestTo(context, target, { isWrite: false }, async (client) => {
     // Fails with the usual explanation if the cluster is unavailable, and discovers its members.
     await client.auth.info();
     const replies = await Promise.allSettled(
@@ -106,7 +106,7 @@ function memberStatuses(context: CommandContext, target: Target): Promise<NodeSt
 }
 
 /** Credentials trust one CA, so they would reject a member that is signed by the other one. */
-function refuseOtherSigner(statuses: readonly NodeStatus[], { signer }: ClusterKey): void {
+function requireSameSigner(statuses: readonly NodeStatus[], { signer }: ClusterKey): void {
   const others = statuses.filter(({ security }) => (security?.signer ?? signer.id) !== signer.id);
   if (others.length === 0) return;
   const names = [...new Set(others.map(({ nodeId }) => nodeId))].sort().join(", ");

@@ -7,7 +7,7 @@ import { writeSecretFile } from "@quorate/wire/pki";
 
 import { resolveTarget } from "../target/resolve-target.ts";
 import { connectionSettings } from "../connection/connection-settings.ts";
-import { onFile } from "../shell/file-failure.ts";
+import { withFileErrors } from "../shell/file-failure.ts";
 import type { CommandContext } from "../input/context.ts";
 import { CommandError } from "../shell/errors.ts";
 import { withHome } from "../input/input-file.ts";
@@ -25,12 +25,12 @@ export function writePemFiles(context: CommandContext, folder: string): void {
   // Another file of that name may be the only copy of a key.
   const missing = files.filter(({ path, text }) => {
     if (!existsSync(path)) return true;
-    if (onFile(path, "read", () => readFileSync(path, "utf8")) === text) return false;
+    if (withFileErrors(path, "read", () => readFileSync(path, "utf8")) === text) return false;
     throw new CommandError("usage", `${path} exists, and holds other credentials`, {
       try: ["name another folder, or delete its files first"],
     });
   });
-  onFile(root, "written", () => {
+  withFileErrors(root, "written", () => {
     mkdirSync(root, { recursive: true, mode: 0o700 });
     for (const { path, text } of missing) writeSecretFile(path, text, "create");
   });

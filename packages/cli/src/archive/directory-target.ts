@@ -5,17 +5,23 @@ import { dirname, join, resolve } from "node:path";
 import { syncFolderAsync } from "@quorate/wire/files";
 
 import { CommandError } from "../shell/errors.ts";
-import { fileFailure, isAbsence, systemCode } from "../shell/file-failure.ts";
+import { fileFailure, isPathMissing, systemCode } from "../shell/file-failure.ts";
 import { PRIVATE_MODE } from "../shell/private-file.ts";
 import type { ArchiveTarget, TargetEntry, TargetFailure } from "./target.ts";
 import { compareEntries, requireSameBytes, TargetError, throwLostFile } from "./target.ts";
 
 const CHUNK_BYTES = 1024 * 1024;
 
-/** Files are written under this prefix at the top of the target, and named once they are synced. */
+/**
+ * Files are written under this prefix in the target's root, and get their final name once they are
+ * synced.
+ */
 const PARTIAL = ".quorate-partial-";
 
-/** A partial file that is unchanged for this long was left by a crash. If not, its write fails. */
+/**
+ * A partial file that is unchanged for this long is deleted as the leftover of a crash. If it is
+ * still being written, that write fails.
+ */
 const LEFTOVER_AGE_MS = 10 * 60_000;
 
 /** Keeps each object in a file that only its owner can read. */
@@ -40,33 +46,33 @@ export class DirectoryTarget implements ArchiveTarget {
   async create(name: string, bytes: Uint8Array): Promise<void> {
     let isNew = true as boolean;
     await this.#write(name, [bytes], async (partial, path) => {
-      isNew = await nameIfFree(partial, path);
+      isNew = await linkIfAbsent(partial, path);
     });
     if (!isNew) await requireSameBytes(this, name, bytes);
   }
 
   async upload(name: string, file: string): Promise<void> {
     await fs.access(file, fs.constants.R_OK).catch(throwLostFile);
-    await this.#write(name, chunksOf(file), fs.rename);
+    await this.#write(name, readChunks(file), fs.rename);
   }
 
   get(name: string): Promise<Uint8Array> {
-    return this.#on(name, "read", (path) => fs.readFile(path));
+    return this.#withPath(name, "read", (path) => fs.readFile(path));
   }
 
   async *stream(name: string): AsyncIterable<Uint8Array> {
     try {
-      for await (const chunk of chunksOf(join(this.#root, name))) {
+      for await (const chunk of readChunks(join(this.#root, name))) {
         this.#signal?.throwIfAborted();
         yield chunk;
       }
     } catch (error) {
-      throw this.#failure(name, "read", error);
+      throw this.#toTargetError(name, "read", error);
     }
   }
 
   async *list(folder: string): AsyncIterable<TargetEntry> {
-    yield* await this.#on(folder, "listed", async (path) => {
+    yield* await this.#withPath(folder, "listed", async (path) => {
       const names = (await fs.readdir(path).catch(this.#ignoreAbsence)) ?? [];
       const entries: TargetEntry[] = [];
       for (const name of names.filter((one) => !one.startsWith("."))) {
@@ -80,7 +86,7 @@ export class DirectoryTarget implements ArchiveTarget {
   }
 
   delete(name: string): Promise<void> {
-    return this.#on(name, "deleted", async (path) => {
+    return this.#withPath(name, "deleted", async (path) => {
       await fs.unlink(path).catch(this.#ignoreAbsence);
       let folder = dirname(path);
       while (folder !== this.#root && (await removeIfEmpty(folder))) folder = dirname(folder);
@@ -94,7 +100,7 @@ export class DirectoryTarget implements ArchiveTarget {
     chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
     publish: (partial: string, path: string) => Promise<void>,
   ): Promise<void> {
-    return this.#on(name, "written", async (path) => {
+    return this.#withPath(name, "written", async (path) => {
       if (!this.#hasWritten) await makeFolder(this.#root);
       this.#hasWritten = true;
       await this.#removeLeftovers();
@@ -106,7 +112,7 @@ export class DirectoryTarget implements ArchiveTarget {
         await makeFolder(dirname(path));
         await publish(partial, path).catch(async (error: unknown) => {
           // A deletion may have just removed the empty folder.
-          if (!isAbsence(error) || !existsSync(partial)) throw error;
+          if (!isPathMissing(error) || !existsSync(partial)) throw error;
           await makeFolder(dirname(path));
           await publish(partial, path);
         });
@@ -129,17 +135,17 @@ export class DirectoryTarget implements ArchiveTarget {
     }
   }
 
-  async #on<T>(name: string, doing: string, work: (path: string) => Promise<T>): Promise<T> {
+  async #withPath<T>(name: string, action: string, work: (path: string) => Promise<T>): Promise<T> {
     try {
       this.#signal?.throwIfAborted();
       return await work(join(this.#root, name));
     } catch (error) {
-      throw this.#failure(name, doing, error);
+      throw this.#toTargetError(name, action, error);
     }
   }
 
   #isMissing(error: unknown): boolean {
-    return isAbsence(error) && (!this.#hasWritten || existsSync(this.#root));
+    return isPathMissing(error) && (!this.#hasWritten || existsSync(this.#root));
   }
 
   readonly #ignoreAbsence = (error: unknown): null => {
@@ -147,16 +153,16 @@ export class DirectoryTarget implements ArchiveTarget {
     throw error;
   };
 
-  #failure(name: string, doing: string, error: unknown): unknown {
+  #toTargetError(name: string, action: string, error: unknown): unknown {
     if (this.#signal?.aborted === true) return this.#signal.reason;
     const path = join(this.location, name);
-    if (doing === "read" && this.#isMissing(error)) {
+    if (action === "read" && this.#isMissing(error)) {
       return new TargetError("missing", `${path} does not exist`, { cause: error });
     }
-    const explained = fileFailure(path, doing, error);
+    const explained = fileFailure(path, action, error);
     if (!(explained instanceof CommandError)) return error;
-    const isLasting = ["EACCES", "EPERM", "EROFS", "ENOTDIR", "EEXIST", "EISDIR"];
-    const failure: TargetFailure = isLasting.includes(systemCode(error) ?? "")
+    const permanentCodes = ["EACCES", "EPERM", "EROFS", "ENOTDIR", "EEXIST", "EISDIR"];
+    const failure: TargetFailure = permanentCodes.includes(systemCode(error) ?? "")
       ? "denied"
       : "unreachable";
     const { message, why, remedies } = explained;
@@ -165,12 +171,12 @@ export class DirectoryTarget implements ArchiveTarget {
 }
 
 /** Opens the file only once the first chunk is requested. */
-async function* chunksOf(path: string): AsyncIterable<Uint8Array> {
+async function* readChunks(path: string): AsyncIterable<Uint8Array> {
   yield* createReadStream(path, { highWaterMark: CHUNK_BYTES }) as AsyncIterable<Uint8Array>;
 }
 
 /** Returns false if `path` exists. */
-async function nameIfFree(partial: string, path: string): Promise<boolean> {
+async function linkIfAbsent(partial: string, path: string): Promise<boolean> {
   try {
     await fs.link(partial, path);
   } catch (error) {
@@ -196,7 +202,7 @@ async function removeIfEmpty(folder: string): Promise<boolean> {
     await fs.rmdir(folder);
     return true;
   } catch (error) {
-    return isAbsence(error);
+    return isPathMissing(error);
   }
 }
 

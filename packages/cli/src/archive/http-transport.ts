@@ -20,7 +20,7 @@ const PIECE_BYTES = 64 * 1024;
  * Written bytes may still be in the buffers of the kernel or of a proxy, where their progress cannot
  * be seen. So a wait also allows for sending all of them at this rate, which is 128 kbit/s.
  */
-const UNSEEN_BYTES_PER_MS = 16;
+const BUFFERED_BYTES_PER_MS = 16;
 
 /** Requests to one server. Unlike `fetch`, it can tell a slow transfer from a stalled one. */
 export class HttpTransport {
@@ -39,15 +39,18 @@ export class HttpTransport {
     this.#idleMs = idleMs;
   }
 
-  /** Follows no redirect, and has no deadline while bytes move. */
+  /**
+   * Sends a request, without following redirects. It times out only if the transfer makes no
+   * progress.
+   */
   exchange(url: URL, { body = new Uint8Array(0), ...options }: HttpRequest): Promise<HttpReply> {
     const length = body.length === 0 ? {} : { "content-length": body.length };
     const headers = { ...options.headers, ...length };
     const outgoing = this.#protocol.request(url, { ...options, headers, agent: this.#agent });
     const { promise, resolve, reject } = Promise.withResolvers<HttpReply>();
     let timer: NodeJS.Timeout | undefined;
-    const expectProgress = (unseenBytes: number): void => {
-      const waitMs = this.#idleMs + unseenBytes / UNSEEN_BYTES_PER_MS;
+    const restartIdleTimer = (bufferedBytes: number): void => {
+      const waitMs = this.#idleMs + bufferedBytes / BUFFERED_BYTES_PER_MS;
       clearTimeout(timer);
       timer = setTimeout(() => {
         reject(new Error(`the request made no progress for ${Math.round(waitMs / 1000)} s`));
@@ -56,17 +59,17 @@ export class HttpTransport {
     };
     const writeFrom = (offset: number): void => {
       if (outgoing.destroyed) return;
-      expectProgress(offset);
+      restartIdleTimer(offset);
       const piece = body.subarray(offset, offset + PIECE_BYTES);
       if (piece.length === 0) outgoing.end();
       else outgoing.write(piece, () => writeFrom(offset + piece.length));
     };
     outgoing.on("error", reject).on("response", (incoming) => {
       const chunks: Buffer[] = [];
-      expectProgress(0);
+      restartIdleTimer(0);
       incoming.on("error", reject).on("data", (chunk: Buffer) => {
         chunks.push(chunk);
-        expectProgress(0);
+        restartIdleTimer(0);
       });
       incoming.on("end", () => {
         // A refusal can arrive while the body is still being sent.

@@ -37,12 +37,13 @@ function holdsArchive(folder: string): boolean {
 }
 
 /**
- * As a directory, such a target would keep the archive on this host without anybody noticing.
- * An archive that exists there is accepted, because scripts written for 0.3 name it so.
+ * Rejects text that looks like a mistyped S3 address. Taken as a directory, it would keep the
+ * archive on this host without anybody noticing. An archive that exists there is accepted, because
+ * scripts written for 0.3 name it so.
  *
  * @throws CommandError `usage`
  */
-export function refuseMistypedAddress(text: string): void {
+export function rejectMistypedAddress(text: string): void {
   if (isTargetUrl(text) || !ADDRESS_PATTERNS.some((pattern) => pattern.test(text))) return;
   if (holdsArchive(text)) return;
   // The text may hold a password.
@@ -59,12 +60,12 @@ export function refuseMistypedAddress(text: string): void {
 }
 
 /**
- * Creates nothing yet.
+ * Opens a directory or an S3 prefix as a target. Nothing is created before the first write.
  *
  * @throws CommandError `usage`
  */
 export async function openTarget(text: string, options: TargetOptions): Promise<ArchiveTarget> {
-  refuseMistypedAddress(text);
+  rejectMistypedAddress(text);
   if (text !== "" && !isTargetUrl(text)) return new DirectoryTarget(text, options.signal);
   const settings = readS3Settings(text, options.environment);
   const { S3Target } = await import("./s3-target.ts");

@@ -30,7 +30,7 @@ export interface S3Request {
 
 export interface S3Options {
   readonly signal?: AbortSignal;
-  /** The caller repeats failed calls itself, and wants to hear of an outage at once. */
+  /** Reports an outage at once, for a caller that retries failed calls itself. */
   readonly failsFast?: boolean;
   readonly timing?: S3Timing;
 }
@@ -38,7 +38,7 @@ export interface S3Options {
 interface S3Timing {
   /** How long a connection may move no bytes. */
   readonly idleMs: number;
-  /** The pause before each repetition of a request. */
+  /** The delay before each retry of a request. */
   readonly retryMs: readonly number[];
 }
 
@@ -49,8 +49,8 @@ const TIMING: S3Timing = {
 const FAST_RETRIES = 2;
 const PROXY_AUTHENTICATION_REQUIRED = 407;
 
-/** Codes with a status below 500 that a repetition can cure. */
-const PASSING_CODES = new Set([
+/** Error codes with a status below 500 that are worth a retry. */
+const TRANSIENT_CODES = new Set([
   "BadDigest",
   "IncompleteBody",
   "NoSuchUpload",
@@ -89,13 +89,17 @@ export class S3Requests {
       this.#signal?.throwIfAborted();
       const retryMs = this.#timing.retryMs[attempt];
       if (outcome.failure !== "unreachable" || retryMs === undefined) throw outcome;
-      if (attempt >= FAST_RETRIES && !this.#outlastsOutage(request)) throw outcome;
+      if (attempt >= FAST_RETRIES && !this.#shouldKeepRetrying(request)) throw outcome;
       await pause(retryMs, null, { signal: this.#signal }).catch(() => null);
     }
   }
 
-  /** A server that has never replied is probably misnamed. A lost part would waste all earlier ones. */
-  #outlastsOutage({ query = {} }: S3Request): boolean {
+  /**
+   * False if the server has never replied, since its address is probably wrong. A part of a
+   * multipart upload is retried even with `failsFast`, because giving up would waste all earlier
+   * parts.
+   */
+  #shouldKeepRetrying({ query = {} }: S3Request): boolean {
     return this.#hasReplied && (!this.#failsFast || "partNumber" in query);
   }
 
@@ -116,22 +120,23 @@ export class S3Requests {
         statusCode?: number;
       };
       this.#hasReplied ||= statusCode !== undefined;
-      if (statusCode !== undefined) return this.#proxyRefusal(request, statusCode);
+      if (statusCode !== undefined) return this.#proxyError(request, statusCode);
       const why = [`${this.#transport.route}: ${message === "" ? code : message}`];
-      return new TargetError("unreachable", this.#what(request), { why, cause });
+      return new TargetError("unreachable", this.#failureMessage(request), { why, cause });
     }
     this.#hasReplied = true;
     const { status, body } = reply;
     if (request.accepts?.includes(status) === true) return reply;
-    const isWhole = request.root === undefined || elementsIn(String(body), request.root).length > 0;
-    if (status >= 200 && status < 300 && isWhole) return reply;
+    const isComplete =
+      request.root === undefined || elementsIn(String(body), request.root).length > 0;
+    if (status >= 200 && status < 300 && isComplete) return reply;
     const serverMs = Date.parse(reply.headers.date ?? "");
     if (status === 403 && Math.abs(serverMs - signedAtMs) > SKEW_MS) {
       this.#clockOffsetMs = serverMs - Date.now();
       const why = [`this machine's clock differs from the server's, ${reply.headers.date}`];
-      return new TargetError("unreachable", this.#what(request), { why });
+      return new TargetError("unreachable", this.#failureMessage(request), { why });
     }
-    return this.#refusal(request, reply);
+    return this.#replyError(request, reply);
   }
 
   #sign(request: S3Request, atMs: number): Promise<{ url: URL; headers: Headers }> {
@@ -158,21 +163,25 @@ export class S3Requests {
     }).sign();
   }
 
-  #proxyRefusal(request: S3Request, status: number): TargetError {
+  #proxyError(request: S3Request, status: number): TargetError {
     const why = [
       `${this.#transport.route}: the proxy replied ${status}`,
       status === PROXY_AUTHENTICATION_REQUIRED
         ? "check its user and password, as in HTTPS_PROXY=http://USER:PASSWORD@HOST:PORT"
         : "if the server must be reached directly, add it to NO_PROXY",
     ];
-    return new TargetError(mayPass(status, "") ? "unreachable" : "denied", this.#what(request), {
-      why,
-    });
+    return new TargetError(
+      isTransient(status, "") ? "unreachable" : "denied",
+      this.#failureMessage(request),
+      {
+        why,
+      },
+    );
   }
 
-  #refusal(request: S3Request, reply: HttpReply): TargetError {
+  #replyError(request: S3Request, reply: HttpReply): TargetError {
     const { status, body } = reply;
-    if (status === PROXY_AUTHENTICATION_REQUIRED) return this.#proxyRefusal(request, status);
+    if (status === PROXY_AUTHENTICATION_REQUIRED) return this.#proxyError(request, status);
     const xml = body.toString("utf8", 0, 4096);
     const code = textIn(xml, "Code") ?? "";
     // A bare 404 may come from a proxy, and says nothing about the object.
@@ -188,20 +197,22 @@ export class S3Requests {
     if (region !== null && region !== this.#settings.region) {
       why.push(`the bucket is in ${region}, not in ${this.#settings.region}`);
       const remedies = [`export AWS_REGION=${region}`];
-      return new TargetError("denied", this.#what(request), { why, try: remedies });
+      return new TargetError("denied", this.#failureMessage(request), { why, try: remedies });
     }
-    if (mayPass(status, code)) return new TargetError("unreachable", this.#what(request), { why });
+    if (isTransient(status, code)) {
+      return new TargetError("unreachable", this.#failureMessage(request), { why });
+    }
     why.push(
       status === 403
         ? "check AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and the key's permissions on the bucket"
         : "check that the bucket exists, and the AWS_* variables",
     );
-    return new TargetError("denied", this.#what(request), { why });
+    return new TargetError("denied", this.#failureMessage(request), { why });
   }
 
-  #what({ method, name }: S3Request): string {
-    const doing = { GET: "read", PUT: "written", POST: "written", DELETE: "deleted" }[method];
-    return `${this.location}/${name} cannot be ${doing}`;
+  #failureMessage({ method, name }: S3Request): string {
+    const action = { GET: "read", PUT: "written", POST: "written", DELETE: "deleted" }[method];
+    return `${this.location}/${name} cannot be ${action}`;
   }
 }
 
@@ -211,13 +222,14 @@ function expectedRegion({ status, headers }: HttpReply, xml: string): string | n
   return [301, 400].includes(status) && /^[\w-]+$/u.test(region) ? region : null;
 }
 
-function mayPass(status: number, code: string): boolean {
-  // 307 lasts while a new bucket's name spreads, and 409 while another request writes the object.
-  const isPassing = status < 300 || status >= 500 || [307, 408, 409, 429].includes(status);
-  return isPassing || PASSING_CODES.has(code);
+function isTransient(status: number, code: string): boolean {
+  // S3 replies 307 while a new bucket's name propagates, and 409 while another request writes the
+  // object.
+  const isTransientStatus = status < 300 || status >= 500 || [307, 408, 409, 429].includes(status);
+  return isTransientStatus || TRANSIENT_CODES.has(code);
 }
 
-/** As a signature requires, which is stricter than `encodeURIComponent`. */
+/** Percent-encodes as an AWS signature requires, which is stricter than `encodeURIComponent`. */
 function encode(text: string): string {
   const escape = (one: string): string => `%${Buffer.from(one).toString("hex").toUpperCase()}`;
   return encodeURIComponent(text).replaceAll(/[!'()*]/gu, escape);

@@ -3,13 +3,13 @@ import { environmentValue } from "../shell/environment.ts";
 import { CommandError } from "../shell/errors.ts";
 import { proxyFor } from "./web-proxy.ts";
 
-interface S3Place {
+interface S3Location {
   readonly bucket: string;
   /** Empty, or ends with a slash. */
   readonly prefix: string;
 }
 
-export interface S3Settings extends S3Place {
+export interface S3Settings extends S3Location {
   /** The URL of the bucket, without a final slash. */
   readonly bucketUrl: string;
   readonly proxy: URL | null;
@@ -22,7 +22,7 @@ export interface S3Settings extends S3Place {
 }
 
 /** @throws CommandError `usage` unless the text is `s3://BUCKET` or `s3://BUCKET/PREFIX`. */
-function parseS3Place(text: string): S3Place {
+function parseS3Location(text: string): S3Location {
   const [, bucket, path = ""] = /^s3:\/\/([a-z\d][\w.-]+[a-z\d])(\/.*)?$/iu.exec(text) ?? [];
   const parts = path.split("/").filter((part) => part !== "");
   // A URL would resolve these parts, and so name another prefix.
@@ -37,7 +37,7 @@ function parseS3Place(text: string): S3Place {
 
 /** Takes credentials only from the variables: no profile, and no instance metadata. */
 export function readS3Settings(text: string, environment: Environment): S3Settings {
-  const place = parseS3Place(text);
+  const location = parseS3Location(text);
   const read = (variable: string, parse = parseSecret): string | null =>
     environmentValue(environment, variable, parse);
   const region =
@@ -55,9 +55,9 @@ export function readS3Settings(text: string, environment: Environment): S3Settin
     });
   }
   const bucketUrl =
-    endpoint === null ? amazonUrl(place.bucket, region) : `${endpoint}/${place.bucket}`;
+    endpoint === null ? amazonUrl(location.bucket, region) : `${endpoint}/${location.bucket}`;
   return {
-    ...place,
+    ...location,
     region,
     bucketUrl,
     proxy: proxyFor(new URL(bucketUrl), environment),

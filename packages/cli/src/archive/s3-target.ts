@@ -59,8 +59,13 @@ export class S3Target implements ArchiveTarget {
     const { size } = await file.stat();
     if (size <= PART_BYTES) return await this.put(name, await file.readFile());
     const root = "InitiateMultipartUploadResult";
-    const begun = await this.#requests.send({ method: "POST", name, query: { uploads: "" }, root });
-    const query = { uploadId: textIn(String(begun.body), "UploadId") ?? "" };
+    const initiateReply = await this.#requests.send({
+      method: "POST",
+      name,
+      query: { uploads: "" },
+      root,
+    });
+    const query = { uploadId: textIn(String(initiateReply.body), "UploadId") ?? "" };
     try {
       const parts = await this.#uploadParts(name, query, file, size);
       const body = Buffer.from(

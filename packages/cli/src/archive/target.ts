@@ -42,10 +42,10 @@ export interface ArchiveTarget {
 }
 
 /**
- * - `missing`: the target is there, and the object is not.
+ * - `missing`: the target exists, but the object does not.
  * - `exists`: `create` found other contents.
  * - `denied`: an operator must act: credentials, permissions, the bucket or its region are wrong.
- * - `unreachable`: may pass by itself: the network, the server, a full or unmounted disk.
+ * - `unreachable`: possibly transient: the network, the server, a full or unmounted disk.
  */
 export type TargetFailure = "missing" | "exists" | "denied" | "unreachable";
 
@@ -56,16 +56,16 @@ const EXIT_REASONS = {
   unreachable: "failed",
 } as const;
 
-/** A command can let it through as it is. */
+/** A failed operation on a target. It is a CommandError, so commands need not translate it. */
 export class TargetError extends CommandError {
   readonly failure: TargetFailure;
 
   constructor(
     failure: TargetFailure,
-    what: string,
-    parts?: ConstructorParameters<typeof CommandError>[2],
+    message: string,
+    options?: ConstructorParameters<typeof CommandError>[2],
   ) {
-    super(EXIT_REASONS[failure], what, parts);
+    super(EXIT_REASONS[failure], message, options);
     this.failure = failure;
   }
 }
@@ -75,7 +75,7 @@ export function isTargetFailure(error: unknown, failure: TargetFailure): boolean
 }
 
 /** Like `get`, but returns null if the object does not exist. */
-export async function getIfThere(target: ArchiveTarget, name: string): Promise<Uint8Array | null> {
+export async function getIfExists(target: ArchiveTarget, name: string): Promise<Uint8Array | null> {
   try {
     return await target.get(name);
   } catch (error) {
@@ -90,7 +90,7 @@ export async function requireSameBytes(
   name: string,
   bytes: Uint8Array,
 ): Promise<void> {
-  const found = await getIfThere(target, name);
+  const found = await getIfExists(target, name);
   if (found !== null && Buffer.compare(found, bytes) === 0) return;
   throw new TargetError("exists", `${target.location}/${name} already exists`);
 }

@@ -14,11 +14,11 @@ export function proxyFor(server: URL, environment: Environment): URL | null {
     environmentValue(environment, variable, parse) ??
     environmentValue(environment, variable.toUpperCase(), parse);
   const exceptions = read("no_proxy", (text) => text.toLowerCase().split(/[\s,]+/u)) ?? [];
-  if (exceptions.some((exception) => covers(exception, server))) return null;
+  if (exceptions.some((exception) => matchesNoProxy(exception, server))) return null;
   return read(server.protocol === "https:" ? "https_proxy" : "http_proxy", parseProxy);
 }
 
-function covers(exception: string, { hostname, port, protocol }: URL): boolean {
+function matchesNoProxy(exception: string, { hostname, port, protocol }: URL): boolean {
   const address = hostname.replaceAll(/[[\]]/gu, "");
   const [, network = "", bits] = /^(.+)\/(\d+)$/u.exec(exception) ?? [];
   if (isIP(network) !== 0) {

@@ -9,9 +9,9 @@ import type { CommandContext } from "../input/context.ts";
 import { CommandError } from "../shell/errors.ts";
 import { launchNodes } from "../local-cluster/launch.ts";
 import type { LocalCluster } from "../local-cluster/local-cluster.ts";
-import type { NotedProcess } from "../process/process-identity.ts";
+import type { ProcessIdentity } from "../process/process-identity.ts";
 import type { Latencies } from "./load.ts";
-import { paced } from "../connection/connection-settings.ts";
+import { scaleIfSlow } from "../connection/connection-settings.ts";
 
 /** The signal that kills, pauses or gracefully stops the node. */
 export type FailoverSignal = "SIGKILL" | "SIGSTOP" | "SIGTERM";
@@ -42,16 +42,16 @@ export async function measureFailover(
   gaps: Latencies,
 ): Promise<void> {
   while (gaps.count < plan.rounds) {
-    const { leader, nodes } = await whenSettled(cluster, plan.signal);
+    const { leader, nodes } = await waitUntilStable(cluster, plan.signal);
     const victim = nodes.find(({ id }) => (id === leader) === (plan.victim === "leader"));
     if (victim === undefined) continue;
     const peers = nodes.filter((node) => node !== victim).map(({ id }) => id);
     const client = connect({
       endpoints: [...targetOf(cluster).endpoints],
-      timeoutMs: paced(CLIENT_TIMEOUT_MS),
+      timeoutMs: scaleIfSlow(CLIENT_TIMEOUT_MS),
       clientName: "quorate-bench",
     });
-    const writes = WRITES_BEFORE / paced(1);
+    const writes = WRITES_BEFORE / scaleIfSlow(1);
     try {
       for (let write = 0; write < writes; write++) await client.put(plan.key, "before");
       const beganMs = performance.now();
@@ -83,8 +83,8 @@ async function cutOff(
   const rules = peers.flatMap((peer) =>
     (["to", "from"] as const).map((direction) => ({ peer, direction, dropRate: 1, delayMs: 0 })),
   );
-  await client.setFaults(address, rules, paced(CLIENT_TIMEOUT_MS));
-  return () => client.setFaults(address, [], paced(CLIENT_TIMEOUT_MS));
+  await client.setFaults(address, rules, scaleIfSlow(CLIENT_TIMEOUT_MS));
+  return () => client.setFaults(address, [], scaleIfSlow(CLIENT_TIMEOUT_MS));
 }
 
 /** Returns null if the node's process has already exited. */
@@ -94,15 +94,17 @@ function sendSignal(
   id: NodeId,
   kind: FailoverSignal,
 ): Undo | null {
-  const noted = cluster.signal(id, kind);
-  return noted === null ? null : () => bringBack(context, cluster, { id, noted, kind });
+  const nodeProcess = cluster.signal(id, kind);
+  return nodeProcess === null
+    ? null
+    : () => restoreNode(context, cluster, { id, nodeProcess, kind });
 }
 
 /**
  * Waits until there is a leader and every node has caught up with it. Stops monitoring afterwards,
  * because status reports would take CPU from the election being measured.
  */
-async function whenSettled(
+async function waitUntilStable(
   cluster: LocalCluster,
   signal: AbortSignal,
 ): Promise<{ leader: NodeId; nodes: ClusterReport["nodes"] }> {
@@ -140,23 +142,27 @@ async function whenSettled(
 
 interface FailedNode {
   readonly id: NodeId;
-  readonly noted: NotedProcess;
+  readonly nodeProcess: ProcessIdentity;
   readonly kind: FailoverSignal;
 }
 
 /** Also runs after Ctrl-C, so that this command never leaves a node down. */
-async function bringBack(
+async function restoreNode(
   context: CommandContext,
   cluster: LocalCluster,
-  { id, noted, kind }: FailedNode,
+  { id, nodeProcess, kind }: FailedNode,
 ): Promise<void> {
   if (kind === "SIGSTOP") {
     cluster.signal(id, "SIGCONT");
     return;
   }
-  await cluster.waitUntilGone(noted, SETTLE_TIMEOUT_MS);
-  cluster.noteExit(id, noted, `${kind} by quorate bench`);
-  using held = await lock(context, cluster.name, null);
+  await cluster.waitForExit(nodeProcess, SETTLE_TIMEOUT_MS);
+  cluster.recordExit(id, nodeProcess, `${kind} by quorate bench`);
+  using clusterLock = await lock(context, cluster.name, null);
   const reason = "quorate bench";
-  await launchNodes(cluster, [id], { signal: null, reason, onSpawned: () => held.release() });
+  await launchNodes(cluster, [id], {
+    signal: null,
+    reason,
+    onSpawned: () => clusterLock.release(),
+  });
 }

@@ -33,7 +33,7 @@ export interface LoadResult {
 export class Load {
   readonly #plan: LoadPlan;
   readonly #latencies = new Latencies();
-  #begun = 0;
+  #startedCount = 0;
   #failed = 0;
   #firstFailure: RequestError | null = null;
 
@@ -52,7 +52,7 @@ export class Load {
     const before = process.cpuUsage();
     const beganMs = performance.now();
     const work = Array.from({ length: Math.min(clients, total) }, (_, client) =>
-      this.#repeat((number) => request(number, client), beganMs),
+      this.#runClient((number) => request(number, client), beganMs),
     );
     await Promise.all(work);
     const tookMs = performance.now() - beganMs;
@@ -66,13 +66,13 @@ export class Load {
     };
   }
 
-  async #repeat(request: (number: number) => Promise<unknown>, beganMs: number): Promise<void> {
+  async #runClient(request: (number: number) => Promise<unknown>, beganMs: number): Promise<void> {
     const { total, signal } = this.#plan;
-    while (this.#begun < total) {
+    while (this.#startedCount < total) {
       signal.throwIfAborted();
-      const number = this.#begun;
-      this.#begun += 1;
-      const dueMs = await this.#whenDue(number, beganMs);
+      const number = this.#startedCount;
+      this.#startedCount += 1;
+      const dueMs = await this.#waitUntilDue(number, beganMs);
       try {
         await request(number);
         this.#latencies.add(performance.now() - dueMs);
@@ -88,7 +88,7 @@ export class Load {
    * Waits until the request is due, and returns that time. Latency is measured from then, so that
    * it includes time spent queued (avoiding coordinated omission).
    */
-  async #whenDue(number: number, beganMs: number): Promise<number> {
+  async #waitUntilDue(number: number, beganMs: number): Promise<number> {
     const { ratePerSecond, signal } = this.#plan;
     if (ratePerSecond === null) return performance.now();
     const dueMs = beganMs + (number * 1_000) / ratePerSecond;
@@ -112,7 +112,7 @@ export class ClientPool {
   }
 
   /** The client for worker `number`, assigned round-robin. */
-  of(number: number): QuorateClient {
+  clientFor(number: number): QuorateClient {
     const client = this.#clients[number % this.#clients.length];
     if (client === undefined) throw new RangeError("a pool needs at least one client");
     return client;
@@ -145,9 +145,11 @@ export class Latencies {
     this.#histogram.record(Math.min(LONGEST_US, Math.max(1, Math.round(tookMs * 1_000))));
   }
 
-  /** The latency at quantile `share` (0 to 1), in ms, or 0 if there are no samples. */
-  at(share: number): number {
+  /** The latency at a quantile from 0 to 1, in ms, or 0 if there are no samples. */
+  at(fraction: number): number {
     if (this.count === 0) return 0;
-    return (share === 1 ? this.#histogram.max : this.#histogram.percentile(share * 100)) / 1_000;
+    return (
+      (fraction === 1 ? this.#histogram.max : this.#histogram.percentile(fraction * 100)) / 1_000
+    );
   }
 }

@@ -16,9 +16,11 @@ export async function loadWatches(pool: ClientPool, plan: WatchPlan): Promise<Wa
   const { watchers, key, valueBytes, total, signal } = plan;
   const deliveries = new Latencies();
   const beganMs = new Map<number, number>();
-  const opened = Array.from({ length: watchers }, (_, at) => pool.of(at).watch(key, { signal }));
-  await Promise.all(opened.map((watch) => watch.opened));
-  const heard = opened.map(async (watch) => {
+  const watches = Array.from({ length: watchers }, (_, at) =>
+    pool.clientFor(at).watch(key, { signal }),
+  );
+  await Promise.all(watches.map((watch) => watch.opened));
+  const consumers = watches.map(async (watch) => {
     let left = total;
     for await (const { events } of watch) {
       for (const { kv } of events) {
@@ -31,9 +33,9 @@ export async function loadWatches(pool: ClientPool, plan: WatchPlan): Promise<Wa
   });
   const result = await new Load(plan).run((number) => {
     beganMs.set(number, performance.now());
-    return pool.of(number).put(key, String(number).padEnd(valueBytes));
+    return pool.clientFor(number).put(key, String(number).padEnd(valueBytes));
   });
-  if (result.failed === 0) await Promise.all(heard);
-  else await Promise.all(opened.map((watch) => watch.return()));
+  if (result.failed === 0) await Promise.all(consumers);
+  else await Promise.all(watches.map((watch) => watch.return()));
   return { ...result, deliveries };
 }

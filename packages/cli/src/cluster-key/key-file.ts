@@ -9,7 +9,7 @@ import { resolveTarget } from "../target/resolve-target.ts";
 import { DEFAULT_RULE } from "../target/unreachable.ts";
 import { connectWith } from "../connection/connection-settings.ts";
 import { readKeyFile } from "../connection/read-key-file.ts";
-import { onFile } from "../shell/file-failure.ts";
+import { withFileErrors } from "../shell/file-failure.ts";
 import { caPathOf } from "../local-cluster/folders/stored-cluster.ts";
 import type { JsonValue } from "../output/json.ts";
 import type { CommandContext } from "../input/context.ts";
@@ -39,13 +39,13 @@ export function namedKeyFile(file: string): KeyFile {
  */
 export function keyAndTarget(
   context: CommandContext,
-  named: string | undefined,
+  keyPath: string | undefined,
 ): { readonly file: KeyFile; readonly target: Target | null } {
-  let file = named === undefined ? null : namedKeyFile(named);
+  let file = keyPath === undefined ? null : namedKeyFile(keyPath);
   const credentials =
     file === null
       ? context.options.credentials
-      : { path: resolve(file.path), source: "the key file", isFlagged: true };
+      : { path: resolve(file.path), source: "the key file", isFromFlag: true };
   const target = resolveTarget({ ...context, options: { ...context.options, credentials } });
   if (file === null && target.clusterKey === undefined) {
     throw new CommandError("usage", "which cluster key?", {
@@ -56,8 +56,8 @@ export function keyAndTarget(
   file ??= { ...namedKeyFile(target.clusterKey ?? ""), argument: "" };
   connectWith({ credentials: resolve(file.path) });
   const { clusterId } = file.key;
-  const isOther = (target.clusterId ?? clusterId) !== clusterId;
-  return { file, target: target.rule === DEFAULT_RULE || isOther ? null : target };
+  const isOtherCluster = (target.clusterId ?? clusterId) !== clusterId;
+  return { file, target: target.rule === DEFAULT_RULE || isOtherCluster ? null : target };
 }
 
 /** Replaces the key, unless another command has changed the file since it was read. */
@@ -67,10 +67,13 @@ export function replaceKeyFile({ path, key }: KeyFile, next: ClusterKey): void {
       try: [`quorate key status ${quoteForShell(path)}`],
     });
   }
-  // First, so that an interrupted command can be repeated. In place, which keeps its mode.
+  // The CA file is written first, so that an interrupted command can be repeated. It is overwritten
+  // in place to keep its mode.
   const caPath = caPathOf(path);
-  if (existsSync(caPath)) onFile(caPath, "written", () => writeFileSync(caPath, next.ca.join("")));
-  onFile(path, "written", () =>
+  if (existsSync(caPath)) {
+    withFileErrors(caPath, "written", () => writeFileSync(caPath, next.ca.join("")));
+  }
+  withFileErrors(path, "written", () =>
     pki.writeSecretFile(path, pki.serializeClusterKey(next), "replace"),
   );
 }

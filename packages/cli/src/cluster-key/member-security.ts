@@ -9,7 +9,7 @@ import { observeCluster } from "../cluster/observation/observe.ts";
 import type { Target } from "../cluster/target.ts";
 import type { JsonValue } from "../output/json.ts";
 import type { CommandContext } from "../input/context.ts";
-import { periodsOf } from "../access/access-text.ts";
+import { unrecordedPeriods } from "../access/access-text.ts";
 import type { Printer } from "../output/printer.ts";
 import type { KeyFile } from "./key-file.ts";
 import { suggestionLines } from "../shell/pasted-steps.ts";
@@ -26,8 +26,11 @@ export interface MemberSecurity {
 
 const POLL_MS = 200;
 
-/** Asks every member. Repeats that until `isDone` and none is too slow to answer, or until `--timeout` has passed. */
-export async function askMembers(
+/**
+ * Polls every member until `isDone` holds and no request has timed out, or until `--timeout` has
+ * passed.
+ */
+export async function pollMemberSecurity(
   { options }: CommandContext,
   target: Target,
   isDone: (members: readonly MemberSecurity[]) => boolean,
@@ -39,7 +42,7 @@ export async function askMembers(
     const members = (findMembers(report)?.members ?? nodes).map(({ id }) => {
       const answer = nodes.find((node) => node.id === id)?.answer ?? { kind: "silent" };
       const security = answer.kind === "answered" ? (answer.status.security ?? null) : null;
-      return { id, security, problem: security === null ? problemOf(answer) : null };
+      return { id, security, problem: security === null ? describeProblem(answer) : null };
     });
     const isSlow = nodes.some(({ answer }) => hasTimedOut(answer));
     if ((!isSlow && isDone(members)) || performance.now() >= beganMs + options.timeoutMs) {
@@ -54,7 +57,7 @@ function hasTimedOut(answer: NodeAnswer): boolean {
   return answer.kind === "unreachable" ? answer.hasTimedOut === true : answer.kind === "silent";
 }
 
-function problemOf(answer: NodeAnswer): string {
+function describeProblem(answer: NodeAnswer): string {
   switch (answer.kind) {
     case "answered":
       return "does not report its certificate";
@@ -101,9 +104,9 @@ export function affectedUsers(
     certificates.some(({ issuer, expiresAtMs }) => issuer === id && expiresAtMs > nowMs);
   // The CA of a certificate that a restore has no record of is unknown.
   const hasOld = (user: UserInfo): boolean =>
-    has(user, previous?.id) || (!user.hasPassword && periodsOf(user).length > 0);
-  const names = (isIt: (user: UserInfo) => boolean): string[] =>
-    previous === null ? [] : users.filter(isIt).map(({ name }) => name);
+    has(user, previous?.id) || (!user.hasPassword && unrecordedPeriods(user).length > 0);
+  const names = (matches: (user: UserInfo) => boolean): string[] =>
+    previous === null ? [] : users.filter(matches).map(({ name }) => name);
   return {
     onlyOld: names((user) => hasOld(user) && !has(user, signer.id)),
     alsoOld: names((user) => hasOld(user) && has(user, signer.id)),
@@ -133,5 +136,7 @@ export function credentialsStep(user: string): string {
 
 export function printSteps(printer: Printer, steps: readonly string[]): void {
   if (steps.length > 0) printer.line("Next:");
-  for (const line of steps.flatMap(suggestionLines)) printer.line(`  ${printer.hints.in(line)}`);
+  for (const line of steps.flatMap(suggestionLines)) {
+    printer.line(`  ${printer.hints.rewrite(line)}`);
+  }
 }

@@ -8,7 +8,7 @@ export function commandNamed(parent: Command, name = ""): Command | undefined {
  * The commands of which `word` is a longer or a shorter form: `dashboard`, `delete`, `part`.
  * Commander suggests commands only for typing errors.
  */
-export function nearMisses(parent: Command, word: string): string[] {
+export function similarCommands(parent: Command, word: string): string[] {
   const typed = word.toLowerCase();
   const begins = (whole: string, part: string): boolean =>
     part.length > 2 && whole.startsWith(part);

@@ -22,8 +22,8 @@ function knownNames({ stateRoot, options }: CommandContext): KnownNames {
   const clusterNames = (): string[] => listClusterNames(stateRoot);
   return {
     clusterNames,
-    nodeIds: (named) => {
-      const name = named ?? options.clusterName;
+    nodeIds: (givenName) => {
+      const name = givenName ?? options.clusterName;
       const clusters = name === null ? clusterNames() : [name];
       return [...new Set(clusters.flatMap((cluster) => nodeIdsOf(stateRoot, cluster)))];
     },
@@ -48,7 +48,7 @@ function wordsFrom(shell: Shell, words: readonly string[]): readonly string[] {
   });
 }
 
-export function addCompletionCommand({ program, act }: CommandLine): void {
+export function addCompletionCommand({ program, runAction }: CommandLine): void {
   const shell = (): Argument =>
     new Argument("<shell>", "the shell to complete for").choices(SHELLS);
   program
@@ -58,10 +58,10 @@ export function addCompletionCommand({ program, act }: CommandLine): void {
     .addArgument(shell())
     .addHelpText("after", EXAMPLES)
     .action((name: Shell) =>
-      act(({ printer, commandPrefix, script }) => {
+      runAction(({ printer, commandPrefix, script }) => {
         // Prefer the name on PATH, which still works after an update has moved the files.
-        const called = commandPrefix === "quorate" ? commandPrefix : quoteForShell(script);
-        printer.bytes(completionScript(name, called));
+        const invocation = commandPrefix === "quorate" ? commandPrefix : quoteForShell(script);
+        printer.bytes(completionScript(name, invocation));
       }),
     );
   program
@@ -70,12 +70,12 @@ export function addCompletionCommand({ program, act }: CommandLine): void {
     .addArgument(shell())
     .argument("[words...]")
     .action((name: Shell, words: readonly string[]) =>
-      act((context) => {
-        const found = complete(program, wordsFrom(name, words), knownNames(context));
+      runAction((context) => {
+        const candidates = complete(program, wordsFrom(name, words), knownNames(context));
         const lines =
-          found === "files"
+          candidates === "files"
             ? [FILES]
-            : found.map(({ word, description }) =>
+            : candidates.map(({ word, description }) =>
                 description === "" ? word : `${word}\t${description}`,
               );
         context.printer.bytes(lines.map((line) => `${line}\n`).join(""));

@@ -7,7 +7,7 @@ import { OUTPUT_FORMATS, type OutputFormat } from "../output/printer.ts";
 import { type Environment, environmentValue } from "../shell/environment.ts";
 import { CommandError } from "../shell/errors.ts";
 import { parseEndpoints } from "../target/resolve-target.ts";
-import { paced } from "../connection/connection-settings.ts";
+import { scaleIfSlow } from "../connection/connection-settings.ts";
 
 export interface RawGlobalOptions {
   readonly endpoints?: readonly string[];
@@ -95,7 +95,7 @@ export function addGlobalOptions(program: Command): void {
 }
 
 /** Reads the global flags, falling back to environment variables. @throws CommandError `usage`. */
-export function globalOptionsOf(program: Command, environment: Environment): GlobalOptions {
+export function readGlobalOptions(program: Command, environment: Environment): GlobalOptions {
   const raw = program.opts<RawGlobalOptions>();
   const isFlagged = (name: string): boolean => program.getOptionValueSource(name) === "cli";
   const orFromEnvironment = <T>(
@@ -107,7 +107,7 @@ export function globalOptionsOf(program: Command, environment: Environment): Glo
   const file = (name: "credentials" | "config", variable: string): FileOption | null => {
     const path = orFromEnvironment(name, raw[name] ?? null, variable, (text) => text);
     if (path === null) return null;
-    return { path, source: isFlagged(name) ? `--${name}` : variable, isFlagged: isFlagged(name) };
+    return { path, source: isFlagged(name) ? `--${name}` : variable, isFromFlag: isFlagged(name) };
   };
   const givenTimeoutMs = isFlagged("timeout")
     ? raw.timeout
@@ -118,10 +118,10 @@ export function globalOptionsOf(program: Command, environment: Environment): Glo
     config: file("config", "QUORATE_CONFIG"),
     user: raw.user?.split(":", 1)[0] ?? null,
     clusterName: orFromEnvironment("name", raw.name ?? null, "QUORATE_CLUSTER", checkClusterName),
-    clusterNameFlagged: isFlagged("name"),
+    isClusterNameFromFlag: isFlagged("name"),
     givenTimeoutMs,
     get timeoutMs() {
-      return givenTimeoutMs ?? paced(raw.timeout);
+      return givenTimeoutMs ?? scaleIfSlow(raw.timeout);
     },
     output: orFromEnvironment("output", raw.output, "QUORATE_OUTPUT", outputArgument),
     hex: raw.hex,
@@ -145,7 +145,7 @@ function fileArgument(text: string): string {
 /** The flags that give another command the same credentials, except for the password. */
 export function accessFlags({ config, credentials, user }: GlobalOptions): string[] {
   const files = [config, credentials].flatMap((file) =>
-    file?.isFlagged === true ? [file.source, file.path] : [],
+    file?.isFromFlag === true ? [file.source, file.path] : [],
   );
   return user === null ? files : [...files, "--user", user];
 }

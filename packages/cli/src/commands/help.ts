@@ -3,11 +3,11 @@ import { SOFTWARE_VERSION } from "@quorate/wire";
 import type { CommandLine } from "../input/command-line.ts";
 import { CommandError } from "../shell/errors.ts";
 import { describeExitCodes, EXIT_CODES } from "../shell/exit-codes.ts";
-import { commandNamed, nearMisses } from "./command-names.ts";
+import { commandNamed, similarCommands } from "./command-names.ts";
 import { fullHelp } from "./help-format.ts";
 
 /** Adds `help [command]`, `help exit-codes`, `version`. */
-export function addHelpCommands({ program, act }: CommandLine): void {
+export function addHelpCommands({ program, runAction }: CommandLine): void {
   const print = (text: string): void => program.configureOutput().writeOut?.(text);
   program
     .command("help")
@@ -15,7 +15,7 @@ export function addHelpCommands({ program, act }: CommandLine): void {
     .argument("[topic]", "name of a command, or exit-codes")
     .option("--all", "list all commands and the global options", false)
     .action((topic: string | undefined, { all }: { all: boolean }) =>
-      act((context) => {
+      runAction((context) => {
         if (topic === undefined) return all ? print(fullHelp(program)) : program.outputHelp();
         if (topic === "exit-codes") {
           if (context.printer.format !== "json") print(describeExitCodes());
@@ -25,7 +25,7 @@ export function addHelpCommands({ program, act }: CommandLine): void {
         const command = commandNamed(program, topic);
         if (command !== undefined) return command.outputHelp();
         throw new CommandError("usage", `unknown help topic "${topic}"`, {
-          try: [...nearMisses(program, topic), "--all", "exit-codes"].map(
+          try: [...similarCommands(program, topic), "--all", "exit-codes"].map(
             (one) => `quorate help ${one}`,
           ),
         });
@@ -35,7 +35,7 @@ export function addHelpCommands({ program, act }: CommandLine): void {
     .command("version")
     .summary("print the Quorate and Node.js versions")
     .action(() =>
-      act(({ printer }) => {
+      runAction(({ printer }) => {
         printer.line(`quorate ${SOFTWARE_VERSION} (Node.js ${process.version})`);
         printer.document("Version", { quorate: SOFTWARE_VERSION, node: process.version });
       }),

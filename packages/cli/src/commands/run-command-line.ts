@@ -6,9 +6,9 @@ import { Command, CommanderError } from "commander";
 import { withOwnConnections } from "../connection/connection-settings.ts";
 import { explainDenial } from "../connection/denial.ts";
 import type { CommandLine } from "../input/command-line.ts";
-import type { GlobalOptions, Surroundings } from "../input/context.ts";
-import { passwordOf } from "../input/password.ts";
-import { stateRootOf } from "../local-cluster/folders/state-directory.ts";
+import type { GlobalOptions, ProcessContext } from "../input/context.ts";
+import { resolvePassword } from "../input/password.ts";
+import { resolveStateRoot } from "../local-cluster/folders/state-directory.ts";
 import { OUTPUT_FORMATS, Printer } from "../output/printer.ts";
 import { CommandError } from "../shell/errors.ts";
 import { exitCodeOf } from "../shell/exit-codes.ts";
@@ -17,16 +17,17 @@ import { CLUSTER_NAME_DEFAULT } from "../target/resolve-target.ts";
 import {
   accessFlags,
   addGlobalOptions,
-  globalOptionsOf,
+  readGlobalOptions,
   type RawGlobalOptions,
 } from "./global-options.ts";
-import { commandNamed, nearMisses } from "./command-names.ts";
+import { commandNamed, similarCommands } from "./command-names.ts";
 import { helpFormat } from "./help-format.ts";
 import { jsonDocument } from "../output/json.ts";
 import { remedyLines } from "../shell/pasted-steps.ts";
 
-const ONE_WATCH = "quorate watch KEY   (one command for each key or range)";
-const ONE_FILE = "--credentials FILE   (one PEM file with the certificate, its key and the CA)";
+const WATCH_HINT = "quorate watch KEY   (one command for each key or range)";
+const CREDENTIALS_HINT =
+  "--credentials FILE   (one PEM file with the certificate, its key and the CA)";
 
 /** Our equivalents of etcdctl commands and flags that this program lacks. */
 const EQUIVALENTS: Readonly<Record<string, string>> = {
@@ -35,22 +36,22 @@ const EQUIVALENTS: Readonly<Record<string, string>> = {
   check: "quorate bench put",
   snapshot: "quorate export FILE",
   "make-mirror": "quorate export | quorate --endpoints HOST:PORT import -",
-  "watch -i": ONE_WATCH,
-  "watch --interactive": ONE_WATCH,
-  "--cacert": ONE_FILE,
-  "--cert": ONE_FILE,
-  "--key": ONE_FILE,
+  "watch -i": WATCH_HINT,
+  "watch --interactive": WATCH_HINT,
+  "--cacert": CREDENTIALS_HINT,
+  "--cert": CREDENTIALS_HINT,
+  "--key": CREDENTIALS_HINT,
   "--password": "QUORATE_PASSWORD=PASSWORD   (with --user; other users can see a command line)",
   "--dial-timeout": "--timeout 5s   (it includes the time to connect)",
 };
 
-function printerFor(surroundings: Surroundings, options: GlobalOptions, hints: Hints): Printer {
+function printerFor(surroundings: ProcessContext, options: GlobalOptions, hints: Hints): Printer {
   const { stdout, stderr, environment } = surroundings;
   const { color, quiet, verbose } = options;
-  if (options.endpoints !== null) hints.aboutEndpoints(options.endpoints);
-  hints.aboutAccess(accessFlags(options));
+  if (options.endpoints !== null) hints.setEndpoints(options.endpoints);
+  hints.setAccessFlags(accessFlags(options));
   const { clusterName } = options;
-  if (clusterName !== null && clusterName !== CLUSTER_NAME_DEFAULT) hints.aboutCluster(clusterName);
+  if (clusterName !== null && clusterName !== CLUSTER_NAME_DEFAULT) hints.setCluster(clusterName);
   return new Printer({
     hints,
     stdout,
@@ -76,10 +77,10 @@ function usageError(error: CommanderError, program: Command): CommandError {
   const command = commandNamed(program, program.args[0]);
   const helpCommand =
     command === undefined ? "quorate help --all" : `quorate ${command.name()} --help`;
-  const meant = unknown === undefined ? [] : nearMisses(command ?? program, unknown);
+  const similar = unknown === undefined ? [] : similarCommands(command ?? program, unknown);
   const remedies = [
-    ...sameAsInEtcdctl(first, command?.name()),
-    ...[...meant, ...suggestions].map((name) => describeSuggestion(name, command?.name())),
+    ...etcdctlEquivalents(first, command?.name()),
+    ...[...similar, ...suggestions].map((name) => describeSuggestion(name, command?.name())),
     helpCommand,
   ];
   return new CommandError("usage", first, { try: [...new Set(remedies)], cause: error });
@@ -121,23 +122,23 @@ function withRecordFile(args: readonly string[], isCommand: (name: string) => bo
 /** Runs a command line. Resolves with the exit code after everything was written. */
 export async function runCommandLine(
   args: readonly string[],
-  surroundings: Surroundings,
+  processContext: ProcessContext,
   addCommands: (line: CommandLine, args: readonly string[]) => Promise<void> | void,
 ): Promise<number> {
   let exitCode = exitCodeOf("done");
   const program = new Command("quorate");
   const isCommand = (name: string): boolean => program.commands.some((c) => c.name() === name);
-  const hints = new Hints(surroundings.commandPrefix, isCommand);
+  const hints = new Hints(processContext.commandPrefix, isCommand);
   const line: CommandLine = {
     program,
     args,
-    surroundings,
-    act: async (body) => {
-      const options = globalOptionsOf(program, surroundings.environment);
-      const printer = printerFor(surroundings, options, hints);
-      const stateRoot = stateRootOf(surroundings.environment);
-      const password = await passwordOf(program.opts<RawGlobalOptions>().user, surroundings);
-      const context = { ...surroundings, options, printer, stateRoot, password };
+    processContext,
+    runAction: async (body) => {
+      const options = readGlobalOptions(program, processContext.environment);
+      const printer = printerFor(processContext, options, hints);
+      const stateRoot = resolveStateRoot(processContext.environment);
+      const password = await resolvePassword(program.opts<RawGlobalOptions>().user, processContext);
+      const context = { ...processContext, options, printer, stateRoot, password };
       // Not a note, which -q would hide.
       const warn = (text: string): void => printer.error(`warning: ${visibleText(text)}\n`);
       exitCode = (await withOwnConnections(() => body(context), warn)) ?? exitCode;
@@ -147,7 +148,7 @@ export async function runCommandLine(
     .version(SOFTWARE_VERSION, "-V, --version", "print the version")
     .exitOverride()
     .configureOutput({
-      writeOut: (text) => void surroundings.stdout.write(wrapHelp(hints.inHelp(text))),
+      writeOut: (text) => void processContext.stdout.write(wrapHelp(hints.rewriteHelp(text))),
       // Errors are printed below, once, in the form that was asked for.
       writeErr: () => undefined,
       outputError: () => undefined,
@@ -165,7 +166,7 @@ export async function runCommandLine(
       (commandNamed(program, program.args[0]) ?? program).outputHelp();
       return exitCodeOf("done");
     }
-    return reportFailure(error, { program, surroundings, hints });
+    return reportFailure(error, { program, surroundings: processContext, hints });
   }
 }
 
@@ -178,37 +179,39 @@ function isWithoutCommand(error: unknown): boolean {
   return error instanceof CommanderError && error.code === "commander.help";
 }
 
-interface Failed {
+interface FailureContext {
   readonly program: Command;
-  readonly surroundings: Surroundings;
+  readonly surroundings: ProcessContext;
   readonly hints: Hints;
 }
 
 /** Reporting a failure must not fail, so invalid environment variables are ignored here. */
-function optionsForFailure({ program, surroundings }: Failed): GlobalOptions {
+function optionsForFailure({ program, surroundings }: FailureContext): GlobalOptions {
   const { environment } = surroundings;
-  for (const seen of [environment, { QUORATE_OUTPUT: environment["QUORATE_OUTPUT"] }]) {
+  for (const variables of [environment, { QUORATE_OUTPUT: environment["QUORATE_OUTPUT"] }]) {
     try {
-      return globalOptionsOf(program, seen);
+      return readGlobalOptions(program, variables);
     } catch (error) {
       if (!(error instanceof CommandError)) throw error;
     }
   }
-  return globalOptionsOf(program, {});
+  return readGlobalOptions(program, {});
 }
 
-function reportFailure(error: unknown, failed: Failed): number {
-  const known = toCommandError(error, failed.program);
-  const printer = printerFor(failed.surroundings, optionsForFailure(failed), failed.hints);
-  const exitCode = exitCodeOf(known.code);
-  printError(printer, known, exitCode);
-  const isUnexpected = known.code === "failed" && known.cause !== undefined;
-  if (isUnexpected && known.cause instanceof Error) printer.trace(known.cause.stack ?? "");
+function reportFailure(error: unknown, context: FailureContext): number {
+  const commandError = toCommandError(error, context.program);
+  const printer = printerFor(context.surroundings, optionsForFailure(context), context.hints);
+  const exitCode = exitCodeOf(commandError.code);
+  printError(printer, commandError, exitCode);
+  const isUnexpected = commandError.code === "failed" && commandError.cause !== undefined;
+  if (isUnexpected && commandError.cause instanceof Error) {
+    printer.trace(commandError.cause.stack ?? "");
+  }
   return exitCode;
 }
 
 /** Suggests the equivalent of an unknown command or flag, if it is one of etcdctl's. */
-function sameAsInEtcdctl(message: string, command = ""): string[] {
+function etcdctlEquivalents(message: string, command = ""): string[] {
   const { word = "" } = /^unknown (?:command|option) '(?<word>[^'=]+)/u.exec(message)?.groups ?? {};
   return Object.entries(EQUIVALENTS).flatMap(([known, same]) =>
     known === word || known === `${command} ${word}` ? [same] : [],
@@ -221,7 +224,7 @@ export function errorLines(error: CommandError, printer: Printer): string[] {
   error.why.forEach((fact, offset) => {
     lines.push(`${offset === 0 ? "  why:  " : "        "}${visibleLines(fact)}`);
   });
-  const remedies = error.remedies.map((remedy) => printer.hints.in(visibleText(remedy)));
+  const remedies = error.remedies.map((remedy) => printer.hints.rewrite(visibleText(remedy)));
   return [...lines, ...remedyLines(remedies)];
 }
 
@@ -232,6 +235,6 @@ export function printError(printer: Printer, error: CommandError, exitCode: numb
     return;
   }
   const fields = { code: error.code, exitCode, what: error.message };
-  const remedies = error.remedies.map((remedy) => printer.hints.in(remedy));
+  const remedies = error.remedies.map((remedy) => printer.hints.rewrite(remedy));
   printer.error(jsonDocument("Error", { ...fields, why: error.why, try: remedies }));
 }

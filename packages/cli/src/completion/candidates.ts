@@ -41,15 +41,17 @@ export function complete(
 ): Completion {
   const current = words.at(-1) ?? "";
   const state = parseWords(program, words.slice(0, -1));
-  if (state.pending !== null) return startingWith(current, valuesOf(state.pending, known, state));
+  if (state.pending !== null) {
+    return startingWith(current, optionValues(state.pending, known, state));
+  }
   if (state.onlyArguments || !current.startsWith("-")) {
     return startingWith(current, argumentsAt(program, state, known));
   }
   const equals = current.indexOf("=");
-  if (equals === -1) return startingWith(current, flagsOf(program, state.command));
+  if (equals === -1) return startingWith(current, flagCandidates(program, state.command));
   const flag = current.slice(0, equals);
   const option = findOption(program, state.command, flag);
-  const values = option === null ? [] : valuesOf(option, known, state);
+  const values = option === null ? [] : optionValues(option, known, state);
   if (values === "files") return values;
   const whole = values.map((value) => ({ ...value, word: `${flag}=${value.word}` }));
   return startingWith(current, whole);
@@ -92,7 +94,7 @@ function findOption(program: Command, command: Command, flag: string): Option | 
   return options.find(({ long, short }) => flag === long || flag === short) ?? null;
 }
 
-function flagsOf(program: Command, command: Command): Candidate[] {
+function flagCandidates(program: Command, command: Command): Candidate[] {
   const options = new Set([...command.options, ...program.options]);
   const flags = [...options]
     .filter((option) => !option.hidden)
@@ -102,7 +104,7 @@ function flagsOf(program: Command, command: Command): Candidate[] {
 
 function argumentsAt(program: Command, state: ParseState, known: KnownNames): Completion {
   const { command, argumentCount, clusterName } = state;
-  if (argumentCount === 0 && command.commands.length > 0) return namesOf(command);
+  if (argumentCount === 0 && command.commands.length > 0) return subcommandCandidates(command);
   const declared = command.registeredArguments;
   const last = declared.at(-1);
   const argument = declared[argumentCount] ?? (last?.variadic === true ? last : undefined);
@@ -110,7 +112,7 @@ function argumentsAt(program: Command, state: ParseState, known: KnownNames): Co
   return argumentValues(program, argument, () => known.nodeIds(clusterName));
 }
 
-function namesOf(command: Command): Candidate[] {
+function subcommandCandidates(command: Command): Candidate[] {
   return command
     .createHelp()
     .visibleCommands(command)
@@ -130,7 +132,10 @@ function argumentValues(
     case "groups":
       return nodeCandidates(nodeIds(), SELECTORS);
     case "topic":
-      return [...namesOf(program), { word: "exit-codes", description: "list the exit codes" }];
+      return [
+        ...subcommandCandidates(program),
+        { word: "exit-codes", description: "list the exit codes" },
+      ];
     case "file":
       return "files";
     default:
@@ -142,7 +147,7 @@ function nodeCandidates(ids: readonly string[], selectors: readonly string[]): C
   return [...plain(ids), ...selectors.map((word) => ({ word, description: "node selector" }))];
 }
 
-function valuesOf(option: Option, known: KnownNames, { clusterName }: ParseState): Completion {
+function optionValues(option: Option, known: KnownNames, { clusterName }: ParseState): Completion {
   switch (option.long) {
     case "--peer":
       return nodeCandidates(known.nodeIds(clusterName), SELECTORS);

@@ -2,7 +2,7 @@ import { QuorateClient, type QuorateClientOptions, systemPlatform } from "@quora
 import { dialerFor } from "@quorate/client/credentials";
 import { Dialer } from "@quorate/wire/net";
 
-import { connectionSettings, warnOfMixedClusters, noteSlow } from "./connection-settings.ts";
+import { connectionSettings, warnOfMixedClusters, markClusterSlow } from "./connection-settings.ts";
 
 /**
  * Creates every client of this process. It has the credentials of the command's target, unless
@@ -10,7 +10,7 @@ import { connectionSettings, warnOfMixedClusters, noteSlow } from "./connection-
  */
 export function connect(options: QuorateClientOptions): QuorateClient {
   const settings = options.credentials === undefined ? connectionSettings() : {};
-  const platform = { ...systemPlatform, warn: warnOfMixedClusters, onSlow: noteSlow };
+  const platform = { ...systemPlatform, warn: warnOfMixedClusters, onSlow: markClusterSlow };
   return new QuorateClient({ clientName: "quorate", ...settings, ...options }, platform);
 }
 
@@ -18,7 +18,7 @@ class TargetDialer extends Dialer {
   override dial(...[options]: Parameters<Dialer["dial"]>): ReturnType<Dialer["dial"]> {
     const dialing = dialerFor(connectionSettings()).dial(options);
     dialing.connected.then(
-      ({ remoteHello }) => (remoteHello.isSlow === true ? noteSlow() : undefined),
+      ({ remoteHello }) => (remoteHello.isSlow === true ? markClusterSlow() : undefined),
       () => undefined,
     );
     return dialing;

@@ -9,7 +9,7 @@ export type ConnectionSettings = SecurityOptions & Required<Pick<SecurityOptions
 
 export type Timeout = Pick<InitOptions, "timeoutMs" | "extraMs">;
 
-interface Slot {
+interface CommandState {
   settings: ConnectionSettings;
   isSlow?: boolean;
   warn?: ((message: string) => void) | undefined;
@@ -18,53 +18,53 @@ interface Slot {
 const PLAINTEXT: ConnectionSettings = { credentials: false };
 
 /** Tests run several commands in one process at the same time. */
-const ofCommand = new AsyncLocalStorage<Slot>();
+const commandStorage = new AsyncLocalStorage<CommandState>();
 
 /** For callbacks that have lost their command's context, such as the terminal's. */
-let latest: Slot = { settings: PLAINTEXT };
+let latest: CommandState = { settings: PLAINTEXT };
 
 /** Runs a command, whose connections are plaintext until it calls {@link connectWith}. */
 export async function withOwnConnections<T>(
   command: () => T | Promise<T>,
-  warn?: Slot["warn"],
+  warn?: CommandState["warn"],
 ): Promise<T> {
-  const slot = { settings: PLAINTEXT, warn };
-  latest = slot;
+  const state = { settings: PLAINTEXT, warn };
+  latest = state;
   try {
-    return await ofCommand.run(slot, command);
+    return await commandStorage.run(state, command);
   } finally {
-    if (latest === slot) latest = { settings: PLAINTEXT };
+    if (latest === state) latest = { settings: PLAINTEXT };
   }
 }
 
 /** Sets the credentials of the running command's later connections. Choosing a target does this. */
 export function connectWith(settings: ConnectionSettings): void {
-  (ofCommand.getStore() ?? latest).settings = settings;
+  (commandStorage.getStore() ?? latest).settings = settings;
 }
 
 export function connectionSettings(): ConnectionSettings {
-  return (ofCommand.getStore() ?? latest).settings;
+  return (commandStorage.getStore() ?? latest).settings;
 }
 
 /** Records that the running command's cluster is slow, as its folder or a node's hello has shown. */
-export function noteSlow(): void {
-  (ofCommand.getStore() ?? latest).isSlow = true;
+export function markClusterSlow(): void {
+  (commandStorage.getStore() ?? latest).isSlow = true;
 }
 
 /** A default time to wait for Raft: `usualMs`, or longer once the cluster is known to be slow. */
-export function paced(usualMs: number): number {
-  return pacedMs(usualMs, (ofCommand.getStore() ?? latest).isSlow);
+export function scaleIfSlow(usualMs: number): number {
+  return pacedMs(usualMs, (commandStorage.getStore() ?? latest).isSlow);
 }
 
 /** The timeout that the user gave, or else a default that grows if a node turns out to be slow. */
-export function pacedTimeout(givenMs: number | null, usualMs: number): Timeout {
+export function resolveTimeout(givenMs: number | null, usualMs: number): Timeout {
   if (givenMs !== null) return { timeoutMs: givenMs };
-  return { timeoutMs: usualMs, extraMs: () => paced(usualMs) - usualMs };
+  return { timeoutMs: usualMs, extraMs: () => scaleIfSlow(usualMs) - usualMs };
 }
 
 /** Warns once per command, however many clients and status queries it uses. */
 export function warnOfMixedClusters(message: string): void {
-  const slot = ofCommand.getStore() ?? latest;
-  slot.warn?.(message);
-  slot.warn = undefined;
+  const state = commandStorage.getStore() ?? latest;
+  state.warn?.(message);
+  state.warn = undefined;
 }

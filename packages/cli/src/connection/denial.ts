@@ -1,11 +1,14 @@
 import { AnswerError, type RequestError } from "@quorate/client/lib";
-import { denialOf } from "@quorate/client/credentials";
+import { denialCode } from "@quorate/client/credentials";
 import { isAccessName } from "@quorate/wire";
 import { ConnectionError } from "@quorate/wire/net";
 
 import { CommandError } from "../shell/errors.ts";
 
-/** With a flag before the command, hints leave these without the caller's own credentials. */
+/**
+ * The prefix of hints that need the admin. Because a flag precedes the command, the caller's own
+ * credentials are not added to them.
+ */
 const AS_ADMIN = "quorate --credentials CLUSTER-KEY-FILE";
 export const NEW_CREDENTIALS: string = `${AS_ADMIN} user credentials USER --out FILE`;
 
@@ -87,7 +90,7 @@ export function explainDenial(
   error: RequestError,
   target: { readonly credentialsRule?: string } | null,
 ): CommandError | null {
-  if (denialOf(error) === null) return null;
+  if (denialCode(error) === null) return null;
   const { what, why, try: remedies } = explain(error);
   const isUnknown = error.outcome === "unknown";
   return new CommandError(isUnknown ? "outcomeUnknown" : "denied", what, {

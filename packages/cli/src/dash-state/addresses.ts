@@ -1,11 +1,14 @@
-/* Where the cluster is now, which may be far from where the dashboard first found it. Pure. */
-import { leaderStatus, statusOf, viaOf } from "../cluster/health/node-health.ts";
+/*
+ * The cluster's current addresses, which may differ from those that the dashboard started with.
+ * Pure.
+ */
+import { leaderStatus, statusOf, relayEndpoint } from "../cluster/health/node-health.ts";
 import type { ClusterState } from "./cluster-state.ts";
 
 /** The addresses at which members reply directly. */
 export function workingEndpoints({ report }: ClusterState): string[] {
   return report.nodes
-    .filter((node) => statusOf(node)?.retired === false && viaOf(node) === null)
+    .filter((node) => statusOf(node)?.retired === false && relayEndpoint(node) === null)
     .filter((node) => report.members.some(({ id }) => id === node.id))
     .map(({ address }) => address);
 }
@@ -18,7 +21,7 @@ export function abandonedAddresses(state: ClusterState, given: readonly string[]
   const { links, local, report } = state;
   if (leaderStatus(report) === null) return [];
   const all = [...links.values()];
-  const live = all.filter(({ verdict }) => verdict === "live");
+  const live = all.filter(({ verdict: linkState }) => linkState === "live");
   const known = [...live, ...local, ...live.flatMap(({ status }) => status?.members ?? [])];
   const kept = new Set([
     ...known.map(({ address }) => address),

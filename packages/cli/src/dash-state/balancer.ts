@@ -13,7 +13,7 @@ export function balancerLink({ links, local }: ClusterState): NodeLink | null {
       status !== null && address !== status.address && mayBeBalancer(address, status),
   );
   if (local.length > 0 || !isBalanced) return null;
-  return streamed.find(({ verdict }) => verdict === "live") ?? streamed[0] ?? null;
+  return streamed.find(({ verdict: linkState }) => linkState === "live") ?? streamed[0] ?? null;
 }
 
 /** What a failed connection shows about the node. Behind a balancer, never that it is down. */
@@ -24,13 +24,13 @@ export function knownProblem(
 ): LinkProblem {
   const balancer = balancerLink(state);
   if (balancer === null || link.nodeId === null || problem.verdict === "turnedAway") return problem;
-  const { address, verdict, status, nodeId } = balancer;
+  const { address, verdict: linkState, status, nodeId } = balancer;
   if (link === balancer) {
     return problem.verdict === "connecting"
       ? problem
       : { verdict: "unreachable", text: `${address}: ${problem.text}` };
   }
-  return verdict === "live" && status !== null && nodeId !== link.nodeId
+  return linkState === "live" && status !== null && nodeId !== link.nodeId
     ? { verdict: "unreachable", text: describeRelayFailure(status, link.nodeId) }
     : { verdict: "connecting", text: `no reply through ${address}` };
 }

@@ -23,7 +23,7 @@ export interface ClusterState {
   /** The health report, derived from the links and the local processes. */
   readonly report: ClusterReport;
   /** Number of voters that are still connecting. */
-  readonly undecided: number;
+  readonly connectingVoters: number;
   /** When a leader was last seen; initially the dashboard's start time. */
   readonly leaderSeenMs: number;
   /** Since when a quorum has replied without knowing a leader; null if that is not so. */
@@ -34,7 +34,7 @@ export interface ClusterState {
   readonly generation: number;
   /** The voters' incarnations in the forgotten cluster, until a rebuild is confirmed or ruled out. */
   readonly formerVoters: ReadonlyMap<NodeId, Incarnation | null> | null;
-  readonly noLeaderNoted: boolean;
+  readonly isNoLeaderReported: boolean;
   /** Whether there was a quorum at the last evaluation; null before the first. */
-  readonly quorumNoted: boolean | null;
+  readonly hadQuorum: boolean | null;
 }

@@ -25,25 +25,29 @@ export function evaluateHealth(
   const report = affectsHealth(before, changed)
     ? reportCluster(observationsOf(changed))
     : before.report;
-  const undecided = undecidedIn(changed.links, report);
+  const connectingVoters = countConnectingVoters(changed.links, report);
   const timeline =
     report === before.report ? changed.timeline : extendTimeline(changed.timeline, report, atMs);
-  const next = noteQuorum(
-    noteCuts({ ...changed, report, undecided, timeline }, before, atMs),
+  const next = trackQuorum(
+    trackPartition({ ...changed, report, connectingVoters, timeline }, before, atMs),
     before,
     atMs,
   );
   if (report.leader !== null || !hasAnyStatus(next)) {
-    return { ...next, leaderSeenMs: atMs, electingSinceMs: null, noLeaderNoted: false };
+    return { ...next, leaderSeenMs: atMs, electingSinceMs: null, isNoLeaderReported: false };
   }
   // The nodes may follow a leader that the dashboard has not reconnected to yet.
-  if (report.health !== "noLeader" || isLed(report)) return { ...next, electingSinceMs: null };
+  if (report.health !== "noLeader" || knowsAnyLeader(report)) {
+    return { ...next, electingSinceMs: null };
+  }
   const electingSinceMs = next.electingSinceMs ?? atMs;
   const leaderlessMs = atMs - electingSinceMs;
-  if (leaderlessMs < NO_LEADER_NOTE_MS || next.noLeaderNoted) return { ...next, electingSinceMs };
+  if (leaderlessMs < NO_LEADER_NOTE_MS || next.isNoLeaderReported) {
+    return { ...next, electingSinceMs };
+  }
   const text = `has had no leader for ${(leaderlessMs / 1000).toFixed(1)} s; writes are waiting`;
   const noted = withNote(next, atMs, { subject: null, severity: "warning", text });
-  return { ...noted, noLeaderNoted: true };
+  return { ...noted, isNoLeaderReported: true };
 }
 
 /**
@@ -53,16 +57,16 @@ function affectsHealth(before: ClusterState, { links, local }: ClusterState): bo
   // Any message from a stopped or paused node shows that its process is running again.
   if (local !== before.local || local.some(({ state }) => state !== "running")) return true;
   if (links === before.links) return false;
-  const isKnown = (link: NodeLink): boolean => {
-    const known = before.links.get(link.address);
+  const isUnchanged = (link: NodeLink): boolean => {
+    const previous = before.links.get(link.address);
     return (
-      known?.status === link.status &&
-      known.verdict === link.verdict &&
-      known.problem === link.problem &&
-      known.nodeId === link.nodeId
+      previous?.status === link.status &&
+      previous.verdict === link.verdict &&
+      previous.problem === link.problem &&
+      previous.nodeId === link.nodeId
     );
   };
-  return links.size !== before.links.size || ![...links.values()].every(isKnown);
+  return links.size !== before.links.size || ![...links.values()].every(isUnchanged);
 }
 
 /** Whether any node has ever sent its status. Until then the members are unknown. */
@@ -71,19 +75,22 @@ export function hasAnyStatus({ links }: ClusterState): boolean {
 }
 
 /** Counts the voters that are still connecting, including new members that have no stream yet. */
-function undecidedIn(links: ClusterState["links"], { members, nodes }: ClusterReport): number {
-  const voteless = new Set(members.filter(({ voter }) => !voter).map(({ id }) => id));
-  const open = nodes.filter(({ id, address, answer }) => {
-    const verdict = links.get(address)?.verdict ?? "connecting";
-    return !voteless.has(id) && answer.kind !== "answered" && verdict === "connecting";
+function countConnectingVoters(
+  links: ClusterState["links"],
+  { members, nodes }: ClusterReport,
+): number {
+  const nonVoters = new Set(members.filter(({ voter }) => !voter).map(({ id }) => id));
+  const connecting = nodes.filter(({ id, address, answer }) => {
+    const linkState = links.get(address)?.verdict ?? "connecting";
+    return !nonVoters.has(id) && answer.kind !== "answered" && linkState === "connecting";
   });
-  return open.length;
+  return connecting.length;
 }
 
 /**
  * Nodes report their cut links one at a time, so only the start and end of a partition are noted.
  */
-function noteCuts(state: ClusterState, before: ClusterState, atMs: number): ClusterState {
+function trackPartition(state: ClusterState, before: ClusterState, atMs: number): ClusterState {
   if (state.report === before.report) return state;
   const isCut = isPartitioned(state);
   const minority = state.report.nodes
@@ -106,16 +113,16 @@ function isPartitioned(state: ClusterState): boolean {
   return (last === null ? cuts : cutsIn([last])).length > 0;
 }
 
-function noteQuorum(state: ClusterState, before: ClusterState, atMs: number): ClusterState {
-  const { report, undecided, quorumNoted } = state;
+function trackQuorum(state: ClusterState, before: ClusterState, atMs: number): ClusterState {
+  const { report, connectingVoters, hadQuorum } = state;
   const { together, quorum, clusterId } = report;
   const hasQuorum = together >= quorum;
   // While a node is still connecting, the count of reachable voters is not final.
-  if (!hasAnyStatus(state) || undecided > 0 || hasQuorum === quorumNoted) return state;
+  if (!hasAnyStatus(state) || connectingVoters > 0 || hasQuorum === hadQuorum) return state;
   // A first connection can fail for reasons of the dashboard's own, such as a busy machine.
-  if (quorumNoted === null && !hasQuorum && isLed(report)) return state;
+  if (hadQuorum === null && !hasQuorum && knowsAnyLeader(report)) return state;
   const next = { ...state, quorumNoted: hasQuorum };
-  if (quorumNoted === null && hasQuorum) return next;
+  if (hadQuorum === null && hasQuorum) return next;
   const line = quorumNote(state, hasQuorum);
   const agoMs = hasQuorum ? restartedAgoMs(state, before) : null;
   if (agoMs === null) return withNote(next, atMs, line);
@@ -138,7 +145,7 @@ function quorumNote(state: ClusterState, hasQuorum: boolean): FeedNote {
   }
   const where = together < up ? "voters on one side" : "voters up";
   const counts = `${together} of ${size} ${where}, ${quorum} needed`;
-  const loss = state.quorumNoted === null ? "has no quorum" : "lost its quorum";
+  const loss = state.hadQuorum === null ? "has no quorum" : "lost its quorum";
   return {
     subject: null,
     severity: hasQuorum ? "good" : "bad",
@@ -161,7 +168,7 @@ function restartedAgoMs(
 }
 
 /** Whether any node leads or follows. A leader without a quorum soon steps down (Diss. §6.2). */
-function isLed({ nodes }: ClusterReport): boolean {
+function knowsAnyLeader({ nodes }: ClusterReport): boolean {
   return nodes.some(
     ({ role, leaderId }) => role === "leader" || (role === "follower" && leaderId !== null),
   );

@@ -1,7 +1,7 @@
 import type { EventSeverity, NodeEvent, EventName, NodeId } from "@quorate/wire";
 import { decodeEventName } from "@quorate/wire";
 import { inCausalOrder, type Origin } from "../cluster/events/causal-order.ts";
-import { linksOf } from "../cluster/events/event-causes.ts";
+import { causalLinks } from "../cluster/events/event-causes.ts";
 
 /**
  * Maximum number of lines. Old commit lines are evicted first, so that a night of writes does not
@@ -10,7 +10,7 @@ import { linksOf } from "../cluster/events/event-causes.ts";
 const FEED_MAX = 500;
 
 /** Commits and repeated events within this time are merged into one line. */
-const FOLD_MS = 1_000;
+const MERGE_WINDOW_MS = 1_000;
 
 /** Older events are omitted, because a line shows only the time of day. */
 const PAST_MAX_MS = 12 * 3_600_000;
@@ -37,7 +37,7 @@ export interface FeedLine extends FeedNote {
   readonly atMs: number;
   /** When the dashboard received the event. */
   readonly receivedMs: number;
-  /** How often it happened within {@link FOLD_MS}. */
+  /** How often it happened within {@link MERGE_WINDOW_MS}. */
   readonly times: number;
   /** The index range of a commit line; null for other lines. */
   readonly committed: { readonly from: number; readonly to: number } | null;
@@ -55,8 +55,8 @@ export interface Reporter {
 }
 
 /** Whether later events can still change the line. */
-function canStillFold(line: FeedLine, atMs: number): boolean {
-  return atMs - line.atMs < FOLD_MS;
+function canStillMerge(line: FeedLine, atMs: number): boolean {
+  return atMs - line.atMs < MERGE_WINDOW_MS;
 }
 
 /** Adds a node's events in front of their effects, and merges repeats into recent lines. */
@@ -67,7 +67,7 @@ export function appendNodeEvents(
   atMs: number,
 ): readonly FeedLine[] {
   const extended = events.reduce((lines, event) => {
-    const line = lineOf(reporter, event, atMs);
+    const line = createLine(reporter, event, atMs);
     if (event.kind !== "committed") return appendLine(lines, line);
     const range = committedRange(event);
     return range === null ? lines : appendCommitted(lines, range, line);
@@ -92,7 +92,7 @@ export function insertPastEvents(
   let atMs = feed.findLast(({ origin }) => origin?.node === reporter.node)?.atMs ?? -Infinity;
   const past = events.filter(isShown).reduce((lines: readonly FeedLine[], event) => {
     atMs = Math.max(atMs, Math.min(event.wallMs, nowMs));
-    return appendLine(lines, { ...lineOf(reporter, event, nowMs), atMs });
+    return appendLine(lines, { ...createLine(reporter, event, nowMs), atMs });
   }, []);
   const first = newestNumber(feed) + 1;
   const all = [...feed, ...past.map((line, at) => ({ ...line, number: first + at }))];
@@ -129,10 +129,10 @@ export function insertNote(
   return inCausalOrder(all.toSorted((a, b) => a.atMs - b.atMs));
 }
 
-function lineOf(reporter: Reporter, event: NodeEvent, atMs: number): NewLine {
+function createLine(reporter: Reporter, event: NodeEvent, atMs: number): NewLine {
   const { severity, text } = event;
   const kind = decodeEventName(event);
-  const origin = { ...reporter, ...linksOf(reporter.node, event) };
+  const origin = { ...reporter, ...causalLinks(reporter.node, event) };
   const fresh = { atMs, receivedMs: atMs, times: 1, committed: null };
   return { ...fresh, subject: reporter.node, severity, text, kind, origin };
 }
@@ -202,7 +202,7 @@ function findRecent(
 ): number {
   for (let at = feed.length - 1; at >= 0; at -= 1) {
     const line = feed[at];
-    if (line === undefined || !canStillFold(line, atMs)) return -1;
+    if (line === undefined || !canStillMerge(line, atMs)) return -1;
     if (matches(line)) return at;
   }
   return -1;

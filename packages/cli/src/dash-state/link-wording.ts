@@ -12,27 +12,27 @@ export function lossText(links: Links, link: NodeLink, atMs: number): string {
     case "refused":
       return "is down (connection refused)";
     case "silent": {
-      const silentMs = atMs - (link.lastHeardMs ?? atMs);
+      const silentMs = atMs - (link.lastMessageMs ?? atMs);
       return `is connected but has been silent for ${(silentMs / 1000).toFixed(1)} s: paused or stuck`;
     }
     case "turnedAway":
       return `rejected the dashboard's connection: ${link.problem ?? "no reason given"}`;
     default: {
-      const witness = lastWitness(links, link, atMs);
-      const heard = witness === null ? "" : `; ${witness}`;
-      return `is unreachable (${link.problem ?? "no reply"})${heard}`;
+      const lastContact = describeLastContact(links, link, atMs);
+      const suffix = lastContact === null ? "" : `; ${lastContact}`;
+      return `is unreachable (${link.problem ?? "no reply"})${suffix}`;
     }
   }
 }
 
 /** Names the live node that last heard from the lost one: "n3 last heard from it 4.1 s ago". */
-export function lastWitness(links: Links, link: NodeLink, atMs: number): string | null {
+export function describeLastContact(links: Links, link: NodeLink, atMs: number): string | null {
   let best: { readonly id: NodeId; readonly agoMs: number } | null = null;
   for (const other of links.values()) {
     const peer = other.status?.peers.find((candidate) => candidate.id === link.nodeId);
     const contactMs = peer?.lastContactMs ?? null;
     if (other.verdict !== "live" || other.nodeId === null || contactMs === null) continue;
-    const agoMs = contactMs + (atMs - (other.lastHeardMs ?? atMs));
+    const agoMs = contactMs + (atMs - (other.lastMessageMs ?? atMs));
     best = best === null || agoMs < best.agoMs ? { id: other.nodeId, agoMs } : best;
   }
   return best === null

@@ -2,7 +2,7 @@ import type { ClusterState } from "./cluster-state.ts";
 import { newestNumber } from "./event-feed.ts";
 
 /** The dashboard's cluster state at one time. Moments share the objects that did not change. */
-export interface Moment {
+export interface ClusterMoment {
   readonly atMs: number;
   readonly cluster: ClusterState;
 }
@@ -14,8 +14,8 @@ const GROWTH_INTERVAL_MS = 1000;
  * The moments available for rewinding: one per event or role change, and periodic ones as logs
  * grow.
  */
-export class Past {
-  readonly #moments: Moment[] = [];
+export class RewindBuffer {
+  readonly #moments: ClusterMoment[] = [];
   readonly #capacity: number;
 
   /** Beyond `capacity` moments, the oldest are evicted. */
@@ -24,7 +24,7 @@ export class Past {
   }
 
   /** Ordered by strictly increasing time. */
-  get moments(): readonly Moment[] {
+  get moments(): readonly ClusterMoment[] {
     return this.#moments;
   }
 
@@ -33,15 +33,19 @@ export class Past {
   }
 
   /** Keeps `now` if something has happened since the last moment. */
-  offer(now: Moment): void {
+  addIfChanged(now: ClusterMoment): void {
     const last = this.#moments.at(-1);
-    const { report, undecided } = now.cluster;
-    if (last === undefined ? report.members.length > 0 && undecided === 0 : hasChanged(last, now)) {
-      this.keep(now);
+    const { report, connectingVoters } = now.cluster;
+    if (
+      last === undefined
+        ? report.members.length > 0 && connectingVoters === 0
+        : hasChanged(last, now)
+    ) {
+      this.add(now);
     }
   }
 
-  keep(now: Moment): void {
+  add(now: ClusterMoment): void {
     if (now.atMs === this.#moments.at(-1)?.atMs) this.#moments.pop();
     else if (this.isFull) this.#moments.shift();
     this.#moments.push(now);
@@ -53,7 +57,7 @@ export class Past {
   }
 
   /** The moment `steps` after `from` (before it, if negative), clamped to those that are kept. */
-  step(from: Moment, steps: number): Moment {
+  step(from: ClusterMoment, steps: number): ClusterMoment {
     const position = this.indexAt(from.atMs);
     const isBetween = steps < 0 && this.#moments[position]?.atMs !== from.atMs;
     const wanted = position + steps + (isBetween ? 1 : 0);
@@ -62,10 +66,11 @@ export class Past {
   }
 
   /** The next or previous moment at which the leader changed; null if none. */
-  election({ atMs }: Moment, direction: 1 | -1): Moment | null {
+  findLeaderChange({ atMs }: ClusterMoment, direction: 1 | -1): ClusterMoment | null {
     const changes = this.#moments.filter(
       ({ cluster }, at) =>
-        at > 0 && cluster.timeline.reigns !== this.#moments[at - 1]?.cluster.timeline.reigns,
+        at > 0 &&
+        cluster.timeline.leaderPeriods !== this.#moments[at - 1]?.cluster.timeline.leaderPeriods,
     );
     return (
       (direction > 0
@@ -76,12 +81,17 @@ export class Past {
 }
 
 function hasChanged(
-  { cluster: before, atMs: beforeMs }: Moment,
-  { cluster, atMs }: Moment,
+  { cluster: before, atMs: beforeMs }: ClusterMoment,
+  { cluster, atMs }: ClusterMoment,
 ): boolean {
-  const { stints, reigns } = cluster.timeline;
+  const { rolePeriods, leaderPeriods } = cluster.timeline;
   if (newestNumber(cluster.feed) !== newestNumber(before.feed)) return true;
-  if (stints !== before.timeline.stints || reigns !== before.timeline.reigns) return true;
+  if (
+    rolePeriods !== before.timeline.rolePeriods ||
+    leaderPeriods !== before.timeline.leaderPeriods
+  ) {
+    return true;
+  }
   return atMs - beforeMs >= GROWTH_INTERVAL_MS && logEnds(cluster) !== logEnds(before);
 }
 

@@ -9,17 +9,11 @@ import type { NodeId, NodeStatus } from "@quorate/wire";
  * - `unreachable`: no response at all.
  * - `turnedAway`: the node responded and rejected the connection.
  */
-export type LinkVerdict =
-  | "connecting"
-  | "live"
-  | "silent"
-  | "refused"
-  | "unreachable"
-  | "turnedAway";
+export type LinkState = "connecting" | "live" | "silent" | "refused" | "unreachable" | "turnedAway";
 
 /** Why a link ended or never came up. */
 export interface LinkProblem {
-  readonly verdict: Exclude<LinkVerdict, "live">;
+  readonly verdict: Exclude<LinkState, "live">;
   /** Human-readable, such as "connection refused". */
   readonly text: string;
 }
@@ -33,11 +27,11 @@ export interface NodeLink {
   readonly status: NodeStatus | null;
   /** The endpoint that fetched `status`, because the address does not work from here. */
   readonly via?: string | undefined;
-  readonly verdict: LinkVerdict;
-  /** When {@link verdict} began. */
+  readonly verdict: LinkState;
+  /** When {@link linkState} began. */
   readonly sinceMs: number;
   readonly problem: string | null;
-  readonly lastHeardMs: number | null;
+  readonly lastMessageMs: number | null;
   readonly retryAtMs: number | null;
   /** When contact was lost; null while in contact. */
   readonly lostAtMs: number | null;

@@ -18,16 +18,16 @@ export function observationsOf(state: ObservedState): NodeObservation[] {
     const node = local.find(({ address }) => address === link.address);
     const id = node?.id ?? link.nodeId ?? link.address;
     // A node that has sent something since the last poll is running, whatever the poll found.
-    const isHeard = link.verdict === "live" && (link.lastHeardMs ?? 0) > localAtMs;
-    const known = node === undefined ? null : processOf(node, isHeard);
-    const asked = { id, address: link.address, local: known };
-    return observeNode(asked, answerOver(link), node?.starting ?? null);
+    const hasNewMessage = link.verdict === "live" && (link.lastMessageMs ?? 0) > localAtMs;
+    const known = node === undefined ? null : processOf(node, hasNewMessage);
+    const queried = { id, address: link.address, local: known };
+    return observeNode(queried, answerFromLink(link), node?.starting ?? null);
   });
   const others = local.filter(({ address }) => !links.has(address));
   return [
     ...followed,
     ...others.map((node) =>
-      observeNode({ ...node, local: processOf(node, false) }, NOT_ASKED, node.starting ?? null),
+      observeNode({ ...node, local: processOf(node, false) }, NO_REPLY_YET, node.starting ?? null),
     ),
   ];
 }
@@ -43,7 +43,10 @@ export function shownLinks({ links, local }: ObservedState): NodeLink[] {
   );
 }
 
-/** Judges by the last statuses, so that a former member stays hidden while the cluster is down. */
+/**
+ * Decides from the last known statuses, so that a former member stays hidden while the cluster is
+ * down.
+ */
 function isFormerMember(link: NodeLink, all: readonly NodeLink[]): boolean {
   const statuses = all
     .flatMap(({ status }) => (status === null || status.members.length === 0 ? [] : [status]))
@@ -61,30 +64,30 @@ function isFormerMember(link: NodeLink, all: readonly NodeLink[]): boolean {
   );
 }
 
-const NOT_ASKED: NodeAnswer = { kind: "unreachable", detail: "no reply yet" };
+const NO_REPLY_YET: NodeAnswer = { kind: "unreachable", detail: "no reply yet" };
 
-function processOf({ state, pid, run, dataLost }: LocalNode, isHeard: boolean): KnownProcess {
+function processOf({ state, pid, run, dataLost }: LocalNode, hasNewMessage: boolean): KnownProcess {
   const known = state === "stopped" ? "down" : state;
   return {
-    state: isHeard ? "running" : known,
+    state: hasNewMessage ? "running" : known,
     pid,
     run: run ?? null,
     dataLost: dataLost ?? false,
   };
 }
 
-function answerOver({ verdict, status, problem, via }: NodeLink): NodeAnswer {
-  switch (verdict) {
+function answerFromLink({ verdict: linkState, status, problem, via }: NodeLink): NodeAnswer {
+  switch (linkState) {
     case "live":
       return status === null
-        ? NOT_ASKED
+        ? NO_REPLY_YET
         : { kind: "answered", status, ...(via === undefined ? {} : { via }) };
     case "refused":
     case "silent":
-      return { kind: verdict };
+      return { kind: linkState };
     case "connecting":
     case "unreachable":
     case "turnedAway":
-      return problem === null ? NOT_ASKED : { kind: "unreachable", detail: problem };
+      return problem === null ? NO_REPLY_YET : { kind: "unreachable", detail: problem };
   }
 }

@@ -20,7 +20,7 @@ const BOOKKEEPING: ReadonlySet<string> = new Set([
   "leaseKeepAlive",
 ]);
 
-/** Whether a node or a client library wrote the entry on its own account. */
+/** Whether a node or a client library wrote the entry for its own purposes, rather than for a user. */
 export function isBookkeeping({ kind }: Pick<DescribedEntry, "kind">): boolean {
   return BOOKKEEPING.has(kind);
 }

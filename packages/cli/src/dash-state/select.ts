@@ -3,7 +3,7 @@ import type { ClusterHealth, ClusterReport, NodeReport } from "../cluster/health
 import { reportedTermAt, roundTripBetween, statusOf } from "../cluster/health/node-health.ts";
 import { balancerLink } from "./balancer.ts";
 import type { FeedLine } from "./event-feed.ts";
-import { lastWitness } from "./link-wording.ts";
+import { describeLastContact } from "./link-wording.ts";
 import type { LocalNode } from "./local-actions.ts";
 import type { NodeLink } from "./node-link.ts";
 import { shownLinks } from "./observations.ts";
@@ -101,18 +101,18 @@ export function selectView(state: ClusterState, nowMs: number): ClusterView {
   const links = shownLinks(state);
   const reported = report.leader === null ? null : statusOf(report.leader);
   const statuses = links.flatMap(({ status }) => status ?? []);
-  const proven = (status: NodeStatus | null) =>
-    status === null ? null : withProvenProgress(status, statuses);
-  const leader = proven(reported);
+  const withProgress = (status: NodeStatus | null) =>
+    status === null ? null : withInferredProgress(status, statuses);
+  const leader = withProgress(reported);
   return {
     nowMs,
     health: healthOf(state),
     report,
-    isSettled: links.length > 0 && !isConnecting(links) && state.undecided === 0,
+    isSettled: links.length > 0 && !isConnecting(links) && state.connectingVoters === 0,
     noLeaderForMs: report.leader === null ? nowMs - state.leaderSeenMs : 0,
     rows: report.nodes.map((node) => {
       const row = rowOf(state, node, reported, nowMs);
-      return { ...row, status: proven(row.status) };
+      return { ...row, status: withProgress(row.status) };
     }),
     scale: scaleOf(state, leader),
     timeline: withEarlierStarts(state.timeline, state.feed),
@@ -133,14 +133,14 @@ function isConnecting(links: readonly NodeLink[]): boolean {
 
 /** The reported health, or `connecting` until the nodes have had time to reply. */
 function healthOf(state: ClusterState): Health {
-  const { report, undecided, quorumNoted } = state;
+  const { report, connectingVoters, hadQuorum } = state;
   const links = shownLinks(state);
-  const isOpen =
+  const isUndetermined =
     report.health === "unreachable"
       ? (links.length === 0 || isConnecting(links)) && !hasAnyStatus(state)
       : report.health === "noQuorum" &&
-        ((quorumNoted === null && undecided > 0) || isChangingNode(state));
-  return isOpen ? "connecting" : report.health;
+        ((hadQuorum === null && connectingVoters > 0) || isChangingNode(state));
+  return isUndetermined ? "connecting" : report.health;
 }
 
 /** Long enough to leave an isolated node, and to query the members through another. */
@@ -150,7 +150,7 @@ const CHANGE_NODE_MS = 5000;
 function isChangingNode(state: ClusterState): boolean {
   const { timeline, clockMs, leaderSeenMs } = state;
   return (
-    timeline.reigns.length > 0 &&
+    timeline.leaderPeriods.length > 0 &&
     clockMs - leaderSeenMs < CHANGE_NODE_MS &&
     balancerLink(state) !== null
   );
@@ -180,7 +180,7 @@ function rowOf(
     roundTripMs: isLive ? roundTripBetween(leader, id, status) : null,
     progress: progressOf(peer),
     local,
-    ...absenceOf(state, isLive ? null : link, nowMs),
+    ...describeOutage(state, isLive ? null : link, nowMs),
     ...(condition === "starting" ? { note: startNoteOf(local) } : {}),
   };
 }
@@ -206,14 +206,14 @@ function progressOf(peer: PeerStatus | null): NodeRow["progress"] {
   return matchIndex === null || nextIndex === null ? null : { matchIndex, nextIndex };
 }
 
-function absenceOf(
+function describeOutage(
   state: ClusterState,
   lost: NodeLink | null,
   nowMs: number,
 ): Pick<NodeRow, "forMs" | "note"> {
   if (lost === null) return { forMs: null, note: null };
   // A process is known to be paused or gone before its link notices.
-  const lostAtMs = lost.verdict === "live" ? lost.lastHeardMs : lost.lostAtMs;
+  const lostAtMs = lost.verdict === "live" ? lost.lastMessageMs : lost.lostAtMs;
   return { forMs: nowMs - (lostAtMs ?? lost.sinceMs), note: noteOf(state, lost, nowMs) };
 }
 
@@ -276,8 +276,9 @@ function roleOf({ id, role }: NodeReport, members: ClusterReport["members"]): No
 }
 
 function noteOf(state: ClusterState, link: NodeLink, nowMs: number): string | null {
-  const witness = link.verdict === "unreachable" ? lastWitness(state.links, link, nowMs) : null;
-  if (witness !== null) return witness;
+  const lastContact =
+    link.verdict === "unreachable" ? describeLastContact(state.links, link, nowMs) : null;
+  if (lastContact !== null) return lastContact;
   const retryMs = link.retryAtMs === null ? 0 : link.retryAtMs - nowMs;
   const retry = retryMs > 0 ? `; retry in ${(retryMs / 1000).toFixed(1)} s` : "";
   return link.problem === null ? null : `${link.problem}${retry}`;
@@ -303,7 +304,7 @@ function scaleOf(state: ClusterState, leader: NodeStatus | null): LogScale {
  * Statuses are sampled at different times, so a follower can report more than its leader's last
  * status has. Only the leader creates and commits entries of its term, so it has come as far.
  */
-function withProvenProgress(status: NodeStatus, others: readonly NodeStatus[]): NodeStatus {
+function withInferredProgress(status: NodeStatus, others: readonly NodeStatus[]): NodeStatus {
   const { role, clusterId, currentTerm: term } = status;
   if (role !== "leader") return status;
   const followers = others.filter((one) => one.lastLogTerm === term && one.clusterId === clusterId);

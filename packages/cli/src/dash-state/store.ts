@@ -12,13 +12,13 @@ import { OBSERVED } from "../cluster/events/event-causes.ts";
 import { knownProblem } from "./balancer.ts";
 import { lossText, lostEvents, returnText } from "./link-wording.ts";
 import type { LocalNode } from "./local-actions.ts";
-import type { LinkProblem, LinkVerdict, NodeLink } from "./node-link.ts";
+import type { LinkProblem, LinkState, NodeLink } from "./node-link.ts";
 import type { ClusterState } from "./cluster-state.ts";
 import { evaluateHealth, withNote } from "./evaluate-health.ts";
 import { withEntries } from "./recent-entries.ts";
 import { EMPTY_TIMELINE } from "./timeline.ts";
 import { addSample } from "./traffic.ts";
-import type { NodeUpdate } from "../cluster/observation/cluster-follower.ts";
+import type { NodeUpdate } from "../cluster/observation/cluster-subscriber.ts";
 
 /** A live link without any message for this long is silent: three missed ticks of 500 ms. */
 const SILENT_AFTER_MS = 1_500;
@@ -54,14 +54,14 @@ export function emptyCluster(atMs: number): ClusterState {
     entries: new Map(),
     timeline: EMPTY_TIMELINE,
     report: reportCluster([]),
-    undecided: 0,
+    connectingVoters: 0,
     leaderSeenMs: atMs,
     electingSinceMs: null,
     cutOff: [],
     generation: 0,
     formerVoters: null,
-    noLeaderNoted: false,
-    quorumNoted: null,
+    isNoLeaderReported: false,
+    hadQuorum: null,
   };
 }
 
@@ -112,7 +112,7 @@ function addLink(
     verdict: "connecting",
     sinceMs: atMs,
     problem: null,
-    lastHeardMs: null,
+    lastMessageMs: null,
     retryAtMs: null,
     lostAtMs: null,
     lastSequence: 0,
@@ -135,9 +135,9 @@ function applyReport(
       );
     case "state": {
       const { status, via } = report;
-      const current = noteForwarding(forgetIfRebuilt(state, link, status), link, report, atMs);
+      const current = reportForwarding(forgetIfRebuilt(state, link, status), link, report, atMs);
       const known = { ...(current.links.get(link.address) ?? link), via };
-      return noteRebuild(applyStatus(current, known, status, atMs), status, atMs);
+      return reportRebuild(applyStatus(current, known, status, atMs), status, atMs);
     }
     case "delta":
       return link.status === null
@@ -146,7 +146,7 @@ function applyReport(
     case "events":
       return applyEvents(state, link, report, atMs);
     case "tick":
-      return noteContact(state, link, {}, atMs);
+      return recordContact(state, link, {}, atMs);
     case "gap":
       return withNote(state, atMs, {
         subject: link.nodeId,
@@ -161,24 +161,24 @@ function applyReport(
 /**
  * Records a message from the node. A status makes the link live, as does any message after silence.
  */
-function noteContact(
+function recordContact(
   state: ClusterState,
   before: NodeLink,
   changes: Partial<NodeLink>,
   atMs: number,
 ): ClusterState {
-  const heard: NodeLink = { ...before, ...changes, lastHeardMs: atMs, problem: null };
-  const streams = before.verdict === "live" || before.verdict === "silent";
-  if (heard.status === null || !(streams || changes.status !== undefined)) {
-    return withLink(state, heard);
+  const updated: NodeLink = { ...before, ...changes, lastMessageMs: atMs, problem: null };
+  const isStreaming = before.verdict === "live" || before.verdict === "silent";
+  if (updated.status === null || !(isStreaming || changes.status !== undefined)) {
+    return withLink(state, updated);
   }
   const sinceMs = before.verdict === "live" ? before.sinceMs : atMs;
-  const next: NodeLink = { ...heard, verdict: "live", sinceMs, retryAtMs: null, lostAtMs: null };
-  return noteReturn(withLink(state, next), before, next, atMs);
+  const next: NodeLink = { ...updated, verdict: "live", sinceMs, retryAtMs: null, lostAtMs: null };
+  return reportReconnect(withLink(state, next), before, next, atMs);
 }
 
 /** Notes that a node is back, if contact with it had been lost. */
-function noteReturn(
+function reportReconnect(
   updated: ClusterState,
   before: NodeLink,
   next: NodeLink,
@@ -199,7 +199,7 @@ function noteReturn(
   return { ...updated, feed };
 }
 
-function noteForwarding(
+function reportForwarding(
   state: ClusterState,
   link: NodeLink,
   { status, via }: { readonly status: NodeStatus; readonly via?: string },
@@ -223,7 +223,7 @@ function applyStatus(
 ): ClusterState {
   const sameProcess = link.status?.bootId === status.bootId;
   const lastSequence = sameProcess ? link.lastSequence : 0;
-  return noteContact(state, link, { nodeId: status.nodeId, status, lastSequence }, atMs);
+  return recordContact(state, link, { nodeId: status.nodeId, status, lastSequence }, atMs);
 }
 
 function endLink(
@@ -234,23 +234,23 @@ function endLink(
 ): ClusterState {
   // A dropped connection is inconclusive: the next attempt distinguishes a dead process from a
   // network failure.
-  const keeps = problem.verdict === "connecting" && isUnavailable(link.verdict);
-  const verdict = keeps ? link.verdict : problem.verdict;
-  const changed = verdict !== link.verdict;
-  const lostAtMs = link.lostAtMs ?? link.lastHeardMs ?? atMs;
+  const keepsState = problem.verdict === "connecting" && isUnavailable(link.verdict);
+  const linkState = keepsState ? link.verdict : problem.verdict;
+  const changed = linkState !== link.verdict;
+  const lostAtMs = link.lostAtMs ?? link.lastMessageMs ?? atMs;
   const next: NodeLink = {
     ...link,
-    verdict,
+    verdict: linkState,
     sinceMs: changed ? atMs : link.sinceMs,
     problem: problem.text,
     retryAtMs,
     lostAtMs: link.status === null ? null : lostAtMs,
   };
   const updated = withLink(state, next);
-  if (!changed || link.nodeId === null || !isUnavailable(verdict)) return updated;
+  if (!changed || link.nodeId === null || !isUnavailable(linkState)) return updated;
   // Peers notice a dead process before the dashboard has tried to reconnect.
   const origin =
-    verdict === "refused"
+    linkState === "refused"
       ? { ...reporterOf(link), establishes: [OBSERVED.down(link.nodeId)] }
       : null;
   return {
@@ -263,8 +263,8 @@ function reporterOf({ nodeId, address, status }: NodeLink): Reporter {
   return { node: nodeId ?? address, clusterId: status?.clusterId ?? null };
 }
 
-function isUnavailable(verdict: LinkVerdict): boolean {
-  return verdict !== "live" && verdict !== "connecting";
+function isUnavailable(linkState: LinkState): boolean {
+  return linkState !== "live" && linkState !== "connecting";
 }
 
 function lossNote(state: ClusterState, link: NodeLink, atMs: number): FeedNote {
@@ -280,14 +280,14 @@ function applyEvents(
 ): ClusterState {
   const unseen = events.filter(({ sequence }) => sequence > link.lastSequence);
   const lastSequence = unseen.at(-1)?.sequence ?? link.lastSequence;
-  const heard = noteContact(state, link, { lastSequence }, atMs);
+  const updated = recordContact(state, link, { lastSequence }, atMs);
   const feed = (arePast ? insertPastEvents : appendNodeEvents)(
-    heard.feed,
+    updated.feed,
     reporterOf(link),
     unseen,
     atMs,
   );
-  return { ...heard, feed };
+  return { ...updated, feed };
 }
 
 function advanceClock(state: ClusterState, atMs: number): ClusterState {
@@ -295,10 +295,19 @@ function advanceClock(state: ClusterState, atMs: number): ClusterState {
   // After a stall of this process, timers fire before the messages that wait in its sockets are read.
   const wasStalled = atMs - state.clockMs >= STALLED_AFTER_MS;
   for (const link of wasStalled ? [] : state.links.values()) {
-    const heardMs = link.lastHeardMs ?? link.sinceMs;
+    const lastMessageMs = link.lastMessageMs ?? link.sinceMs;
     // A status that is polled through another node has a timeout of its own.
-    if (link.verdict === "live" && link.via === undefined && atMs - heardMs >= SILENT_AFTER_MS) {
-      const silent: NodeLink = { ...link, verdict: "silent", sinceMs: atMs, lostAtMs: heardMs };
+    if (
+      link.verdict === "live" &&
+      link.via === undefined &&
+      atMs - lastMessageMs >= SILENT_AFTER_MS
+    ) {
+      const silent: NodeLink = {
+        ...link,
+        verdict: "silent",
+        sinceMs: atMs,
+        lostAtMs: lastMessageMs,
+      };
       next = withLink(next, silent);
       next = withNote(next, atMs, lossNote(next, silent, atMs));
     }
@@ -320,7 +329,7 @@ function forgetIfRebuilt(state: ClusterState, link: NodeLink, status: NodeStatus
   const links = [...state.links.values()];
   // The new cluster may use other ports and, if it is local, be found first at a node of a new name.
   const isLocal = state.local.some(({ address }) => address === link.address);
-  const old = [link, ...links.filter(({ verdict }) => verdict === "refused")]
+  const old = [link, ...links.filter(({ verdict: linkState }) => linkState === "refused")]
     .flatMap((one) => one.status ?? [])
     .find((one) => one.nodeId === status.nodeId || (isLocal && one.clusterId !== status.clusterId));
   if (old === undefined || old.incarnation === status.incarnation) return state;
@@ -347,7 +356,7 @@ function forgetIfRebuilt(state: ClusterState, link: NodeLink, status: NodeStatus
 }
 
 /** Notes the rebuild once most voters have new data directories. One alone may have lost its disk. */
-function noteRebuild(state: ClusterState, { clusterId }: NodeStatus, atMs: number): ClusterState {
+function reportRebuild(state: ClusterState, { clusterId }: NodeStatus, atMs: number): ClusterState {
   const { formerVoters, links } = state;
   if (formerVoters === null) return state;
   const statuses = [...links.values()].flatMap(({ status }) => status ?? []);
@@ -358,10 +367,10 @@ function noteRebuild(state: ClusterState, { clusterId }: NodeStatus, atMs: numbe
     statuses.map(({ nodeId }) => nodeId).filter((id) => formerVoters.has(id)),
   );
   // The new cluster may be smaller than the old one.
-  const isLed = statuses.some(
+  const hasLeader = statuses.some(
     ({ role, nodeId }) => role === "leader" && (formerVoters.get(nodeId) ?? null) !== null,
   );
-  if (2 * renewed.size <= formerVoters.size && !isLed) return state;
+  if (2 * renewed.size <= formerVoters.size && !hasLeader) return state;
   const text = "was rebuilt: earlier events belong to the old cluster";
   const origin = { node: null, clusterId, establishes: [OBSERVED.rebuilt] };
   const feed = appendNote(state.feed, { subject: null, severity: "warning", text }, atMs, origin);

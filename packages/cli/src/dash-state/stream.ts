@@ -1,10 +1,10 @@
 import type { QuorateClient } from "@quorate/client/lib";
 import { ConnectionError, type ConnectionErrorKind } from "@quorate/wire/net";
-import { answerOfFailure } from "../cluster/observation/node-answer.ts";
+import { classifyFailure } from "../cluster/observation/node-answer.ts";
 import type { LinkProblem } from "./node-link.ts";
 import type { DashInput } from "./store.ts";
 import { connect } from "../connection/connect.ts";
-import { ClusterFollower } from "../cluster/observation/cluster-follower.ts";
+import { ClusterSubscriber } from "../cluster/observation/cluster-subscriber.ts";
 
 /** Initial reconnect delay. It doubles with every failure. */
 const RETRY_MIN_MS = 100;
@@ -40,8 +40,8 @@ export function openStreams(
   dispatch: (input: DashInput) => void,
   hasPast: boolean,
   retryMaxMs: number = RETRY_MAX_MS,
-): ClusterFollower {
-  const follower: ClusterFollower = new ClusterFollower({
+): ClusterSubscriber {
+  const subscriber: ClusterSubscriber = new ClusterSubscriber({
     client,
     endpoints: client.endpoints,
     stateRateMaxHz: STATE_RATE_HZ,
@@ -49,19 +49,19 @@ export function openStreams(
     onFollow: (address, nodeId) => dispatch({ kind: "watch", address, nodeId }),
     onUpdate: (address, report) => dispatch({ kind: "link", address, report }),
     onDuplicate: (address) => {
-      follower.forget(address);
+      subscriber.unfollow(address);
       dispatch({ kind: "forget", address });
     },
     onDisconnect: (address, error, failures) => {
       const pauseMs = Math.min(retryMaxMs, RETRY_MIN_MS * 2 ** Math.min(failures, 10));
       const delayMs = pauseMs * (0.75 + Math.random() / 2);
-      const ended = { problem: problemOf(error), retryAtMs: nowMs() + delayMs };
+      const ended = { problem: classifyStreamError(error), retryAtMs: nowMs() + delayMs };
       dispatch({ kind: "link", address, report: { kind: "ended", ...ended } });
       return delayMs;
     },
   });
-  for (const endpoint of client.endpoints) follower.follow(endpoint, null);
-  return follower;
+  for (const endpoint of client.endpoints) subscriber.follow(endpoint, null);
+  return subscriber;
 }
 
 /** A broken stream is inconclusive: the next attempt shows the node's state. */
@@ -70,9 +70,9 @@ const BROKEN: ReadonlySet<ConnectionErrorKind> = new Set(["reset", "closed", "ov
 const NO_ROUTE: ReadonlySet<ConnectionErrorKind> = new Set(["timeout", "unresolved"]);
 
 /** Classifies the error that ended a stream. */
-function problemOf(error: Error): LinkProblem {
+function classifyStreamError(error: Error): LinkProblem {
   const kind = error instanceof ConnectionError ? error.kind : null;
-  const answer = answerOfFailure(error);
+  const answer = classifyFailure(error);
   switch (answer.kind) {
     case "refused":
       return { verdict: "refused", text: "connection refused" };

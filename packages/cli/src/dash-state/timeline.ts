@@ -4,7 +4,7 @@ import { leaderStatus } from "../cluster/health/node-health.ts";
 import type { FeedLine } from "./event-feed.ts";
 
 /** A period, starting at `atMs`, in which a node had this role or this kind of unavailability. */
-export interface Stint {
+export interface RolePeriod {
   readonly atMs: number;
   readonly id: NodeId;
   readonly role: string;
@@ -12,7 +12,7 @@ export interface Stint {
 }
 
 /** A period, starting at `atMs`, in which this node was the leader. A null id means no leader. */
-export interface Reign {
+export interface LeaderPeriod {
   readonly atMs: number;
   readonly id: NodeId | null;
   readonly term: Term;
@@ -20,32 +20,35 @@ export interface Reign {
 
 /** What changed over time, oldest first. */
 export interface Timeline {
-  readonly stints: readonly Stint[];
-  readonly reigns: readonly Reign[];
+  readonly rolePeriods: readonly RolePeriod[];
+  readonly leaderPeriods: readonly LeaderPeriod[];
   /** The first committed entry seen of each term. Nodes report only the tails of their logs. */
   readonly termStarts: readonly { readonly index: LogIndex; readonly term: Term }[];
 }
 
-export const EMPTY_TIMELINE: Timeline = { stints: [], reigns: [], termStarts: [] };
+export const EMPTY_TIMELINE: Timeline = { rolePeriods: [], leaderPeriods: [], termStarts: [] };
 
 const CHANGES_MAX = 300;
 
 /** Unchanged lists keep their identity. */
 export function extendTimeline(before: Timeline, report: ClusterReport, atMs: number): Timeline {
-  const { stints, reigns, termStarts } = before;
-  if (stints.length === 0 && report.members.length === 0) return before;
-  const begun = report.nodes
+  const { rolePeriods, leaderPeriods, termStarts } = before;
+  if (rolePeriods.length === 0 && report.members.length === 0) return before;
+  const newPeriods = report.nodes
     .map(({ id, role, health, term }) => ({ atMs, id, role: role ?? health, term }))
     .filter(({ id, role, term }) => {
-      const last = stints.findLast((stint) => stint.id === id);
+      const last = rolePeriods.findLast((period) => period.id === id);
       // A node that has never replied may still be connecting.
       return last === undefined ? role !== "unreachable" : last.role !== role || last.term !== term;
     });
-  const reign = { atMs, id: report.leader?.id ?? null, term: report.leader?.term ?? 0 };
+  const leaderPeriod = { atMs, id: report.leader?.id ?? null, term: report.leader?.term ?? 0 };
   return {
-    stints: extended(stints, begun),
-    reigns: extended(reigns, (reigns.at(-1)?.term ?? 0) === reign.term ? [] : [reign]),
-    termStarts: extended(termStarts, startsAfter(termStarts.at(-1)?.term ?? 0, report)),
+    rolePeriods: appendBounded(rolePeriods, newPeriods),
+    leaderPeriods: appendBounded(
+      leaderPeriods,
+      (leaderPeriods.at(-1)?.term ?? 0) === leaderPeriod.term ? [] : [leaderPeriod],
+    ),
+    termStarts: appendBounded(termStarts, startsAfter(termStarts.at(-1)?.term ?? 0, report)),
   };
 }
 
@@ -59,15 +62,15 @@ const ROLE_EVENTS: ReadonlySet<FeedLine["kind"]> = new Set([
 
 /** A node's first role began before the dashboard opened. Its past events, if any, say when. */
 export function withEarlierStarts(timeline: Timeline, feed: readonly FeedLine[]): Timeline {
-  const stints = timeline.stints.map((stint, _, all) => {
-    if (stint.term === null || all.find(({ id }) => id === stint.id) !== stint) return stint;
+  const rolePeriods = timeline.rolePeriods.map((period, _, all) => {
+    if (period.term === null || all.find(({ id }) => id === period.id) !== period) return period;
     const start = feed.findLast(
       ({ subject, kind, atMs }) =>
-        subject === stint.id && ROLE_EVENTS.has(kind) && atMs <= stint.atMs,
+        subject === period.id && ROLE_EVENTS.has(kind) && atMs <= period.atMs,
     );
-    return { ...stint, atMs: start?.atMs ?? stint.atMs };
+    return { ...period, atMs: start?.atMs ?? period.atMs };
   });
-  return { ...timeline, stints };
+  return { ...timeline, rolePeriods };
 }
 
 function startsAfter(knownTerm: Term, report: ClusterReport): Timeline["termStarts"] {
@@ -77,6 +80,6 @@ function startsAfter(knownTerm: Term, report: ClusterReport): Timeline["termStar
   return starts.filter((start) => start.term > knownTerm && start.index <= commitIndex).reverse();
 }
 
-function extended<T>(list: readonly T[], more: readonly T[]): readonly T[] {
+function appendBounded<T>(list: readonly T[], more: readonly T[]): readonly T[] {
   return more.length === 0 ? list : [...list, ...more].slice(-CHANGES_MAX);
 }

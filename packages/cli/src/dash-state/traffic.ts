@@ -56,10 +56,10 @@ function takeSample(
   const seconds = last === undefined ? 0 : (atMs - last.atMs) / 1000;
   let writes: number | null = null;
   let reads: number | null = null;
-  const live = [...links].flatMap(({ verdict, status }) =>
-    verdict === "live" ? (status ?? []) : [],
+  const live = [...links].flatMap(({ verdict: linkState, status }) =>
+    linkState === "live" ? (status ?? []) : [],
   );
-  // Behind a load balancer one node is heard on two links.
+  // Behind a load balancer, one node reports on two links.
   const statuses = live.filter(
     (status) => status === live.find(({ bootId }) => bootId === status.bootId),
   );

@@ -3,13 +3,13 @@ import type { Dashboard } from "./controller/dashboard.ts";
 import { printable } from "./text/format.ts";
 import type { DashOptions } from "./options.ts";
 import { styleOf, write } from "./output.ts";
-import { animatedSvgOf } from "./picture/animation.ts";
+import { renderAnimatedSvg } from "./picture/animation.ts";
 import { storyboard } from "./picture/storyboard.ts";
 import { frameLines } from "./screens/frame.ts";
 import type { ScreenModel } from "./screens/model.ts";
 import type { DashRuntime } from "./runtime.ts";
 import { episodeSentences } from "./slow-motion/sequence.ts";
-import { svgOf } from "./picture/svg.ts";
+import { renderSvg } from "./picture/svg.ts";
 import { TRAFFIC_SPAN_MS, type TrafficSample } from "../dash-state/traffic.ts";
 import { toAscii } from "./text/ascii.ts";
 
@@ -38,7 +38,8 @@ export async function runOnce(runtime: DashRuntime, options: DashOptions): Promi
     );
   }
   const isReachable =
-    !isLive || [...dashboard.cluster.links.values()].some(({ verdict }) => verdict === "live");
+    !isLive ||
+    [...dashboard.cluster.links.values()].some(({ verdict: linkState }) => linkState === "live");
   if (explain !== undefined && isReachable) return await printSteps(dashboard, explain, options);
   if (savePicture !== undefined && isLive && isReachable) await sample(dashboard, options);
   if (options.animate === true) return await saveAnimation(dashboard, options);
@@ -55,7 +56,7 @@ export async function runOnce(runtime: DashRuntime, options: DashOptions): Promi
     const lines = trimmed(
       frameLines(withFilledGraphs(model), { ...PICTURE, rows }, { colours: "256", ascii }),
     );
-    savePicture(svgOf(lines, PICTURE.columns, `quorate dash: ${clusterName}`));
+    savePicture(renderSvg(lines, PICTURE.columns, `quorate dash: ${clusterName}`));
   }
   return isReachable ? 0 : EXIT_UNREACHABLE;
 }
@@ -102,12 +103,12 @@ async function printSteps(
 ): Promise<number> {
   const { stdout, stderr } = options;
   const { ascii } = styleOf(options, false);
-  const found = await dashboard.player.find(kind, dashboard.model().view.nowMs);
-  if (typeof found === "string") {
-    await write(stderr, `error: ${printable(found)}\n`);
+  const episode = await dashboard.player.find(kind, dashboard.model().view.nowMs);
+  if (typeof episode === "string") {
+    await write(stderr, `error: ${printable(episode)}\n`);
     return 1;
   }
-  const text = `${episodeSentences(found).join("\n")}\n`;
+  const text = `${episodeSentences(episode).join("\n")}\n`;
   await write(stdout, ascii ? toAscii(text) : text);
   return 0;
 }
@@ -124,7 +125,7 @@ async function saveAnimation(dashboard: Dashboard, options: DashOptions): Promis
   const { past } = replay;
   const { frames, still } = storyboard({ past, election, model, size: PICTURE, ascii });
   savePicture(
-    animatedSvgOf(
+    renderAnimatedSvg(
       frames,
       still,
       PICTURE.columns,
@@ -143,7 +144,7 @@ function trimmed(lines: readonly string[]): string[] {
 /** Whether every live node has sent its past events. Each has at least one: its start. */
 function hasPastEvents({ cluster }: Dashboard): boolean {
   const live = [...cluster.links.values()].filter(
-    ({ verdict, via }) => verdict === "live" && via === undefined,
+    ({ verdict: linkState, via }) => linkState === "live" && via === undefined,
   );
   return live.every(({ lastSequence }) => lastSequence > 0);
 }

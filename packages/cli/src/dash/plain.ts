@@ -2,7 +2,7 @@ import { hasAllCauses } from "../cluster/events/causal-order.ts";
 import { CLUSTER_SUBJECT, type FeedLine } from "../dash-state/event-feed.ts";
 import { printable, timeOfDay } from "./text/format.ts";
 import { sentences } from "./text/sentences.ts";
-import type { Moment } from "../dash-state/moments.ts";
+import type { ClusterMoment } from "../dash-state/moments.ts";
 import { type ClusterView, selectView } from "../dash-state/select.ts";
 import { toAscii } from "./text/ascii.ts";
 
@@ -34,7 +34,7 @@ export class PlainLog {
   }
 
   /** Writes the new lines that can no longer change or move; with `isFinal`, all new lines. */
-  update({ cluster, atMs: nowMs }: Moment, isFinal = false): void {
+  update({ cluster, atMs: nowMs }: ClusterMoment, isFinal = false): void {
     const { feed } = cluster;
     this.#summarize(selectView(cluster, nowMs));
     const unwritten = feed.filter(({ number }) => !this.#written.has(number));

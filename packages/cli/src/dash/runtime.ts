@@ -10,11 +10,11 @@ import { ClusterClient } from "./controls/cluster-client.ts";
 import { DemoLoad } from "./controls/demo-load.ts";
 import type { DashOptions } from "./options.ts";
 import { lookUp, LookupClient } from "./controls/lookups.ts";
-import type { ClusterFollower } from "../cluster/observation/cluster-follower.ts";
+import type { ClusterSubscriber } from "../cluster/observation/cluster-subscriber.ts";
 import { nowMs, openStreams, streamClient } from "../dash-state/stream.ts";
 import type { StatusMessage } from "./controls/ui-state.ts";
 import { milliseconds } from "./text/format.ts";
-import { paced } from "../connection/connection-settings.ts";
+import { scaleIfSlow } from "../connection/connection-settings.ts";
 
 /** How long the prompt waits for a write. */
 const WRITE_TIMEOUT_MS = 5_000;
@@ -31,29 +31,32 @@ const LOCAL_INTERVAL_MS = 1_000;
 export class DashRuntime {
   readonly dashboard: Dashboard;
   readonly #options: DashOptions;
-  readonly #hasPast: boolean;
+  readonly #includesPastEvents: boolean;
   readonly #episodes: LiveEpisodes;
   readonly #lookupClient = new LookupClient(() => streamClient(this.#requests.endpoints));
   readonly #requests: ClusterClient;
-  readonly #traces = new LiveTraces((address) => this.#connected().inspect(address), nowMs);
+  readonly #traces = new LiveTraces((address) => this.#getClient().inspect(address), nowMs);
   readonly #timers: NodeJS.Timeout[] = [];
   readonly #closed = new AbortController();
   readonly #quit: PromiseWithResolvers<ExitReason> = Promise.withResolvers<ExitReason>();
-  /** For the streams and for questions to one node, which work whatever its cluster is. */
+  /** For the streams and for requests to a single node, which work whatever its cluster is. */
   #client: QuorateClient | null = null;
-  #streams: ClusterFollower | null = null;
+  #streams: ClusterSubscriber | null = null;
   #load: DemoLoad | null = null;
   /** The last lookup: whether it is in flight, what it asked for, and when it may be repeated. */
   #lookup = { isInFlight: false, query: "", refreshAtMs: 0 };
 
-  /** @param hasPast - whether the feed starts with events from before the dashboard connected */
-  constructor(options: DashOptions, hasPast: boolean) {
+  /**
+   * @param includesPastEvents - whether the feed starts with events from before the dashboard
+   * connected
+   */
+  constructor(options: DashOptions, includesPastEvents: boolean) {
     this.#options = options;
-    this.#hasPast = hasPast;
+    this.#includesPastEvents = includesPastEvents;
     this.#requests = new ClusterClient(options.endpoints, () => this.dashboard.cluster);
     this.#episodes = new LiveEpisodes({
       read: (address, after, timeoutMs) =>
-        this.#connected().inspect(address, { timeoutMs }).trace(after),
+        this.#getClient().inspect(address, { timeoutMs }).trace(after),
       cluster: () => this.dashboard.cluster,
       nowMs,
       refreshLocal: () => this.dashboard.tasks.refreshLocal(),
@@ -62,12 +65,12 @@ export class DashRuntime {
       ...options,
       episodes: options.replay?.episodes ?? this.#episodes,
       traces: this.#traces,
-      expireTimer: (address) => this.#connected().inspect(address).expireTimer(),
+      expireTimer: (address) => this.#getClient().inspect(address).expireTimer(),
       hasKeys: !options.once && options.stdin.isTTY,
       write: (key, value) => this.#write(key, value),
       endpoints: () => this.#requests.endpoints,
       nowMs,
-      onQuit: (leaving) => this.#quit.resolve(leaving),
+      onQuit: (reason) => this.#quit.resolve(reason),
     });
   }
 
@@ -89,15 +92,19 @@ export class DashRuntime {
     }
     await dashboard.tasks.refreshLocal();
     this.#streams = openStreams(
-      this.#connected(),
+      this.#getClient(),
       (input) => dashboard.dispatch(input),
-      this.#hasPast,
+      this.#includesPastEvents,
     );
     dashboard.onChange(() => void this.#lookUp());
     // Without keys, nobody can ask for an election later.
-    if (this.#hasPast && !this.#options.once) dashboard.onChange(() => this.#episodes.observe());
-    const entries = new EntryReader(dashboard, () => this.#connected(), nowMs);
-    if (this.#hasPast && !this.#options.once) dashboard.onChange(() => entries.observe());
+    if (this.#includesPastEvents && !this.#options.once) {
+      dashboard.onChange(() => this.#episodes.observe());
+    }
+    const entries = new EntryReader(dashboard, () => this.#getClient(), nowMs);
+    if (this.#includesPastEvents && !this.#options.once) {
+      dashboard.onChange(() => entries.observe());
+    }
     const load = new DemoLoad(() => this.#requests.get());
     this.#load = load;
     dashboard.onChange(() => load.setRunning(dashboard.ui.isLoadRunning));
@@ -137,7 +144,9 @@ export class DashRuntime {
 
   #animate(frameMs: number): void {
     const { once, replay } = this.#options;
-    if (this.#hasPast && !once && replay === undefined) this.#traces.poll(this.dashboard.cluster);
+    if (this.#includesPastEvents && !once && replay === undefined) {
+      this.#traces.poll(this.dashboard.cluster);
+    }
     this.dashboard.animate(frameMs, this.#traces.isFollowing);
   }
 
@@ -149,12 +158,12 @@ export class DashRuntime {
       if (!dashboard.cluster.links.has(address)) this.#streams?.follow(address, id);
     }
     for (const address of abandonedAddresses(dashboard.cluster, this.#options.endpoints)) {
-      this.#streams?.forget(address);
+      this.#streams?.unfollow(address);
       dashboard.dispatch({ kind: "forget", address });
     }
   }
 
-  #connected(): QuorateClient {
+  #getClient(): QuorateClient {
     this.#client ??= streamClient(this.#options.endpoints);
     return this.#client;
   }
@@ -178,8 +187,10 @@ export class DashRuntime {
     const { selected, lookups } = this.dashboard.model();
     if (selected === null) return;
     this.#lookup.isInFlight = true;
-    // History is read from the newest state, which would spoil the client of a node that lags.
-    const client = ui.page === "history" ? this.#requests.get() : this.#lookupClient.of(selected);
+    // History is read from the newest state. After that, the lookup client could no longer read
+    // from a lagging node.
+    const client =
+      ui.page === "history" ? this.#requests.get() : this.#lookupClient.clientFor(selected);
     const found = await lookUp(client, ui, selected, lookups);
     const pauseMs = found.problem === null ? 10 * (nowMs() - beganMs) : 0;
     this.#lookup = {
@@ -187,7 +198,7 @@ export class DashRuntime {
       query,
       refreshAtMs: nowMs() + Math.max(2 * CLOCK_INTERVAL_MS, pauseMs),
     };
-    if (this.dashboard.cluster.generation === cluster.generation) this.dashboard.found(found);
+    if (this.dashboard.cluster.generation === cluster.generation) this.dashboard.setLookups(found);
   }
 }
 
@@ -201,7 +212,7 @@ async function writeKey(
   const startedAt = performance.now();
   try {
     const { revision, index, term } = await client.put(key, value, {
-      timeoutMs: paced(WRITE_TIMEOUT_MS),
+      timeoutMs: scaleIfSlow(WRITE_TIMEOUT_MS),
       signal,
     });
     const took = `${milliseconds(performance.now() - startedAt)} ms`;

@@ -1,10 +1,11 @@
 /*
- * What runs `quorate archive`. Nothing starts it until the operator has added its credentials and its
- * variables to its folder. It gets only those two files, and never the cluster key.
+ * The deployment files that run `quorate archive`. The archiver does not start until the operator
+ * has added its credentials and its variables to its folder. It gets only those two files, and
+ * never the cluster key.
  */
 import type { GeneratedFile } from "./deployment.ts";
 import { CONFIG_FOLDER, STATE_FOLDER } from "./deployment.ts";
-import type { KubernetesPlace } from "./kubernetes.ts";
+import type { KubernetesTarget } from "./kubernetes.ts";
 import { SANDBOX } from "./systemd-unit.ts";
 
 const ARCHIVER_FOLDER = "archiver";
@@ -14,19 +15,19 @@ const UNIT = "quorate-archiver";
 const CREDENTIALS = "archiver.creds";
 const VARIABLES = "archiver.env";
 /** The folder on a host and in a container. */
-const INSTALLED = `${CONFIG_FOLDER}/${ARCHIVER_FOLDER}`;
+const INSTALLED_FOLDER = `${CONFIG_FOLDER}/${ARCHIVER_FOLDER}`;
 
 const DEFAULTS = ["ARCHIVE_RETENTION=7d", `ARCHIVE_HTTP_LISTEN=0.0.0.0:${ARCHIVER_PORT}`];
 /** Sets only the variables that have no value yet. */
 const SHELL_DEFAULTS = `: ${DEFAULTS.map((pair) => `"\${${pair.replace("=", ":=")}}"`).join(" ")}`;
 
-/** `word` gives the value of a variable as one word. */
-function archiveCommand(word: (variable: string) => string, credentials: string): string {
-  return `quorate archive ${word("ARCHIVE_TARGET")} --retention ${word("ARCHIVE_RETENTION")} --http-listen ${word("ARCHIVE_HTTP_LISTEN")} --credentials ${credentials}/${CREDENTIALS}`;
+/** `expand` returns the syntax that expands a variable to a single argument. */
+function archiveCommand(expand: (variable: string) => string, credentials: string): string {
+  return `quorate archive ${expand("ARCHIVE_TARGET")} --retention ${expand("ARCHIVE_RETENTION")} --http-listen ${expand("ARCHIVE_HTTP_LISTEN")} --credentials ${credentials}/${CREDENTIALS}`;
 }
 
 /** For `sh -c`. The image's QUORATE_CONFIG names a file that only the nodes have. */
-const CONTAINER_SCRIPT = `set -ae; QUORATE_CONFIG=; . ${INSTALLED}/${VARIABLES}; ${SHELL_DEFAULTS}; exec ${archiveCommand((variable) => `"$${variable}"`, INSTALLED)}`;
+const CONTAINER_SCRIPT = `set -ae; QUORATE_CONFIG=; . ${INSTALLED_FOLDER}/${VARIABLES}; ${SHELL_DEFAULTS}; exec ${archiveCommand((variable) => `"$${variable}"`, INSTALLED_FOLDER)}`;
 
 export const ARCHIVER_GITIGNORE: GeneratedFile = {
   path: `${ARCHIVER_FOLDER}/.gitignore`,
@@ -51,10 +52,10 @@ StartLimitIntervalSec=0
 [Service]
 Type=exec
 # The archiver gets a private copy at each start. Restart it after renewing the file.
-LoadCredential=${CREDENTIALS}:${INSTALLED}/${CREDENTIALS}
+LoadCredential=${CREDENTIALS}:${INSTALLED_FOLDER}/${CREDENTIALS}
 Environment=${DEFAULTS.join(" ")}
 # Has ARCHIVE_TARGET and the AWS_* variables, and can override the line above.
-EnvironmentFile=${INSTALLED}/${VARIABLES}
+EnvironmentFile=${INSTALLED_FOLDER}/${VARIABLES}
 ExecStart=/usr/bin/env ${archiveCommand((variable) => `\${${variable}}`, "${CREDENTIALS_DIRECTORY}")}
 SyslogIdentifier=${UNIT}
 StateDirectory=${UNIT}
@@ -93,14 +94,17 @@ export const ARCHIVER_SERVICE: string = `  # The continuous backup. It starts on
       # Holds a full backup on its way to the target. /tmp is in memory.
       TMPDIR: ${STATE_FOLDER}
     volumes:
-      - ./${ARCHIVER_FOLDER}:${INSTALLED}:ro
+      - ./${ARCHIVER_FOLDER}:${INSTALLED_FOLDER}:ro
       - archiver:${STATE_FOLDER}
 `;
 
-/** Its labels differ from the nodes', so that their Services, budget and rollout leave it alone. */
+/**
+ * The archiver's labels differ from the nodes', so that their Services, disruption budget and
+ * rollout do not select it.
+ */
 export function archiverManifests(
   clusterId: string,
-  { namespace, image }: KubernetesPlace,
+  { namespace, image }: KubernetesTarget,
 ): GeneratedFile {
   const name = `${clusterId}-archiver`;
   const labels = `{ app.kubernetes.io/name: quorate-archiver, app.kubernetes.io/instance: ${name} }`;
@@ -157,7 +161,7 @@ spec:
             readOnlyRootFilesystem: true
             capabilities: { drop: [ALL] }
           volumeMounts:
-            - { name: secrets, mountPath: ${INSTALLED}, readOnly: true }
+            - { name: secrets, mountPath: ${INSTALLED_FOLDER}, readOnly: true }
             - { name: tmp, mountPath: /tmp }
 `;
   return { path: `${ARCHIVER_FOLDER}/kubernetes.yaml`, text, mustBeCurrent: false };

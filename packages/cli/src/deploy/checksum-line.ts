@@ -10,7 +10,7 @@ const LABEL = "Checksum of the text that quorate new wrote:";
 const LINE = new RegExp(String.raw`^.*${LABEL} ([\da-f]{16}).*\n?`, "mu");
 
 /** Ignores the checksum line, and the trailing white space that editors add or strip. */
-export function checksumOf(text: string): string {
+export function computeChecksum(text: string): string {
   const plain = text
     .replace(LINE, "")
     .split("\n")
@@ -19,13 +19,13 @@ export function checksumOf(text: string): string {
 }
 
 /** The checksum of the generated text that a file started from, whether or not it was edited since. */
-export function checksumIn(text: string): string | null {
+export function recordedChecksum(text: string): string | null {
   return LINE.exec(text)?.[1] ?? null;
 }
 
 /** JSON has no comments, so it gets a field, which its reader must ignore. */
 export function withChecksum({ path, text }: GeneratedFile): string {
-  const line = `${LABEL} ${checksumOf(text)}`;
+  const line = `${LABEL} ${computeChecksum(text)}`;
   return path.endsWith(".json")
     ? text.replace("{\n", `{\n  "__comment": "${line}",\n`)
     : text.replace(/^(?:#!.*\n)?/u, `$&# ${line}\n`);

@@ -8,8 +8,8 @@ export const VARIABLES_FILE = ".env";
 const MEMORY_LIMIT = "NODE_MEMORY_LIMIT";
 
 /**
- * Compose reads this file by itself. An existing cluster gets no limit: the quota would follow it, and
- * the store may already be larger.
+ * Compose reads this file automatically. An existing cluster gets no memory limit: the store's
+ * quota is derived from the limit, and the store may already be larger.
  */
 export function variablesFile(isNewCluster: boolean): GeneratedFile {
   const text = `# This file is yours, and so is compose.override.yaml, if you create it.

@@ -11,11 +11,11 @@ import {
 } from "@quorate/wire/pki";
 import { decodeFile, parseLenientJson } from "@quorate/wire/text";
 
-import { onFile, onFileIfThere } from "../shell/file-failure.ts";
+import { withFileErrors, withFileErrorsOrNull } from "../shell/file-failure.ts";
 import { replaceFile } from "../local-cluster/folders/state-directory.ts";
 import { caPathOf } from "../local-cluster/folders/stored-cluster.ts";
 import { CommandError } from "../shell/errors.ts";
-import { checksumIn, checksumOf, withChecksum } from "./checksum-line.ts";
+import { recordedChecksum, computeChecksum, withChecksum } from "./checksum-line.ts";
 import { CONFIG_FILE, type GeneratedFile, KEY_FILE, type PlannedNode } from "./deployment.ts";
 import { isUneditedReleasedFile } from "./released-files.ts";
 
@@ -71,7 +71,7 @@ export class DeploymentFolder {
   /** Without the byte-order mark and the CR LF that an editor or a checkout may have added. */
   read(name: string): string | null {
     const path = join(this.path, name);
-    const bytes = onFileIfThere(path, "read", () => readFileSync(path));
+    const bytes = withFileErrorsOrNull(path, "read", () => readFileSync(path));
     if (bytes === null) return null;
     return (decodeFile(bytes) ?? bytes.toString()).replaceAll(/\r\n?/gu, "\n");
   }
@@ -81,14 +81,17 @@ export class DeploymentFolder {
     const path = join(this.path, KEY_FILE);
     if (existsSync(path)) return { path: KEY_FILE, outcome: "kept" };
     const text = serializeClusterKey(await createClusterKey(this.#clusterId));
-    onFile(path, "written", () => {
+    withFileErrors(path, "written", () => {
       mkdirSync(this.path, { recursive: true, mode: 0o700 });
       writeSecretFile(path, text, "create");
     });
     return { path: KEY_FILE, outcome: "created" };
   }
 
-  /** Writes the CAs of the key, which must exist, unless the file has them all. */
+  /**
+   * Writes the CA certificates of the cluster key, which must exist, unless the CA file already has
+   * them all.
+   */
   writeCas(): WrittenFile {
     const { ca } = parseClusterKey(this.read(KEY_FILE) ?? "");
     const path = caPathOf(KEY_FILE);
@@ -108,7 +111,9 @@ export class DeploymentFolder {
   conflictsWith(file: GeneratedFile): boolean {
     const old = this.read(file.path);
     if (old === null || file.belongsToUser === true) return false;
-    const isCurrent = [checksumIn(old), checksumOf(old)].includes(checksumOf(file.text));
+    const isCurrent = [recordedChecksum(old), computeChecksum(old)].includes(
+      computeChecksum(file.text),
+    );
     return (!isCurrent || file.overridesFlags?.(old) === true) && this.#isEdited(file.path, old);
   }
 
@@ -119,26 +124,27 @@ export class DeploymentFolder {
     const kept = { path, outcome: "kept" } as const;
     if (old !== null && (belongsToUser || !mayReplace)) return kept;
     if (belongsToUser) return this.#replace(path, file.text);
-    const [newPath, checksum] = [`${path}.new`, checksumOf(file.text)];
-    const offered = this.read(newPath);
-    // The user may be merging in that file.
-    const isOfferEdited = offered !== null && checksumIn(offered) !== checksumOf(offered);
+    const [newPath, checksum] = [`${path}.new`, computeChecksum(file.text)];
+    const proposedText = this.read(newPath);
+    // The user may be using the `.new` file to merge their edits.
+    const isProposalEdited =
+      proposedText !== null && recordedChecksum(proposedText) !== computeChecksum(proposedText);
     if (this.conflictsWith(file)) {
-      if (checksumIn(offered ?? "") !== checksum) {
-        this.#replace(newPath, withChecksum(file), isOfferEdited);
+      if (recordedChecksum(proposedText ?? "") !== checksum) {
+        this.#replace(newPath, withChecksum(file), isProposalEdited);
       }
       return { ...kept, newPath };
     }
-    if (offered !== null && !isOfferEdited) {
-      onFile(join(this.path, newPath), "written", () => rmSync(join(this.path, newPath)));
+    if (proposedText !== null && !isProposalEdited) {
+      withFileErrors(join(this.path, newPath), "written", () => rmSync(join(this.path, newPath)));
     }
-    if (old !== null && checksumIn(old) === checksum) return kept;
+    if (old !== null && recordedChecksum(old) === checksum) return kept;
     return this.#replace(path, withChecksum(file));
   }
 
   #isEdited(path: string, text: string): boolean {
-    const checksum = checksumIn(text);
-    if (checksum !== null) return checksum !== checksumOf(text);
+    const checksum = recordedChecksum(text);
+    if (checksum !== null) return checksum !== computeChecksum(text);
     const { settings, nodes, keyOwner } = this;
     const deployment = { clusterId: this.#clusterId, nodes, etcdPort: null };
     return !isUneditedReleasedFile(path, text, { deployment, settings: settings ?? {}, keyOwner });
@@ -147,7 +153,7 @@ export class DeploymentFolder {
   #replace(name: string, text: string, keepsOld = true): WrittenFile {
     const path = join(this.path, name);
     const old = this.read(name);
-    onFile(path, "written", () => {
+    withFileErrors(path, "written", () => {
       mkdirSync(dirname(path), { recursive: true });
       if (old !== null && keepsOld) replaceFile(`${path}.old`, old);
       replaceFile(path, text);
@@ -181,11 +187,11 @@ export class DeploymentFolder {
     }
   }
 
-  #requireCluster(name: string, found: unknown): void {
-    if (found === this.#clusterId) return;
+  #requireCluster(name: string, actualId: unknown): void {
+    if (actualId === this.#clusterId) return;
     const what = `${join(this.path, name)} does not belong to cluster "${this.#clusterId}"`;
     throw new CommandError("localConflict", what, {
-      why: typeof found === "string" ? [`it belongs to "${found}"`] : [],
+      why: typeof actualId === "string" ? [`it belongs to "${actualId}"`] : [],
       try: ["--dir OTHER"],
     });
   }

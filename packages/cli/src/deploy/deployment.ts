@@ -45,7 +45,7 @@ export interface GeneratedFile {
 }
 
 /** The daemon's settings, which are the same on every node. */
-export function settingsOf(
+export function daemonSettings(
   { clusterId, nodes }: Deployment,
   dataDirectory: string,
 ): Record<string, unknown> {

@@ -32,8 +32,8 @@ export function parseHosts(
     name: name ?? before.find((node) => node.address === address)?.name ?? unusedName(),
     address,
   }));
-  refuseDuplicates(nodes);
-  refuseMixedLoopback(nodes);
+  rejectDuplicates(nodes);
+  rejectMixedLoopback(nodes);
   return nodes;
 }
 
@@ -62,7 +62,7 @@ function parseHost(word: string): { name: string | null; address: string } {
       try: [`n1=${word.slice(at + 1)}`],
     });
   }
-  const address = addressIn(word.slice(at + 1));
+  const address = normalizeAddress(word.slice(at + 1));
   if (address === null || address.port === 0) {
     throw new CommandError("usage", `"${word}" is not [NODE=]HOST[:PORT]`, { try: FORMS });
   }
@@ -75,8 +75,8 @@ function parseHost(word: string): { name: string | null; address: string } {
   return { name, address: formatAddress(address) };
 }
 
-/** Spells each host in one way, so that duplicates are found. */
-function addressIn(text: string): Address | null {
+/** Parses an address and normalizes its host, so that duplicates are detected. */
+function normalizeAddress(text: string): Address | null {
   const address =
     isIP(text) === 6
       ? { host: text, port: DEFAULT_PORT }
@@ -92,7 +92,7 @@ function addressIn(text: string): Address | null {
   return isValid ? { host: host.toLowerCase(), port } : null;
 }
 
-function refuseDuplicates(nodes: readonly PlannedNode[]): void {
+function rejectDuplicates(nodes: readonly PlannedNode[]): void {
   for (const [at, node] of nodes.entries()) {
     const earlier = nodes.slice(0, at);
     if (earlier.some(({ address }) => address === node.address)) {
@@ -108,7 +108,7 @@ function refuseDuplicates(nodes: readonly PlannedNode[]): void {
   }
 }
 
-function refuseMixedLoopback(nodes: readonly PlannedNode[]): void {
+function rejectMixedLoopback(nodes: readonly PlannedNode[]): void {
   const [local, remote] = [nodes.find(isLoopback), nodes.find((node) => !isLoopback(node))];
   if (local === undefined || remote === undefined) return;
   throw new CommandError("usage", `${remote.address} cannot connect to ${local.address}`, {
@@ -125,10 +125,10 @@ export function layoutWarnings(nodes: readonly PlannedNode[]): string[] {
   } else if (count % 2 === 0) {
     warnings.push(`${count} nodes tolerate no more failures than ${count - 1}`);
   }
-  for (const [machine, together] of Map.groupBy(nodes, machineOf)) {
-    if (together.length === 1) continue;
-    const isFatal = together.length * 2 >= count;
-    const names = together.map(({ name }) => name).join(", ");
+  for (const [machine, colocated] of Map.groupBy(nodes, machineOf)) {
+    if (colocated.length === 1) continue;
+    const isFatal = colocated.length * 2 >= count;
+    const names = colocated.map(({ name }) => name).join(", ");
     const effect = isFatal ? "the cluster stops when it fails" : "they fail together";
     warnings.push(`${names} share the host ${machine}: ${effect}`);
   }

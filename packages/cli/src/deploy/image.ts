@@ -11,7 +11,7 @@ import {
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 
-import { onFile } from "../shell/file-failure.ts";
+import { withFileErrors } from "../shell/file-failure.ts";
 import { throwIfInterrupted } from "../process/interrupts.ts";
 import { CommandError } from "../shell/errors.ts";
 import type { GeneratedFile } from "./deployment.ts";
@@ -56,19 +56,21 @@ ENTRYPOINT ["quorated"]
  */
 export async function packThisPackage(folder: string): Promise<void> {
   const target = join(folder, TARBALL);
-  const work = onFile(target, "written", () => mkdtempSync(join(dirname(target), ".pack-")));
+  const tempFolder = withFileErrors(target, "written", () =>
+    mkdtempSync(join(dirname(target), ".pack-")),
+  );
   try {
     const flags = ["--ignore-scripts", "--loglevel=error", "--update-notifier=false"];
-    const places = [`--pack-destination=${work}`, `--cache=${join(work, "cache")}`];
-    await promisify(execFile)("npm", ["pack", packageRoot(), ...flags, ...places]);
-    const packed = readdirSync(work).find((name) => name.endsWith(".tgz")) ?? "quorate.tgz";
+    const pathFlags = [`--pack-destination=${tempFolder}`, `--cache=${join(tempFolder, "cache")}`];
+    await promisify(execFile)("npm", ["pack", packageRoot(), ...flags, ...pathFlags]);
+    const packed = readdirSync(tempFolder).find((name) => name.endsWith(".tgz")) ?? "quorate.tgz";
     const differs =
-      existsSync(target) && !readFileSync(target).equals(readFileSync(join(work, packed)));
+      existsSync(target) && !readFileSync(target).equals(readFileSync(join(tempFolder, packed)));
     if (differs) {
-      copyFileSync(target, join(work, "old"));
-      renameSync(join(work, "old"), `${target}.old`);
+      copyFileSync(target, join(tempFolder, "old"));
+      renameSync(join(tempFolder, "old"), `${target}.old`);
     }
-    renameSync(join(work, packed), target);
+    renameSync(join(tempFolder, packed), target);
   } catch (error) {
     throwIfInterrupted((error as ExecFileException).signal);
     throw new CommandError("failed", `${target} cannot be written; the other files are complete`, {
@@ -77,7 +79,7 @@ export async function packThisPackage(folder: string): Promise<void> {
       cause: error,
     });
   } finally {
-    rmSync(work, { recursive: true, force: true });
+    rmSync(tempFolder, { recursive: true, force: true });
   }
 }
 

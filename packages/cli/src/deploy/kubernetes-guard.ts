@@ -9,7 +9,10 @@ export const GUARD_FILE = "guard.yaml";
  */
 export const SHRINK_ANNOTATION = "quorate/members-removed-at";
 
-/** Admission policies. They are not in the base, which must need no rights outside its namespace. */
+/**
+ * Admission policies. They are not in the Kustomize base, which must need no permissions outside
+ * its namespace.
+ */
 export function guardFile(clusterId: string, namespace: string): GeneratedFile {
   const policy = (purpose: string, resources: string, action: string, rule: string): string => {
     const name = `quorate-${purpose}.${namespace}.${clusterId}`;

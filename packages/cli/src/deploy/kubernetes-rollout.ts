@@ -1,6 +1,6 @@
 import { type Deployment, type GeneratedFile, KEY_FILE, type PlannedNode } from "./deployment.ts";
 import { GUARD_FILE, SHRINK_ANNOTATION } from "./kubernetes-guard.ts";
-import { type KubernetesPlace, OVERLAY_FILE, ROLLOUT_FILE } from "./kubernetes.ts";
+import { type KubernetesTarget, OVERLAY_FILE, ROLLOUT_FILE } from "./kubernetes.ts";
 import { quoteForShell } from "../shell/shell-word.ts";
 import { IMAGE_FOLDER } from "./image.ts";
 
@@ -149,7 +149,7 @@ ${STEPS}
   return { path: ROLLOUT_FILE, text, mustBeCurrent: true };
 }
 
-interface Place extends KubernetesPlace {
+interface RolloutTarget extends KubernetesTarget {
   readonly folder: string;
   readonly hasNewImage: boolean;
 }
@@ -160,7 +160,7 @@ interface Place extends KubernetesPlace {
  */
 export function podCommands(
   { clusterId, nodes }: Deployment,
-  { namespace, image, folder, hasNewImage }: Place,
+  { namespace, image, folder, hasNewImage }: RolloutTarget,
   running: readonly PlannedNode[],
 ): string[] {
   const file = (name: string): string => quoteForShell(`${folder}/${name}`);
@@ -171,7 +171,7 @@ export function podCommands(
       ? `docker push ${quoteForShell(image)}`
       : `# run the docker build below and load ${image} into the cluster, or name a registry: --update --image REGISTRY/${image}`,
   ];
-  // It needs rights and a version that the cluster can do without.
+  // The guard is optional, because it needs administrator rights and a recent Kubernetes version.
   const guard = `{ kubectl apply -f ${file(GUARD_FILE)} || echo 'warning: nothing guards against kubectl scale'; }`;
   if (running.length === 0) {
     return [

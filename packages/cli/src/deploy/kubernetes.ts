@@ -28,13 +28,13 @@ const CLIENT_SUFFIX = "-client";
 const SET_NAME = /^[a-z](?:[a-z\d-]{0,50}[a-z\d])?$/u;
 const NAMESPACE = /^[a-z\d](?:[a-z\d-]{0,61}[a-z\d])?$/u;
 
-export interface KubernetesPlace {
+export interface KubernetesTarget {
   readonly namespace: string;
   readonly image: string;
 }
 
 /** The pods of the StatefulSet, at names that resolve in every namespace. @throws CommandError `usage`. */
-export function podsOf(clusterId: string, namespace: string, count: number): PlannedNode[] {
+export function planPods(clusterId: string, namespace: string, count: number): PlannedNode[] {
   if (!SET_NAME.test(clusterId)) {
     throw new CommandError("usage", `Kubernetes does not accept the name "${clusterId}"`, {
       why: [
@@ -54,18 +54,22 @@ export function podsOf(clusterId: string, namespace: string, count: number): Pla
 }
 
 /** The namespace and the image in manifests that {@link kubernetesFile} wrote. */
-export function placeIn(manifests: string): Record<keyof KubernetesPlace, string | undefined> {
+export function parseKubernetesTarget(
+  manifests: string,
+): Record<keyof KubernetesTarget, string | undefined> {
   const namespace = /^ +namespace: "?([^"\s]+)/mu.exec(manifests)?.[1];
-  const image = /^ +image: ["']?([^"'\s]+)/mu.exec(itemIn(manifests, "containers", "quorate"))?.[1];
+  const image = /^ +image: ["']?([^"'\s]+)/mu.exec(
+    findListItem(manifests, "containers", "quorate"),
+  )?.[1];
   return { namespace, image };
 }
 
 /** Whether edited manifests have other values than these flags of `quorate new` ask for. */
 export function overridesFlags(
   manifests: string,
-  flags: Partial<KubernetesPlace & { nodes: number; etcd: boolean; etcdPort: number }>,
+  flags: Partial<KubernetesTarget & { nodes: number; etcd: boolean; etcdPort: number }>,
 ): boolean {
-  const { image, namespace } = placeIn(manifests);
+  const { image, namespace } = parseKubernetesTarget(manifests);
   const replicas = /^ +replicas: *(\d+)/mu.exec(manifests)?.[1];
   const etcdPort = /^ +"etcd-listen": *"?(?:\S*:)?(\d+)/mu.exec(manifests)?.[1] ?? "none";
   const pairs = [
@@ -77,15 +81,16 @@ export function overridesFlags(
   return (
     (flags.etcd === true && etcdPort === "none") ||
     pairs.some(
-      ([asked, found]) => asked !== undefined && found !== undefined && String(asked) !== found,
+      ([requested, actual]) =>
+        requested !== undefined && actual !== undefined && String(requested) !== actual,
     )
   );
 }
 
-/** The base: everything but the Secret, so that the file can be committed. */
+/** The Kustomize base: everything but the Secret, so that the file can be committed. */
 export function kubernetesFile(
   { clusterId, nodes, etcdPort }: Deployment,
-  { namespace, image }: KubernetesPlace,
+  { namespace, image }: KubernetesTarget,
   configuration: string,
 ): GeneratedFile {
   // Quoted, because YAML reads names such as "on" and "123" as other types.
@@ -135,7 +140,7 @@ spec:
       labels: ${labels}
       annotations:
         # Changes with the settings, which a node reads only when it starts.
-        quorate/settings: "${digestOf(settings)}"
+        quorate/settings: "${settingsDigest(settings)}"
     spec:
 ${podSpec(name, labels)}
 ${containers(image, etcdPort, tlsNames(settings, clusterId + CLIENT_SUFFIX, namespace))}
@@ -179,12 +184,15 @@ spec:
 }
 
 /** Without the list of nodes, because adding or removing one needs no restart of the others. */
-function digestOf(settings: Readonly<Record<string, unknown>>): string {
+function settingsDigest(settings: Readonly<Record<string, unknown>>): string {
   const text = JSON.stringify({ ...settings, "initial-cluster": undefined });
   return createHash("sha256").update(text).digest("hex").slice(0, 16);
 }
 
-/** The setting's own names and the client Service's. None with an outside CA, which refuses the setting. */
+/**
+ * The names in the `tls-names` setting, and those of the client Service. None with an external CA,
+ * with which that setting is rejected.
+ */
 function tlsNames(
   settings: Readonly<Record<string, unknown>>,
   service: string,
@@ -273,7 +281,7 @@ function containers(image: string, etcdPort: number | null, names: readonly unkn
  * The text of the item called `name` in the block list `key`, or of its first item if none has that name.
  * Empty without such a list. Users add containers and claims of their own, with the same keys as ours.
  */
-function itemIn(yaml: string, key: string, name: string): string {
+function findListItem(yaml: string, key: string, name: string): string {
   const code = yaml.replaceAll(/ *#.*/gu, "").replaceAll(/^ *\n/gmu, "");
   const list = new RegExp(String.raw`^ *${key}: *\n(( *)- .*\n(?:\2[- ] .*\n)*)`, "mu");
   const [, lines = "", indent = ""] = list.exec(`${code}\n`) ?? [];
@@ -287,12 +295,13 @@ function itemIn(yaml: string, key: string, name: string): string {
  * earlier manifests. Its other lines are comments, so that they override no later edit of the base.
  */
 export function overlayFile(clusterId: string, base: string): GeneratedFile {
-  const container = itemIn(base, "containers", "quorate");
-  const claim = itemIn(base, "volumeClaimTemplates", "data");
-  const line = (path: string, key: string, usual: string | null): string => {
+  const container = findListItem(base, "containers", "quorate");
+  const claim = findListItem(base, "volumeClaimTemplates", "data");
+  const line = (path: string, key: string, defaultValue: string | null): string => {
     const code = path.startsWith(CLAIM) ? claim : container;
-    const found = new RegExp(String.raw`\b${key}: *([^\s,}]+)`, "u").exec(code)?.[1] ?? usual;
-    return `${found === usual ? "# " : ""}- { op: add, path: ${path}, value: ${found ?? "fast"} }`;
+    const found =
+      new RegExp(String.raw`\b${key}: *([^\s,}]+)`, "u").exec(code)?.[1] ?? defaultValue;
+    return `${found === defaultValue ? "# " : ""}- { op: add, path: ${path}, value: ${found ?? "fast"} }`;
   };
   const memory = (kind: string): string =>
     line(

@@ -3,7 +3,7 @@ import { join } from "node:path";
 
 import { formatAddress } from "@quorate/wire/net";
 
-import { onFile } from "../shell/file-failure.ts";
+import { withFileErrors } from "../shell/file-failure.ts";
 import { ARCHIVER_PORT } from "./archiver.ts";
 import type { Deployment, GeneratedFile, PlannedNode } from "./deployment.ts";
 import { hostOf } from "./host-list.ts";
@@ -20,7 +20,7 @@ export function monitoringFiles(
 ): GeneratedFile[] {
   const copies = ["alerts.yml", "dashboard.json"].map((name) => {
     const source = join(packageRoot(), FOLDER, name);
-    const text = onFile(source, "read", () => readFileSync(source, "utf8"));
+    const text = withFileErrors(source, "read", () => readFileSync(source, "utf8"));
     return { path: `${FOLDER}/${name}`, text, mustBeCurrent: false };
   });
   const targets = nodes.map((node) =>

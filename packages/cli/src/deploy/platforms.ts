@@ -34,8 +34,8 @@ import {
   overlayFile,
   overridesFlags,
   overrideWarnings,
-  placeIn,
-  podsOf,
+  parseKubernetesTarget,
+  planPods,
 } from "./kubernetes.ts";
 import { podCommands, rolloutFile } from "./kubernetes-rollout.ts";
 import { monitoringFiles } from "./monitoring.ts";
@@ -44,11 +44,11 @@ import {
   hostCommands,
   httpPortOf,
   leftoverUnitWarnings,
-  namedUnitsIn,
+  findNamedUnits,
   ownEtcdPorts,
   portOf,
   unitFiles,
-  unitOf,
+  unitName,
 } from "./systemd.ts";
 
 interface EtcdFlags {
@@ -85,7 +85,10 @@ export interface Platform {
   readonly etcdEndpoints: readonly string[];
   /** Runs the command `quorate` as the admin. */
   readonly admin: string;
-  /** Replaces the wait with `admin`, if that may be the command of 0.2.0, which a filling store blocks. */
+  /**
+   * The commands that wait for health in an update. Used where `admin` may run the CLI of 0.2.0,
+   * whose wait never ends while the store is nearly full.
+   */
   readonly waitInUpdate?: readonly string[];
   /** What the user should know about this folder, once it is written. */
   readonly warnings?: () => string[];
@@ -94,7 +97,7 @@ export interface Platform {
 const NODES_DEFAULT = 3;
 
 /** The platform that an earlier run wrote the folder for. */
-export function platformIn(folder: DeploymentFolder): PlatformName | null {
+export function detectPlatform(folder: DeploymentFolder): PlatformName | null {
   if (folder.read(KUBERNETES_FILE) !== null) return "kubernetes";
   if (folder.read(COMPOSE_FILE) !== null) return "compose";
   if (folder.settings === null) return null;
@@ -114,12 +117,12 @@ function hosts(request: Request, folder: DeploymentFolder, program: string): Pla
   const read = (path: string): string | null => folder.read(path);
   const listed = { clusterId: request.clusterId, nodes: folder.nodes, etcdPort: null };
   const nodes = request.hosts.length === 0 ? folder.nodes : parseHosts(request.hosts, folder.nodes);
-  const before = { ...listed, namedUnits: namedUnitsIn(listed, nodes, read) };
+  const before = { ...listed, namedUnits: findNamedUnits(listed, nodes, read) };
   const deployment = { ...before, nodes, etcdPort: chooseEtcdPort(request, folder) };
-  refuseUnitChanges(before, deployment);
+  rejectUnitChanges(before, deployment);
   const changes = hostChanges(before.nodes, deployment.nodes);
   const etcdPorts = ownEtcdPorts(deployment, read);
-  const place = { deployment, etcdPorts, folder: folder.path };
+  const target = { deployment, etcdPorts, folder: folder.path };
   return {
     deployment,
     dataDirectory: STATE_FOLDER,
@@ -132,13 +135,14 @@ function hosts(request: Request, folder: DeploymentFolder, program: string): Pla
     start: (running) => {
       const { atOnce, rolling, added } = hostChanges(running, deployment.nodes);
       return [
-        ...hostCommands(place, atOnce, "restart"),
-        // This does nothing to a moved node that runs. One that does not would block the waits.
-        ...hostCommands(place, [...rolling, ...added], "enable --now"),
+        ...hostCommands(target, atOnce, "restart"),
+        // This is a no-op for a moved node that is running. A stopped one would block the waits for
+        // a healthy cluster.
+        ...hostCommands(target, [...rolling, ...added], "enable --now"),
       ];
     },
     moved: changes.rolling,
-    restart: (node) => hostCommands(place, [node], "restart"),
+    restart: (node) => hostCommands(target, [node], "restart"),
     stop: (node) => disableCommand(node, before),
     warnings: () => [...outageWarnings(changes), ...leftoverUnitWarnings(deployment, read)],
     etcdEndpoints: etcdUrls(deployment, ({ name }) => etcdPorts.get(name) ?? deployment.etcdPort),
@@ -147,7 +151,7 @@ function hosts(request: Request, folder: DeploymentFolder, program: string): Pla
 }
 
 function compose(request: Request, folder: DeploymentFolder): Platform {
-  const nodes = Array.from({ length: countOf(request, folder) }, (_, at) => ({
+  const nodes = Array.from({ length: nodeCount(request, folder) }, (_, at) => ({
     name: `n${at + 1}`,
     address:
       folder.nodes.find(({ name }) => name === `n${at + 1}`)?.address ??
@@ -193,14 +197,19 @@ function compose(request: Request, folder: DeploymentFolder): Platform {
 function kubernetes(request: Request, folder: DeploymentFolder): Platform {
   const { clusterId } = request;
   const base = folder.read(KUBERNETES_FILE) ?? "";
-  const before = placeIn(base);
+  const before = parseKubernetesTarget(base);
   const namespace =
     request.namespace ?? before.namespace ?? folder.nodes[0]?.address.split(".")[2] ?? "default";
   const image = request.image ?? before.image ?? `quorate:${SOFTWARE_VERSION}`;
-  const nodes = podsOf(clusterId, namespace, countOf(request, folder));
+  const nodes = planPods(clusterId, namespace, nodeCount(request, folder));
   const deployment = { clusterId, nodes, etcdPort: containerEtcdPort(request, folder) };
   // An earlier run may have put the image in the manifest already.
-  const place = { namespace, image, folder: folder.path, hasNewImage: request.image !== undefined };
+  const target = {
+    namespace,
+    image,
+    folder: folder.path,
+    hasNewImage: request.image !== undefined,
+  };
   return {
     deployment,
     dataDirectory: CONTAINER_DATA_DIRECTORY,
@@ -208,16 +217,16 @@ function kubernetes(request: Request, folder: DeploymentFolder): Platform {
       DOCKERFILE,
       overlayFile(clusterId, base),
       {
-        ...kubernetesFile(deployment, place, configuration),
+        ...kubernetesFile(deployment, target, configuration),
         overridesFlags: (edited) => overridesFlags(edited, request),
       },
       rolloutFile(clusterId, namespace),
       guardFile(clusterId, namespace),
-      archiverManifests(clusterId, place),
+      archiverManifests(clusterId, target),
       ARCHIVER_GITIGNORE,
       ...monitoringFiles(deployment, () => HTTP_PORT, `${clusterId}-archiver.${namespace}.svc`),
     ],
-    start: (running) => podCommands(deployment, place, running),
+    start: (running) => podCommands(deployment, target, running),
     restart: () => [],
     warnings: () => [
       ...(folder.settings === null ? [] : imageWarnings(request, before.image ?? null)),
@@ -247,7 +256,7 @@ function imageWarnings({ image, update }: Request, before: string | null): strin
 
 /** Whether etcd's API is being turned on in a folder from an earlier run. */
 export function addsEtcd({ etcdPort }: Deployment, folder: DeploymentFolder): boolean {
-  return etcdPort !== null && folder.settings !== null && etcdPortIn(folder) === null;
+  return etcdPort !== null && folder.settings !== null && configuredEtcdPort(folder) === null;
 }
 
 function containerEtcdPort(request: Request, folder: DeploymentFolder): number | null {
@@ -258,7 +267,7 @@ function containerEtcdPort(request: Request, folder: DeploymentFolder): number |
   });
 }
 
-function countOf({ nodes }: Request, folder: DeploymentFolder): number {
+function nodeCount({ nodes }: Request, folder: DeploymentFolder): number {
   return nodes ?? (folder.settings === null ? NODES_DEFAULT : folder.nodes.length);
 }
 
@@ -267,7 +276,7 @@ function inFolder({ path }: DeploymentFolder, name: string): string {
 }
 
 /** The port of etcd's API in the folder's configuration, or null. */
-function etcdPortIn({ settings }: DeploymentFolder): number | null {
+function configuredEtcdPort({ settings }: DeploymentFolder): number | null {
   const listen = settings?.["etcd-listen"];
   if (typeof listen === "number") return listen;
   return typeof listen === "string" ? (parseAddress(listen)?.port ?? Number(listen)) : null;
@@ -275,7 +284,7 @@ function etcdPortIn({ settings }: DeploymentFolder): number | null {
 
 /** The port of etcd's API, or null for none. A folder that has the API keeps it. */
 function chooseEtcdPort(flags: EtcdFlags, folder: DeploymentFolder): number | null {
-  const before = etcdPortIn(folder);
+  const before = configuredEtcdPort(folder);
   if (before !== null && (flags.etcdPort ?? before) !== before) {
     throw new CommandError("localConflict", `${folder.path} has etcd's API at port ${before}`, {
       try: ["edit etcd-listen in its files, and restart the nodes one at a time"],
@@ -297,7 +306,10 @@ interface HostChanges {
   readonly added: readonly PlannedNode[];
   /** Moved nodes that may still be serving. They restart one at a time. */
   readonly rolling: readonly PlannedNode[];
-  /** Moved nodes before whose restart a wait for a healthy cluster could not succeed. */
+  /**
+   * Moved nodes that restart without waiting, because the cluster cannot be seen as healthy until
+   * they have.
+   */
   readonly atOnce: readonly PlannedNode[];
 }
 
@@ -305,12 +317,12 @@ function hostChanges(running: readonly PlannedNode[], nodes: readonly PlannedNod
   const kept = nodes.flatMap((node) =>
     running.filter(({ name }) => name === node.name).map((old) => ({ old, node })),
   );
-  // A host name may stand for the same machine as before. Another IP address hardly does.
+  // A new host name may refer to the same machine as before. A new IP address rarely does.
   const inPlace = kept.filter(({ old, node }) => {
     const [from, to] = [hostOf(old), hostOf(node)];
     return from === to || isIP(from) === 0 || isIP(to) === 0;
   });
-  // The wait knows only the new addresses.
+  // The wait for a healthy cluster connects only to the new addresses.
   const canWait = inPlace.some(({ old, node }) => portOf(old) === portOf(node));
   const moved = kept.filter(({ old, node }) => old.address !== node.address);
   const rolling = moved.filter(
@@ -336,12 +348,12 @@ function outageWarnings({ atOnce }: HostChanges): string[] {
  *
  * @throws CommandError `localConflict`.
  */
-function refuseUnitChanges(before: Deployment, after: Deployment): void {
+function rejectUnitChanges(before: Deployment, after: Deployment): void {
   if (after.nodes.some(isLoopback)) return;
   for (const old of before.nodes) {
-    const unit = unitOf(old, before);
+    const unit = unitName(old, before);
     const same = after.nodes.find(({ name }) => name === old.name);
-    if (same !== undefined && unitOf(same, after) !== unit) {
+    if (same !== undefined && unitName(same, after) !== unit) {
       throw new CommandError("localConflict", `${old.name} cannot share the host ${hostOf(same)}`, {
         why: [`it runs as ${unit}.service, which works only for a node that is alone on its host`],
         try: [
@@ -351,7 +363,7 @@ function refuseUnitChanges(before: Deployment, after: Deployment): void {
       });
     }
     const successor = after.nodes.find(
-      (node) => node !== same && hostOf(node) === hostOf(old) && unitOf(node, after) === unit,
+      (node) => node !== same && hostOf(node) === hostOf(old) && unitName(node, after) === unit,
     );
     if (successor === undefined) continue;
     const isAdded = before.nodes.every(({ name }) => name !== successor.name);

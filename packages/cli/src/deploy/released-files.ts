@@ -2,20 +2,20 @@ import { isDeepStrictEqual } from "node:util";
 
 import { formatAddress } from "@quorate/wire/net";
 
-import { checksumOf } from "./checksum-line.ts";
+import { computeChecksum } from "./checksum-line.ts";
 import type { Deployment } from "./deployment.ts";
 import { HTTP_PORT } from "./deployment.ts";
 import { hostOf } from "./host-list.ts";
 import { httpPortOf } from "./systemd.ts";
 
 /** What the files of a folder were written from. */
-interface Origin {
+interface GeneratorInputs {
   readonly deployment: Deployment;
   readonly settings: Readonly<Record<string, unknown>>;
   readonly keyOwner: string;
 }
 
-/** Of the files of 0.2.0, with `@` for each part that depends on the cluster. */
+/** Checksums of the files that 0.2.0 generated, with `@` for each part that depends on the cluster. */
 const CHECKSUMS: Readonly<Record<string, string>> = {
   "compose.yaml": "a3e2025529f25ba0",
   "image/Dockerfile": "46d4ed424df44195",
@@ -30,23 +30,27 @@ const CHECKSUMS: Readonly<Record<string, string>> = {
  * Whether `text` is what 0.2.0, which wrote no checksum line, generated for this folder. Only the
  * expected values are masked, so a changed port or owner counts as an edit.
  */
-export function isUneditedReleasedFile(path: string, text: string, origin: Origin): boolean {
+export function isUneditedReleasedFile(
+  path: string,
+  text: string,
+  inputs: GeneratorInputs,
+): boolean {
   const kind = path.endsWith(".service") ? "quorate.service" : path;
-  const masked = variableParts(path, text, origin).reduce(
+  const masked = variableParts(path, text, inputs).reduce(
     (rest, part) => rest.replaceAll(part, "@"),
     text,
   );
-  return checksumOf(masked) === CHECKSUMS[kind];
+  return computeChecksum(masked) === CHECKSUMS[kind];
 }
 
-function variableParts(path: string, text: string, origin: Origin): string[] {
-  if (path.endsWith(".service")) return unitParts(path.replace(/\.service$/u, ""), text, origin);
-  if (path === "compose.yaml") return composeParts(origin);
-  if (path === "kubernetes.yaml") return manifestParts(text, origin);
-  return path === "monitoring/prometheus.yml" ? prometheusParts(origin) : [];
+function variableParts(path: string, text: string, inputs: GeneratorInputs): string[] {
+  if (path.endsWith(".service")) return unitParts(path.replace(/\.service$/u, ""), text, inputs);
+  if (path === "compose.yaml") return composeParts(inputs);
+  if (path === "kubernetes.yaml") return manifestParts(text, inputs);
+  return path === "monitoring/prometheus.yml" ? prometheusParts(inputs) : [];
 }
 
-function unitParts(unit: string, text: string, { deployment }: Origin): string[] {
+function unitParts(unit: string, text: string, { deployment }: GeneratorInputs): string[] {
   const own = deployment.nodes.find(({ name }) => unit === `quorate-${name}`);
   // An update keeps the port of etcd's API that it finds in a unit.
   const etcd = / --etcd-listen \d+/u.exec(text)?.[0] ?? "";
@@ -61,7 +65,7 @@ function unitParts(unit: string, text: string, { deployment }: Origin): string[]
   ];
 }
 
-function composeParts({ deployment: { clusterId, nodes }, keyOwner }: Origin): string[] {
+function composeParts({ deployment: { clusterId, nodes }, keyOwner }: GeneratorInputs): string[] {
   const services = nodes.map(
     ({ name }) => `  ${name}:
     <<: *container
@@ -83,16 +87,22 @@ function composeParts({ deployment: { clusterId, nodes }, keyOwner }: Origin): s
   ];
 }
 
-function manifestParts(text: string, { deployment, settings }: Origin): string[] {
+function manifestParts(text: string, { deployment, settings }: GeneratorInputs): string[] {
   const { clusterId, nodes } = deployment;
-  const copy = /^ {4}\{\n.*?^ {4}\}\n/msu.exec(text)?.[0];
+  const configMapJson = /^ {4}\{\n.*?^ {4}\}\n/msu.exec(text)?.[0];
   const image = /^ +image: ".*"$/mu.exec(text)?.[0];
-  if (copy === undefined || image === undefined || !isPartOf(copy, settings)) return [];
-  const etcdPort = /"etcd-listen": "?(?:.*:)?(\d+)/u.exec(copy)?.[1];
+  if (
+    configMapJson === undefined ||
+    image === undefined ||
+    !isSubsetOfSettings(configMapJson, settings)
+  ) {
+    return [];
+  }
+  const etcdPort = /"etcd-listen": "?(?:.*:)?(\d+)/u.exec(configMapJson)?.[1];
   const ports = (field: string, indent: string): string =>
     `${field}: 7081 }${etcdPort === undefined ? "" : `\n${indent}- { name: etcd, ${field}: ${etcdPort} }`}`;
   return [
-    copy,
+    configMapJson,
     image,
     `namespace: "${nodes[0]?.address.split(".")[2]}"`,
     ...["name", "instance", "serviceName"].map((field) => `${field}: "${clusterId}"`),
@@ -103,16 +113,16 @@ function manifestParts(text: string, { deployment, settings }: Origin): string[]
 }
 
 /** A setting that only the ConfigMap has would be lost when that is written again. */
-function isPartOf(copy: string, settings: Origin["settings"]): boolean {
+function isSubsetOfSettings(configMapJson: string, settings: GeneratorInputs["settings"]): boolean {
   try {
-    const entries = Object.entries(JSON.parse(copy) as object);
+    const entries = Object.entries(JSON.parse(configMapJson) as object);
     return entries.every(([name, value]) => isDeepStrictEqual(value, settings[name]));
   } catch {
     return false;
   }
 }
 
-function prometheusParts({ deployment, settings }: Origin): string[] {
+function prometheusParts({ deployment, settings }: GeneratorInputs): string[] {
   const isContainer = settings["data-dir"] === "/var/lib/quorate/data";
   const targets = deployment.nodes.map((node) => {
     const port = isContainer ? HTTP_PORT : httpPortOf(node, deployment);

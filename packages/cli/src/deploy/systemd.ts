@@ -2,7 +2,7 @@ import { parseAddress } from "@quorate/wire/net";
 
 import { CommandError } from "../shell/errors.ts";
 import { quoteForShell } from "../shell/shell-word.ts";
-import { checksumIn } from "./checksum-line.ts";
+import { recordedChecksum } from "./checksum-line.ts";
 import type { Deployment, GeneratedFile, PlannedNode } from "./deployment.ts";
 import { CONFIG_FILE, CONFIG_FOLDER, DEFAULT_PORT, HTTP_PORT, KEY_FILE } from "./deployment.ts";
 import { hostOf, isLoopback, machineOf } from "./host-list.ts";
@@ -15,8 +15,11 @@ export function portOf({ address }: PlannedNode): number {
   return parseAddress(address)?.port ?? DEFAULT_PORT;
 }
 
-/** A node finds its name from its host's addresses, unless it shares the host. */
-export function unitOf(node: PlannedNode, { nodes, namedUnits }: Deployment): string {
+/**
+ * The name of a node's systemd unit. A node that is alone on its host can use the shared unit,
+ * because it finds its name from the host's addresses.
+ */
+export function unitName(node: PlannedNode, { nodes, namedUnits }: Deployment): string {
   const isAlone = nodes.every(
     (other) => other.name === node.name || machineOf(other) !== machineOf(node),
   );
@@ -28,40 +31,43 @@ export function unitOf(node: PlannedNode, { nodes, namedUnits }: Deployment): st
  * again, because the next run could not tell the old file from a new one. The file of a node that is
  * alone on its host does not count if 0.2.0 wrote it: that release went on with the shared unit.
  */
-export function namedUnitsIn(
+export function findNamedUnits(
   earlier: Deployment,
   nodes: readonly PlannedNode[],
   read: (path: string) => string | null,
 ): Set<string> {
   const hasUnit = ({ name }: PlannedNode): boolean =>
-    checksumIn(read(`quorate-${name}.service`) ?? "") !== null ||
+    recordedChecksum(read(`quorate-${name}.service`) ?? "") !== null ||
     read(`quorate-${name}.service.new`) !== null;
   const named = [
-    ...earlier.nodes.filter((node) => unitOf(node, earlier) !== SHARED_UNIT),
+    ...earlier.nodes.filter((node) => unitName(node, earlier) !== SHARED_UNIT),
     ...[...earlier.nodes, ...nodes].filter(hasUnit),
   ];
   return new Set(named.map(({ name }) => name));
 }
 
-/** The folder does not show whether a host still runs a unit that 0.2.0 has left in it. */
+/**
+ * Warns about unit files that 0.2.0 left in the folder, because the folder does not show whether a
+ * host still runs them.
+ */
 export function leftoverUnitWarnings(
   deployment: Deployment,
   read: (path: string) => string | null,
 ): string[] {
   return deployment.nodes.flatMap((node) => {
     const file = `quorate-${node.name}.service`;
-    return unitOf(node, deployment) === SHARED_UNIT && read(file) !== null
+    return unitName(node, deployment) === SHARED_UNIT && read(file) !== null
       ? `the steps assume that ${node.name} runs as quorate.service: if so, delete ${file}; if it still runs that unit, create an empty ${file}.new, and update again`
       : [];
   });
 }
 
 /**
- * The port of a node's metrics and probes. One with its own unit keeps the usual distance from its own
- * port, so that it stays the same when other nodes come and go.
+ * The port of a node's metrics and probes. For a node with its own unit, it is at the default
+ * offset from the node's port, so that it stays the same when other nodes are added or removed.
  */
 export function httpPortOf(node: PlannedNode, deployment: Deployment): number {
-  const isShared = (one: PlannedNode): boolean => unitOf(one, deployment) === SHARED_UNIT;
+  const isShared = (one: PlannedNode): boolean => unitName(one, deployment) === SHARED_UNIT;
   // One port must suit all the hosts that have the shared unit.
   const neighbours = deployment.nodes.filter((other) =>
     isShared(node) ? isShared(other) : machineOf(other) === machineOf(node),
@@ -93,8 +99,10 @@ export function ownEtcdPorts(
   const { nodes, etcdPort } = deployment;
   const ports = new Map<string, number>();
   if (etcdPort === null) return ports;
-  for (const node of nodes.filter((one) => unitOf(one, deployment) !== SHARED_UNIT)) {
-    const written = /--etcd-listen (\d+)/u.exec(read(`${unitOf(node, deployment)}.service`) ?? "");
+  for (const node of nodes.filter((one) => unitName(one, deployment) !== SHARED_UNIT)) {
+    const written = /--etcd-listen (\d+)/u.exec(
+      read(`${unitName(node, deployment)}.service`) ?? "",
+    );
     if (written !== null) ports.set(node.name, Number(written[1]));
   }
   for (const node of nodes.filter(({ name }) => !ports.has(name))) {
@@ -103,7 +111,7 @@ export function ownEtcdPorts(
       .flatMap((other) => [portOf(other), httpPortOf(other, deployment), ports.get(other.name)]);
     let port = etcdPort;
     while (taken.includes(port)) port += 1;
-    const isShared = unitOf(node, deployment) === SHARED_UNIT;
+    const isShared = unitName(node, deployment) === SHARED_UNIT;
     if (isShared ? port !== etcdPort : port > PORT_MAX) {
       throw new CommandError("usage", `${node.name} cannot serve etcd's API at port ${etcdPort}`, {
         try: ["--etcd-port OTHER"],
@@ -124,7 +132,7 @@ export function unitFiles(
   etcdPorts: OwnEtcdPorts,
   addsEtcd: boolean,
 ): GeneratedFile[] {
-  const units = new Map(deployment.nodes.map((node) => [unitOf(node, deployment), node]));
+  const units = new Map(deployment.nodes.map((node) => [unitName(node, deployment), node]));
   return [...units].map(([unit, node]) => {
     const flags = ` --name ${node.name} --data-dir /var/lib/${unit}${etcdFlag(node, etcdPorts)}`;
     return {
@@ -149,7 +157,7 @@ function stopByHand({ name }: PlannedNode): string {
 /** Stops a removed node of `deployment` for good. Its host may be gone. */
 export function disableCommand(node: PlannedNode, deployment: Deployment): string {
   if (isLoopback(node)) return stopByHand(node);
-  const disable = `systemctl disable --now ${unitOf(node, deployment)}.service`;
+  const disable = `systemctl disable --now ${unitName(node, deployment)}.service`;
   return `ssh -o ConnectTimeout=10 root@${hostOf(node)} ${disable} || echo 'warning: if ${node.name} still runs, or its host returns, run there: ${disable}'`;
 }
 
@@ -166,8 +174,8 @@ export function hostCommands(
       `env QUORATE_HOLD_UPGRADES=true quorated --config ${inFolder(CONFIG_FILE)} --name ${node.name} --data-dir ${quoteForShell(`${folder}-data/${node.name}`)} --http-listen ${httpPortOf(node, deployment)}${etcdFlag(node, etcdPorts)} &`,
     ]);
   }
-  return [...Map.groupBy(nodes, hostOf)].flatMap(([host, together]) => {
-    const units = together.map((node) => `${unitOf(node, deployment)}.service`);
+  return [...Map.groupBy(nodes, hostOf)].flatMap(([host, colocated]) => {
+    const units = colocated.map((node) => `${unitName(node, deployment)}.service`);
     const files = [KEY_FILE, CONFIG_FILE, ...units].map(inFolder);
     const target = `root@${host.includes(":") ? `[${host}]` : host}:${CONFIG_FOLDER}/`;
     const named = verb === "restart" ? units : units.map((unit) => `${CONFIG_FOLDER}/${unit}`);

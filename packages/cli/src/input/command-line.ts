@@ -1,7 +1,7 @@
 import { parseWholeNumber } from "@quorate/wire/text";
 import type { Command } from "commander";
 
-import type { CommandContext, Surroundings } from "./context.ts";
+import type { CommandContext, ProcessContext } from "./context.ts";
 import { parseDuration } from "../shell/durations.ts";
 import { CommandError } from "../shell/errors.ts";
 
@@ -10,9 +10,11 @@ export interface CommandLine {
   readonly program: Command;
   /** The raw arguments, including any `--`. */
   readonly args: readonly string[];
-  readonly surroundings: Surroundings;
+  readonly processContext: ProcessContext;
   /** Runs a command's body with its context. The body returns the exit code, or nothing for 0. */
-  readonly act: (body: (context: CommandContext) => Promise<number | void> | void) => Promise<void>;
+  readonly runAction: (
+    body: (context: CommandContext) => Promise<number | void> | void,
+  ) => Promise<void>;
 }
 
 /** Parses a duration for commander, in ms. */

@@ -12,9 +12,9 @@ import { CommandError } from "../shell/errors.ts";
 export async function confirm(
   context: CommandContext,
   question: string,
-  isAnswered: boolean,
+  isConfirmed: boolean,
 ): Promise<void> {
-  if (isAnswered) return;
+  if (isConfirmed) return;
   if (context.stdin.isTTY !== true) {
     throw new CommandError("usage", `${question} Add -y to confirm`, {
       why: ["stdin is not a terminal, so the command cannot prompt"],

@@ -7,7 +7,7 @@ export interface FileOption {
   /** The flag or the variable, for messages. */
   readonly source: string;
   /** Flags take precedence over all variables. */
-  readonly isFlagged: boolean;
+  readonly isFromFlag: boolean;
 }
 
 /** The validated flags that every command accepts. */
@@ -17,7 +17,7 @@ export interface GlobalOptions {
   /** From `--name` or QUORATE_CLUSTER; null: not given. */
   readonly clusterName: string | null;
   /** Whether the name came from `--name`, which takes precedence over QUORATE_ENDPOINTS. */
-  readonly clusterNameFlagged: boolean;
+  readonly isClusterNameFromFlag: boolean;
   /** From `--credentials` or QUORATE_CREDENTIALS; null: not given. */
   readonly credentials: FileOption | null;
   /** From `--config` or QUORATE_CONFIG; null: not given. */
@@ -26,7 +26,10 @@ export interface GlobalOptions {
   readonly user: string | null;
   /** From `--timeout` or QUORATE_TIMEOUT; null: not given. */
   readonly givenTimeoutMs: number | null;
-  /** That, or the default, which grows once the cluster is known to be slow. Read it late. */
+  /**
+   * `givenTimeoutMs`, or the default. The default grows once the cluster is known to be slow, so
+   * read this just before use.
+   */
   readonly timeoutMs: number;
   readonly output: OutputFormat;
   readonly hex: boolean;
@@ -44,7 +47,7 @@ export interface Interrupts {
 }
 
 /** The process's streams, environment and signals, which tests replace. */
-export interface Surroundings {
+export interface ProcessContext {
   readonly stdin: NodeJS.ReadableStream & { readonly isTTY?: boolean };
   readonly stdout: TextSink;
   readonly stderr: TextSink;
@@ -57,7 +60,7 @@ export interface Surroundings {
 }
 
 /** Everything that a running command needs. */
-export interface CommandContext extends Surroundings {
+export interface CommandContext extends ProcessContext {
   readonly options: GlobalOptions;
   readonly printer: Printer;
   readonly stateRoot: string;

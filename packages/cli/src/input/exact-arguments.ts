@@ -17,36 +17,38 @@ const PACKAGE_RUNNERS = ["npm_command", "npm_execpath", "npm_lifecycle_event"];
  */
 export function exactArguments(args: readonly string[], environment: Environment): string[] {
   if (!args.some((argument) => argument.includes(REPLACEMENT))) return [...args];
-  const own = commandLineOf("self", args);
+  const own = readCommandLine("self", args);
   // If an older Node re-launched this program, the parent process has the original arguments.
-  const known = own?.some(isReplaced) === true ? (commandLineOf(process.ppid, args) ?? own) : own;
+  const original =
+    own?.some(hasReplacement) === true ? (readCommandLine(process.ppid, args) ?? own) : own;
   // npm overwrites its own command line, and passes on only decoded text.
-  const isFirsthand = known !== null && !PACKAGE_RUNNERS.some((name) => name in environment);
+  const hasOriginalBytes =
+    original !== null && !PACKAGE_RUNNERS.some((name) => name in environment);
   return args.map((argument, at) => {
-    const exact = known?.[at] ?? argument;
-    return isFirsthand ? exact : exact.replaceAll(REPLACEMENT, LOST_CHARACTER);
+    const exact = original?.[at] ?? argument;
+    return hasOriginalBytes ? exact : exact.replaceAll(REPLACEMENT, LOST_CHARACTER);
   });
 }
 
-function isReplaced(argument: string): boolean {
+function hasReplacement(argument: string): boolean {
   return argument.includes(REPLACEMENT);
 }
 
 /** The trailing arguments of a process. Null if they are unreadable or do not decode to `args`. */
-function commandLineOf(process: number | "self", args: readonly string[]): string[] | null {
+function readCommandLine(process: number | "self", args: readonly string[]): string[] | null {
   let line: Buffer;
   try {
     line = readFileSync(`/proc/${process}/cmdline`);
   } catch {
     return null;
   }
-  const last = wordsOf(line).slice(-args.length);
+  const last = splitAtNul(line).slice(-args.length);
   const isSame = last.every((word, at) => word.toString("utf8") === args[at]);
   return isSame && last.length === args.length ? last.map(textOfBytes) : null;
 }
 
 /** Splits a command line into its NUL-terminated words. */
-function wordsOf(line: Buffer): Buffer[] {
+function splitAtNul(line: Buffer): Buffer[] {
   const words: Buffer[] = [];
   for (let from = 0; from < line.length;) {
     const end = line.indexOf(0, from);

@@ -25,18 +25,18 @@ const PART =
 const PRINTABLE = /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]$/u;
 
 /** Decodes the text between the quotes of `"t\xfcr"`. Returns null if an escape is invalid. */
-export function bytesOfGoString(inner: string): Uint8Array | null {
+export function decodeGoString(inner: string): Uint8Array | null {
   const parts: Uint8Array[] = [];
   PART.lastIndex = 0;
   for (let end = 0; end < inner.length; end = PART.lastIndex) {
-    const part = bytesOfPart(PART.exec(inner)?.groups ?? {});
+    const part = decodePart(PART.exec(inner)?.groups ?? {});
     if (part === null) return null;
     parts.push(part);
   }
   return Buffer.concat(parts);
 }
 
-function bytesOfPart(part: Readonly<Record<string, string | undefined>>): Uint8Array | null {
+function decodePart(part: Readonly<Record<string, string | undefined>>): Uint8Array | null {
   const { name, hex, octal, short, long, plain } = part;
   if (plain !== undefined) return Buffer.from(plain);
   if (name !== undefined) return Buffer.of(ESCAPES[name] ?? 0);
@@ -48,12 +48,12 @@ function bytesOfPart(part: Readonly<Record<string, string | undefined>>): Uint8A
 }
 
 /** Quotes bytes as Go's `%q` does. */
-export function goString(bytes: Uint8Array): string {
+export function quoteGoString(bytes: Uint8Array): string {
   let quoted = "";
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   for (let at = 0; at < buffer.length;) {
     const character = characterAt(buffer, at);
-    quoted += character === null ? `\\x${hexOf(buffer[at] ?? 0, 2)}` : quotedCharacter(character);
+    quoted += character === null ? `\\x${toHex(buffer[at] ?? 0, 2)}` : quotedCharacter(character);
     at += character === null ? 1 : Buffer.byteLength(character);
   }
   return `"${quoted}"`;
@@ -73,10 +73,10 @@ function quotedCharacter(character: string): string {
   const name = NAMES.get(code);
   if (name !== undefined) return `\\${name}`;
   if (PRINTABLE.test(character)) return character;
-  if (code < 0x80) return `\\x${hexOf(code, 2)}`;
-  return code <= 0xff_ff ? `\\u${hexOf(code, 4)}` : `\\U${hexOf(code, 8)}`;
+  if (code < 0x80) return `\\x${toHex(code, 2)}`;
+  return code <= 0xff_ff ? `\\u${toHex(code, 4)}` : `\\U${toHex(code, 8)}`;
 }
 
-function hexOf(code: number, digits: number): string {
+function toHex(code: number, digits: number): string {
   return code.toString(16).padStart(digits, "0");
 }

@@ -6,7 +6,7 @@ import { bytesOfText, expandHome } from "@quorate/wire/text";
 
 import type { CommandContext } from "./context.ts";
 import { CommandError } from "../shell/errors.ts";
-import { fileFailure, isAbsence } from "../shell/file-failure.ts";
+import { fileFailure, isPathMissing } from "../shell/file-failure.ts";
 
 /** The chunks of a file, as they are read. */
 export type Input = AsyncIterable<Uint8Array | string>;
@@ -21,20 +21,20 @@ export async function openInput(
     return stdin;
   }
   try {
-    const handle = await open(pathOf(file));
+    const handle = await open(toFsPath(file));
     if ((await handle.stat()).isDirectory()) {
       await handle.close();
       throw new CommandError("usage", `${file} is a folder, not a file`);
     }
     return handle.createReadStream();
   } catch (error) {
-    if (isAbsence(error)) throw new CommandError("notFound", `there is no file ${file}`);
+    if (isPathMissing(error)) throw new CommandError("notFound", `there is no file ${file}`);
     throw fileFailure(file, "read", error);
   }
 }
 
 /** The path to pass to `fs`: a buffer if the name is not valid UTF-8. */
-export function pathOf(file: string): string | Buffer {
+export function toFsPath(file: string): string | Buffer {
   const path = withHome(file);
   const bytes = path.isWellFormed() ? null : bytesOfText(path);
   return bytes === null ? path : Buffer.from(bytes);

@@ -1,6 +1,6 @@
 import { Writable } from "node:stream";
 
-import type { CommandContext, Surroundings } from "./context.ts";
+import type { CommandContext, ProcessContext } from "./context.ts";
 import { CommandError } from "../shell/errors.ts";
 
 /**
@@ -8,11 +8,14 @@ import { CommandError } from "../shell/errors.ts";
  *
  * @throws CommandError `interrupted` for Ctrl-C or Ctrl-D.
  */
-export async function askSecret({ stdin, stderr }: Surroundings, prompt: string): Promise<string> {
+export async function askSecret(
+  { stdin, stderr }: ProcessContext,
+  prompt: string,
+): Promise<string> {
   const { createInterface } = process.getBuiltinModule("node:readline");
   const output = new Writable({ write: (_echo, _encoding, done) => done() });
   const reader = createInterface({ input: stdin, output, terminal: true, historySize: 0 });
-  // Only now that the terminal has stopped echoing.
+  // Print the prompt only now that the terminal has stopped echoing.
   stderr.write(prompt);
   try {
     return await new Promise((resolve, reject) => {
@@ -28,29 +31,29 @@ export async function askSecret({ stdin, stderr }: Surroundings, prompt: string)
 /** Where a user's name and password are given. */
 type PasswordNames = Readonly<Record<"flag" | "variable", string>>;
 
-const OWN_NAMES: PasswordNames = { flag: "--user", variable: "QUORATE_PASSWORD" };
+const DEFAULT_NAMES: PasswordNames = { flag: "--user", variable: "QUORATE_PASSWORD" };
 
 /**
  * The password for `--user`: after a colon as in etcdctl, from QUORATE_PASSWORD, or from a prompt.
  * It is wrapped in a function so that printing a context cannot show it.
  */
-export async function passwordOf(
+export async function resolvePassword(
   userFlag: string | undefined,
-  surroundings: Surroundings,
-  { flag, variable }: PasswordNames = OWN_NAMES,
+  processContext: ProcessContext,
+  { flag, variable }: PasswordNames = DEFAULT_NAMES,
 ): Promise<CommandContext["password"]> {
   if (userFlag === undefined) return null;
   const [user = "", ...rest] = userFlag.split(":");
   // A variable that was filled from a file often ends with its line break.
-  const inEnvironment = surroundings.environment[variable]?.replace(/\r?\n?$/u, "");
+  const inEnvironment = processContext.environment[variable]?.replace(/\r?\n?$/u, "");
   let password = rest.length > 0 ? rest.join(":") : (inEnvironment ?? "");
-  if (password === "" && surroundings.stdin.isTTY === true) {
-    password = await askSecret(surroundings, `Password of ${user}: `);
+  if (password === "" && processContext.stdin.isTTY === true) {
+    password = await askSecret(processContext, `Password of ${user}: `);
   }
   if (password !== "") return () => password;
   throw new CommandError("usage", `${flag} ${user} needs a password`, {
     why:
-      surroundings.stdin.isTTY === true
+      processContext.stdin.isTTY === true
         ? []
         : ["stdin is not a terminal, so the command cannot prompt"],
     try: [`set ${variable}`],

@@ -31,11 +31,13 @@ const TIME = new RegExp(`^(?:${DAY}(?:t| at | |$))?(?:${CLOCK} ?(?<half>[ap]m)? 
  * @throws CommandError `usage` if the text names no instant, two instants, or one in the future.
  */
 export function parseTime(text: string, nowMs: number = Date.now()): Date {
-  refuseMonths(text);
+  rejectMonthUnit(text);
   const plain = plainSpelling(text).toLowerCase().replaceAll(/\s+/gu, " ").trim();
-  const ageMs = plain.endsWith("ago") ? ageOf(plain.slice(0, -3)) : null;
-  const instants = ageMs === null ? instantsOf(plain, nowMs) : [nowMs - ageMs];
-  if (instants === null || instants.some((instantMs) => instantMs < 0)) throw notATime(text, plain);
+  const ageMs = plain.endsWith("ago") ? parseAge(plain.slice(0, -3)) : null;
+  const instants = ageMs === null ? parseInstants(plain, nowMs) : [nowMs - ageMs];
+  if (instants === null || instants.some((instantMs) => instantMs < 0)) {
+    throw invalidTimeError(text, plain);
+  }
   const [timeMs, secondMs] = instants;
   if (timeMs === undefined) {
     throw new CommandError("usage", `"${text}" does not exist in this machine's time zone`, {
@@ -66,7 +68,7 @@ export function formatTime(time: Date): string {
 }
 
 /** Other programs read `6M` as six months. Call before the text is put in lower case. */
-export function refuseMonths(text: string): void {
+export function rejectMonthUnit(text: string): void {
   if (!/\d\s*M(?![A-Za-z])/u.test(plainSpelling(text))) return;
   throw new CommandError("usage", `the M in "${text}" could mean minutes or months`, {
     try: ["write minutes as 30m, and months in days, such as 180d"],
@@ -74,7 +76,7 @@ export function refuseMonths(text: string): void {
 }
 
 /** The length of `1h 30m` or `2 days` in ms, or null. A day has 24 hours. */
-export function ageOf(text: string): number | null {
+export function parseAge(text: string): number | null {
   let ageMs = 0;
   const rest = text.replaceAll(AGE_PART, (_, count: string, unit: string) => {
     const unitMs = UNITS.find(([name]) => name.test(unit))?.[1] ?? Number.NaN;
@@ -85,7 +87,7 @@ export function ageOf(text: string): number | null {
 }
 
 /** The instants at which a clock shows this text, oldest first. Null if it is not a time. */
-function instantsOf(text: string, nowMs: number): number[] | null {
+function parseInstants(text: string, nowMs: number): number[] | null {
   const fields = text === "" ? undefined : TIME.exec(text)?.groups;
   if (fields === undefined) return null;
   const { day = "today", zone } = fields;
@@ -94,19 +96,22 @@ function instantsOf(text: string, nowMs: number): number[] | null {
   const date = /^\d/u.test(day)
     ? day
     : new Date(todayMs - (day === "today" ? 0 : DAY_MS)).toISOString().slice(0, 10);
-  const written = `${date}T${clockOf(fields)}Z`;
-  const shownMs = Date.parse(written);
+  const isoText = `${date}T${formatClock(fields)}Z`;
+  const wallClockMs = Date.parse(isoText);
   // `Date` would turn February 30 into a day in March.
-  if (Number.isNaN(shownMs) || new Date(shownMs).toISOString() !== written) return null;
-  if (zoneMs !== null) return [shownMs - zoneMs];
-  const offsets = new Set([localOffsetMs(shownMs - DAY_MS), localOffsetMs(shownMs + DAY_MS)]);
+  if (Number.isNaN(wallClockMs) || new Date(wallClockMs).toISOString() !== isoText) return null;
+  if (zoneMs !== null) return [wallClockMs - zoneMs];
+  const offsets = new Set([
+    localOffsetMs(wallClockMs - DAY_MS),
+    localOffsetMs(wallClockMs + DAY_MS),
+  ]);
   return [...offsets]
-    .map((offsetMs) => shownMs - offsetMs)
-    .filter((instantMs) => instantMs + localOffsetMs(instantMs) === shownMs);
+    .map((offsetMs) => wallClockMs - offsetMs)
+    .filter((instantMs) => instantMs + localOffsetMs(instantMs) === wallClockMs);
 }
 
 /** `HH:MM:SS.mmm`, which may be out of range. */
-function clockOf(fields: Readonly<Record<string, string | undefined>>): string {
+function formatClock(fields: Readonly<Record<string, string | undefined>>): string {
   const { hour = "0", minute = "00", second = "00", fraction = "", half } = fields;
   let hours = Number(hour);
   if (half !== undefined) {
@@ -125,12 +130,12 @@ function localOffsetMs(instantMs: number): number {
   return -new Date(instantMs).getTimezoneOffset() * MINUTE_MS;
 }
 
-function notATime(text: string, plain: string): CommandError {
+function invalidTimeError(text: string, plain: string): CommandError {
   const message = `"${text}" is not a time`;
   if (/^\d+$/u.test(plain)) {
     return new CommandError("usage", message, { try: [`--to-rev ${plain}   (a revision)`] });
   }
-  if (ageOf(plain) !== null) {
+  if (parseAge(plain) !== null) {
     return new CommandError("usage", message, { try: [`"${plain} ago"   (with the quotes)`] });
   }
   return new CommandError("usage", message, {

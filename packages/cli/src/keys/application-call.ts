@@ -8,7 +8,10 @@ import { RecordText } from "./record-text.ts";
 
 export const ARGUMENT_HELP = "for a typed application: the argument, as JSON";
 
-/** A typed application accepts a name and JSON as text, so the shell need not know which kind it calls. */
+/**
+ * Joins a name and its JSON argument. A typed application accepts this text form, so the CLI need
+ * not know whether the application is typed.
+ */
 export function joinCall(name: string, json: string | undefined): string {
   if (json === undefined) return name;
   try {
@@ -61,7 +64,7 @@ function replaceForJson(this: Record<string, unknown>, key: string, value: unkno
   if (original instanceof Uint8Array) return jsonBytes(original);
   if (value instanceof Map) return Object.fromEntries(value);
   if (value instanceof Set) return [...value];
-  const isBeyondJson =
+  const hasNoJsonForm =
     typeof value === "bigint" || (typeof value === "number" && !Number.isFinite(value));
-  return isBeyondJson ? String(value) : value;
+  return hasNoJsonForm ? String(value) : value;
 }

@@ -1,7 +1,10 @@
 import type { Keys, QuorateClient } from "@quorate/client/lib";
 
-/** Half of what a cluster with an older member deletes at once. */
-const PART_KEYS = 10_000;
+/**
+ * Half of the most keys that one request may delete while the cluster has a member of an older
+ * version.
+ */
+const BATCH_KEYS = 10_000;
 
 type Deletion = Awaited<ReturnType<QuorateClient["deleteRange"]>>;
 
@@ -17,11 +20,11 @@ export async function deleteInParts(
   let firstRevision: number | null = null;
   for (;;) {
     // Read again for each batch: the deletes may cause an older revision to be compacted.
-    const part = await firstKeys(client, keys);
-    const change = await client.deleteRange(part ?? keys);
+    const batch = await firstKeys(client, keys);
+    const change = await client.deleteRange(batch ?? keys);
     deleted += change.deleted;
     firstRevision ??= change.revision;
-    if (part === null) return { ...change, deleted, firstRevision };
+    if (batch === null) return { ...change, deleted, firstRevision };
   }
 }
 
@@ -29,10 +32,10 @@ export async function deleteInParts(
 async function firstKeys(client: QuorateClient, keys: Keys): Promise<Keys | null> {
   let from: Uint8Array | null = null;
   let count = 0;
-  for await (const { key } of client.range(keys, { keysOnly: true, limit: PART_KEYS + 1 })) {
+  for await (const { key } of client.range(keys, { keysOnly: true, limit: BATCH_KEYS + 1 })) {
     from ??= key;
     count += 1;
-    if (count > PART_KEYS) return { from, to: key };
+    if (count > BATCH_KEYS) return { from, to: key };
   }
   return null;
 }

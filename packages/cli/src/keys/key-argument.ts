@@ -24,7 +24,7 @@ export function addKeyBase64(command: Command): Command {
 }
 
 /** Decodes a key argument, which may be empty. @throws CommandError `usage`. */
-export function bytesOfKey(text: string, { keyBase64 }: KeyFlags): Uint8Array {
+export function parseKeyOrEmpty(text: string, { keyBase64 }: KeyFlags): Uint8Array {
   return keyBase64 ? decodeBase64(text) : exactBytes(text, "key");
 }
 
@@ -33,8 +33,8 @@ export function startsWith(key: Uint8Array, prefix: Uint8Array): boolean {
 }
 
 /** Decodes a key argument, which must not be empty. @throws CommandError `usage`. */
-export function keyOf(text: string, flags: KeyFlags): Uint8Array {
-  const key = bytesOfKey(text, flags);
+export function parseKey(text: string, flags: KeyFlags): Uint8Array {
+  const key = parseKeyOrEmpty(text, flags);
   if (key.byteLength > 0) return key;
   throw new CommandError("usage", "the key must not be empty", {
     try: ["quorate put hello world", 'quorate get "" --prefix   (every key)'],
@@ -83,7 +83,7 @@ export function describeKey(key: Uint8Array): string {
 }
 
 /** Formats a key as arguments for a suggested command, with any flag that it needs. */
-export function keyWords(key: Uint8Array): string {
+export function formatKeyArguments(key: Uint8Array): string {
   const text = textOfBytes(key);
   // An argument cannot contain NUL, and hints must not treat a stored key as a command.
   if (key.includes(0) || text.includes("quorate ")) {

@@ -5,7 +5,7 @@ import { Option } from "commander";
 
 import { parseDuration } from "../shell/durations.ts";
 import { CommandError } from "../shell/errors.ts";
-import { paced } from "../connection/connection-settings.ts";
+import { scaleIfSlow } from "../connection/connection-settings.ts";
 
 const LEASE_ID = /^(?:0x)?0*(?<id>[1-9a-f][\da-f]{0,15})$/u;
 
@@ -31,7 +31,7 @@ export function holderTtlOption(): Option {
 
 /** The value of {@link holderTtlOption}. Its default outlasts a failover. */
 export function holderTtlMs(given: number | null): number {
-  return given ?? paced(10_000);
+  return given ?? scaleIfSlow(10_000);
 }
 
 /** Seconds as etcdctl prints them. */

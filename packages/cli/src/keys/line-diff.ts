@@ -18,9 +18,9 @@ export function lineDiff(before: readonly string[], after: readonly string[]): D
   let tail = 0;
   while (head + tail < shorter && before.at(-1 - tail) === after.at(-1 - tail)) tail += 1;
   const lines = [
-    ...signed(" ", before.slice(0, head)),
+    ...withSign(" ", before.slice(0, head)),
     ...edits(before.slice(head, before.length - tail), after.slice(head, after.length - tail)),
-    ...signed(" ", before.slice(before.length - tail)),
+    ...withSign(" ", before.slice(before.length - tail)),
   ];
   const isShown = (at: number): boolean =>
     lines.slice(Math.max(0, at - CONTEXT), at + CONTEXT + 1).some(({ sign }) => sign !== " ");
@@ -30,14 +30,14 @@ export function lineDiff(before: readonly string[], after: readonly string[]): D
   });
 }
 
-function signed(sign: DiffLine["sign"], lines: readonly string[]): DiffLine[] {
+function withSign(sign: DiffLine["sign"], lines: readonly string[]): DiffLine[] {
   return lines.map((text) => ({ sign, text }));
 }
 
 /** Keeps a longest common subsequence. */
 function edits(before: readonly string[], after: readonly string[]): DiffLine[] {
   if (before.length * after.length > COMPARISONS_MAX) {
-    return [...signed("-", before), ...signed("+", after)];
+    return [...withSign("-", before), ...withSign("+", after)];
   }
   const width = after.length + 1;
   const lengths = new Uint16Array((before.length + 1) * width);
@@ -59,5 +59,5 @@ function edits(before: readonly string[], after: readonly string[]): DiffLine[] 
     if (sign !== "+") from += 1;
     if (sign !== "-") to += 1;
   }
-  return [...lines, ...signed("-", before.slice(from)), ...signed("+", after.slice(to))];
+  return [...lines, ...withSign("-", before.slice(from)), ...withSign("+", after.slice(to))];
 }

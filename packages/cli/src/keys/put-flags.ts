@@ -21,7 +21,7 @@ export function addPutFlags(command: Command): Command {
 }
 
 /** @throws CommandError `usage`. */
-export function putChoicesOf(flags: PutChoiceFlags): PutChoices {
+export function parsePutFlags(flags: PutChoiceFlags): PutChoices {
   const { lease = null, prevKv, ignoreValue, ignoreLease } = flags;
   if (lease === null || !ignoreLease) return { lease, prevKv, ignoreValue, ignoreLease };
   throw new CommandError("usage", "--lease and --ignore-lease cannot be combined");

@@ -2,7 +2,7 @@ import type { Keys } from "@quorate/client/lib";
 import type { Command } from "commander";
 
 import { CommandError } from "../shell/errors.ts";
-import { addKeyArgument, bytesOfKey, type KeyFlags, keyOf } from "./key-argument.ts";
+import { addKeyArgument, parseKeyOrEmpty, type KeyFlags, parseKey } from "./key-argument.ts";
 
 export interface RangeFlags extends KeyFlags {
   readonly prefix: boolean;
@@ -10,7 +10,7 @@ export interface RangeFlags extends KeyFlags {
 }
 
 /** The keys that a command selects: a single key or a range. */
-export type NamedKeys =
+export type KeySelection =
   | { readonly kind: "key"; readonly keys: Uint8Array }
   | { readonly kind: "range"; readonly keys: Keys };
 
@@ -23,7 +23,11 @@ export function addRangeArguments(command: Command): Command {
 }
 
 /** @throws CommandError `usage`. */
-export function keysOf(keyText: string, endText: string | undefined, flags: RangeFlags): NamedKeys {
+export function parseKeySelection(
+  keyText: string,
+  endText: string | undefined,
+  flags: RangeFlags,
+): KeySelection {
   const { prefix, fromKey } = flags;
   const given = [
     ...(prefix ? ["--prefix"] : []),
@@ -36,9 +40,9 @@ export function keysOf(keyText: string, endText: string | undefined, flags: Rang
     });
   }
   // As in etcdctl, an empty key with --prefix or --from-key selects the whole store.
-  if (prefix) return { kind: "range", keys: { prefix: bytesOfKey(keyText, flags) } };
-  if (fromKey) return { kind: "range", keys: { from: bytesOfKey(keyText, flags) } };
-  if (endText === undefined) return { kind: "key", keys: keyOf(keyText, flags) };
-  const from = bytesOfKey(keyText, flags);
-  return { kind: "range", keys: { from, to: keyOf(endText, flags) } };
+  if (prefix) return { kind: "range", keys: { prefix: parseKeyOrEmpty(keyText, flags) } };
+  if (fromKey) return { kind: "range", keys: { from: parseKeyOrEmpty(keyText, flags) } };
+  if (endText === undefined) return { kind: "key", keys: parseKey(keyText, flags) };
+  const from = parseKeyOrEmpty(keyText, flags);
+  return { kind: "range", keys: { from, to: parseKey(endText, flags) } };
 }

@@ -18,7 +18,7 @@ export function recordFields(
 }
 
 /** A key's previous record, or null if it did not exist. */
-export function formerFields(record: StoredRecord | null): JsonValue {
+export function previousRecordFields(record: StoredRecord | null): JsonValue {
   return record === null ? null : recordFields(record);
 }
 
@@ -28,5 +28,5 @@ export function eventFields(
   isWithPrevKv: boolean,
 ): Readonly<Record<string, JsonValue>> {
   const changed = type === "put" ? recordFields(kv) : { key: jsonBytes(kv.key) };
-  return { type, kv: changed, ...(isWithPrevKv ? { prevKv: formerFields(prevKv) } : {}) };
+  return { type, kv: changed, ...(isWithPrevKv ? { prevKv: previousRecordFields(prevKv) } : {}) };
 }

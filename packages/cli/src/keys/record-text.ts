@@ -31,11 +31,11 @@ export class RecordText {
   }
 
   async key(key: Uint8Array): Promise<void> {
-    await this.#add(this.#shown(key, visibleText));
+    await this.#add(this.#format(key, visibleText));
   }
 
   async value(value: Uint8Array): Promise<void> {
-    await this.#add(this.#shown(value, visibleLines));
+    await this.#add(this.#format(value, visibleLines));
   }
 
   async record({ key, value }: StoredRecord): Promise<void> {
@@ -52,12 +52,12 @@ export class RecordText {
     const chunks = this.#chunks;
     this.#chunks = [];
     this.#bytes = 0;
-    if (chunks.length > 0) await this.#printer.flow(Buffer.concat(chunks));
+    if (chunks.length > 0) await this.#printer.writeAndDrain(Buffer.concat(chunks));
   }
 
-  #shown(bytes: Uint8Array, visible: (text: string) => string): Uint8Array {
+  #format(bytes: Uint8Array, escape: (text: string) => string): Uint8Array {
     if (this.#printer.isHex) return Buffer.from(hexText(bytes));
-    return this.#printer.isTerminal ? Buffer.from(visible(textOfBytes(bytes))) : bytes;
+    return this.#printer.isTerminal ? Buffer.from(escape(textOfBytes(bytes))) : bytes;
   }
 
   async #add(bytes: Uint8Array): Promise<void> {

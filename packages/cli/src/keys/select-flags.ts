@@ -28,14 +28,14 @@ export function addSelectFlags(command: Command): Command {
   return command
     .option("--limit <n>", "maximum number of keys; 0 for no limit", count("--limit"))
     .option("--rev <n>", "read the store as of this revision", count("--rev"))
-    .addOption(wordOption("--order <order>", "sort order", ["ascend", "descend"]))
-    .addOption(wordOption("--sort-by <what>", "field to sort by", Object.keys(SORT_TARGETS)))
+    .addOption(choiceOption("--order <order>", "sort order", ["ascend", "descend"]))
+    .addOption(choiceOption("--sort-by <what>", "field to sort by", Object.keys(SORT_TARGETS)))
     .option("--keys-only", "print keys without their values", false)
     .option("--count-only", "print only the number of keys", false);
 }
 
 /** An option with case-insensitive choices, since etcdctl's are in upper case. */
-function wordOption(flags: string, description: string, words: readonly string[]): Option {
+function choiceOption(flags: string, description: string, words: readonly string[]): Option {
   return new Option(flags, description).choices(words).argParser((text) => {
     const word = words.find((known) => known === text.toLowerCase());
     if (word !== undefined) return word;
@@ -44,7 +44,7 @@ function wordOption(flags: string, description: string, words: readonly string[]
 }
 
 /** @throws CommandError `usage`. */
-export function selectionOf(flags: SelectFlags): SelectOptions {
+export function parseSelectFlags(flags: SelectFlags): SelectOptions {
   const { limit = 0, rev = 0, sortBy, keysOnly, countOnly } = flags;
   if (keysOnly && countOnly) {
     throw new CommandError("usage", "--keys-only and --count-only cannot be combined");

@@ -15,21 +15,21 @@ import { Command, CommanderError } from "commander";
 
 import { wholeNumberArgument } from "../input/command-line.ts";
 import { CommandError } from "../shell/errors.ts";
-import { bytesOfGoString } from "../input/go-string.ts";
+import { decodeGoString } from "../input/go-string.ts";
 import { leaseIdArgument } from "./lease-arguments.ts";
-import { addKeyArgument, exactBytes, type KeyFlags, keyOf } from "./key-argument.ts";
-import { addPutFlags, type PutChoiceFlags, putChoicesOf } from "./put-flags.ts";
-import { addRangeArguments, keysOf, type RangeFlags } from "./range-argument.ts";
-import { addSelectFlags, type SelectFlags, selectionOf } from "./select-flags.ts";
+import { addKeyArgument, exactBytes, type KeyFlags, parseKey } from "./key-argument.ts";
+import { addPutFlags, type PutChoiceFlags, parsePutFlags } from "./put-flags.ts";
+import { addRangeArguments, parseKeySelection, type RangeFlags } from "./range-argument.ts";
+import { addSelectFlags, type SelectFlags, parseSelectFlags } from "./select-flags.ts";
 
 /** A transaction parsed from text. */
-export interface TypedTransaction {
+export interface ParsedTransaction {
   readonly compare: readonly Compare[];
   readonly success: readonly LineStep[];
   readonly failure: readonly LineStep[];
 }
 
-const PARTS = {
+const PROMPTS = {
   compare: "compares:",
   success: "success requests (get, put, del):",
   failure: "failure requests (get, put, del):",
@@ -69,25 +69,27 @@ interface ReadOptions {
 export async function readTransaction(
   lines: AsyncIterable<string>,
   { announce, mustReachEnd }: ReadOptions,
-): Promise<TypedTransaction> {
+): Promise<ParsedTransaction> {
   const reader = new PartReader(lines[Symbol.asyncIterator]());
-  announce(PARTS.compare);
-  const conditions = await reader.read(conditionOf);
-  announce(PARTS.success);
-  const success = await reader.read(stepOf);
-  announce(PARTS.failure);
+  announce(PROMPTS.compare);
+  const conditions = await reader.read(parseCondition);
+  announce(PROMPTS.success);
+  const success = await reader.read(parseStep);
+  announce(PROMPTS.failure);
   const separatorLine = reader.line;
-  const failure = await reader.read(stepOf);
+  const failure = await reader.read(parseStep);
   const isClosed = !reader.isAtEnd;
   if (mustReachEnd) await reader.expectEnd();
   const transaction = { compare: conditions, success, failure };
-  refuseNoEffect(transaction, separatorLine);
+  rejectNoEffect(transaction, separatorLine);
   // etcdctl needs an empty line after the third part, so its scripts have one.
-  if (success.length === 0 && failure.length > 0 && !isClosed) throw strayLine(separatorLine);
+  if (success.length === 0 && failure.length > 0 && !isClosed) {
+    throw extraEmptyLineError(separatorLine);
+  }
   return transaction;
 }
 
-function refuseNoEffect(transaction: TypedTransaction, separatorLine: number): void {
+function rejectNoEffect(transaction: ParsedTransaction, separatorLine: number): void {
   if (transaction.compare.length > 0) return;
   if (transaction.failure.length > 0) {
     const message = `line ${separatorLine}: the requests after this empty line would never run`;
@@ -103,7 +105,7 @@ function refuseNoEffect(transaction: TypedTransaction, separatorLine: number): v
   });
 }
 
-function strayLine(line: number): CommandError {
+function extraEmptyLineError(line: number): CommandError {
   const message = `line ${line}: after this second empty line, requests run only if a condition is false`;
   return new CommandError("usage", message, {
     why: [PART_RULE],
@@ -157,8 +159,8 @@ class PartReader {
     try {
       return parse(line);
     } catch (error) {
-      const isMistake = error instanceof CommandError || error instanceof RequestError;
-      if (!isMistake) throw error;
+      const isInputError = error instanceof CommandError || error instanceof RequestError;
+      if (!isInputError) throw error;
       const why = [line, ...(error instanceof CommandError ? error.why : [])];
       const message = `line ${this.line}: ${error.message}`;
       throw new CommandError("usage", message, { why, cause: error });
@@ -166,23 +168,23 @@ class PartReader {
   }
 }
 
-function conditionOf(line: string): Compare {
+function parseCondition(line: string): Compare {
   const { target = "", key = "", operator, quoted, bare } = CONDITION.exec(line)?.groups ?? {};
-  const keyBytes = bytesOfGoString(key);
-  const operand = quoted === undefined ? Buffer.from(bare ?? "") : bytesOfGoString(quoted);
-  const what = TARGETS[target];
-  if (operator === undefined || what === undefined || keyBytes === null || operand === null) {
+  const keyBytes = decodeGoString(key);
+  const operand = quoted === undefined ? Buffer.from(bare ?? "") : decodeGoString(quoted);
+  const field = TARGETS[target];
+  if (operator === undefined || field === undefined || keyBytes === null || operand === null) {
     throw new CommandError("usage", 'expected a condition, such as mod("key") > "0"', {
       why: [`a condition compares one of ${Object.keys(TARGETS).join(", ")} using =, !=, < or >`],
     });
   }
-  const by = operator as CompareOperator;
-  if (what === "value") return compare(keyBytes, what, by, operand);
+  const comparison = operator as CompareOperator;
+  if (field === "value") return compare(keyBytes, field, comparison, operand);
   const text = Buffer.from(operand).toString("utf8");
-  if (what === "lease") {
-    return compare(keyBytes, what, by, /^0+$/u.test(text) ? null : leaseIdArgument(text));
+  if (field === "lease") {
+    return compare(keyBytes, field, comparison, /^0+$/u.test(text) ? null : leaseIdArgument(text));
   }
-  return compare(keyBytes, what, by, countArgument(text));
+  return compare(keyBytes, field, comparison, countArgument(text));
 }
 
 /** The operation on one line of a transaction. */
@@ -197,12 +199,12 @@ const WORD = /(?:"(?<quoted>(?:[^"\\]|\\.)*)"|'(?<raw>[^']*)'|(?<bare>[^"'\s]\S*
  *
  * @throws CommandError `usage`, or RequestError if the client library rejects it.
  */
-function stepOf(line: string): LineStep {
+function parseStep(line: string): LineStep {
   const steps: LineStep[] = [];
   const program = new Command().exitOverride().configureOutput({ outputError: () => undefined });
   for (const add of [addPut, addGet, addDel]) add(program, (step) => steps.push(step));
   try {
-    program.parse(wordsOf(line), { from: "user" });
+    program.parse(splitWords(line), { from: "user" });
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
     const message = error.message.replace(/^error: /u, "");
@@ -220,7 +222,7 @@ function addPut(program: Command, onStep: OnStep): void {
         throw new CommandError("usage", "the value is missing");
       }
       const bytes = exactBytes(value ?? "", "value");
-      onStep(op.put(keyOf(key, flags), bytes, putChoicesOf(flags)));
+      onStep(op.put(parseKey(key, flags), bytes, parsePutFlags(flags)));
     },
   );
 }
@@ -228,7 +230,7 @@ function addPut(program: Command, onStep: OnStep): void {
 function addGet(program: Command, onStep: OnStep): void {
   addSelectFlags(addRangeArguments(program.command("get"))).action(
     (key: string, end: string | undefined, flags: RangeFlags & SelectFlags) =>
-      onStep(op.list(keysOf(key, end, flags).keys, selectionOf(flags))),
+      onStep(op.list(parseKeySelection(key, end, flags).keys, parseSelectFlags(flags))),
   );
 }
 
@@ -236,17 +238,17 @@ function addDel(program: Command, onStep: OnStep): void {
   addRangeArguments(program.command("del"))
     .option("--prev-kv", "", false)
     .action((key: string, end: string | undefined, flags: RangeFlags & { prevKv: boolean }) =>
-      onStep(op.deleteRange(keysOf(key, end, flags).keys, { prevKv: flags.prevKv })),
+      onStep(op.deleteRange(parseKeySelection(key, end, flags).keys, { prevKv: flags.prevKv })),
     );
 }
 
 /** Splits a line into words: bare, `"…"` with Go's escapes, or literal `'…'`. */
-function wordsOf(line: string): string[] {
+function splitWords(line: string): string[] {
   const words: string[] = [];
   WORD.lastIndex = 0;
   for (let end = 0; end < line.length; end = WORD.lastIndex) {
     const { quoted, raw, bare } = WORD.exec(line)?.groups ?? {};
-    const bytes = quoted === undefined ? null : bytesOfGoString(quoted);
+    const bytes = quoted === undefined ? null : decodeGoString(quoted);
     const word = bytes === null ? (raw ?? bare) : textOfBytes(bytes);
     if (word === undefined) {
       throw new CommandError("usage", `invalid quoting at ${line.slice(end)}`);

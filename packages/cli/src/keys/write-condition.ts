@@ -10,7 +10,7 @@ export interface ConditionFlags {
 }
 
 /** The required modRevision: 0 if the key must not exist, null if the write is unconditional. */
-export function ifRevisionOf({ ifRev, ifAbsent }: ConditionFlags): number | null {
+export function requiredRevision({ ifRev, ifAbsent }: ConditionFlags): number | null {
   if (ifAbsent !== true) return ifRev ?? null;
   if (ifRev === undefined) return 0;
   throw new CommandError("usage", "--if-rev and --if-absent cannot be combined", {

@@ -6,13 +6,13 @@ import { type LogIndex, type NodeId, REPLACED_FILE, type Term } from "@quorate/w
 import { claimPorts, type PortClaim } from "@quorate/wire/net";
 
 import { CommandError } from "../shell/errors.ts";
-import { onFile } from "../shell/file-failure.ts";
+import { withFileErrors } from "../shell/file-failure.ts";
 import { childDaemonProgram, daemonEnvironment } from "../local-cluster/processes/node-process.ts";
 import { runLabProgram } from "../process/lab-program.ts";
 import { ChildDaemon } from "../process/child-daemon.ts";
 
 /** The nodes that a story starts with: n1, n2, … */
-export interface Cast {
+export interface ClusterSetup {
   readonly voters: number;
   /** Extra nodes that run and wait to be added to the cluster. */
   readonly spares?: number;
@@ -28,11 +28,15 @@ export interface Cast {
   /** Runs at the speed of `quorate up --slow`. */
   readonly isSlow?: boolean;
   /**
-   * The story needs ordinary elections even in the player: pre-votes are its subject, or it relies
-   * on a timeout, such as that of a leader without a majority or of a snapshot transfer.
+   * Keeps pre-votes and real election timeouts even in the animated player, and says whether it
+   * draws the pre-votes. For a story that is about pre-votes, or that relies on a timeout, such as
+   * that of a leader without a majority or of a snapshot transfer.
    */
   readonly preVotes?: "shown" | "hidden";
-  /** Elections are the paper's. Unless the nodes are slow, only the story makes a timer expire. */
+  /**
+   * Elections work as in the Raft paper, without pre-votes. Unless the nodes are slow, an election
+   * timer expires only when the story triggers it.
+   */
   readonly isPlain?: boolean;
   readonly flags?: readonly string[];
 }
@@ -41,7 +45,10 @@ const HOST = "127.0.0.1";
 const NODES_MAX = 9;
 /** Longer than the default, so that a busy machine causes no unscripted election. */
 const ELECTION_TIMEOUT_MS = 750;
-/** A heartbeat repeats a probe, so it comes only after the reply to the last one. */
+/**
+ * A heartbeat resends an unanswered probe, so the interval is long enough for the reply to arrive
+ * first.
+ */
 const PLAIN_FLAGS = ["--plain-elections", "--heartbeat-ms", "400"];
 const LONG_ELECTION_TIMEOUT_MS = 600_000;
 
@@ -50,11 +57,13 @@ const LONG_ELECTION_TIMEOUT_MS = 600_000;
  * unaffected.
  */
 export class Daemons {
-  readonly #folder = onFile(tmpdir(), "written", () => mkdtempSync(join(tmpdir(), "quorate-lab-")));
+  readonly #folder = withFileErrors(tmpdir(), "written", () =>
+    mkdtempSync(join(tmpdir(), "quorate-lab-")),
+  );
   readonly #claim: PortClaim;
   readonly #daemons = new Map<NodeId, ChildDaemon>();
   readonly #killed = Promise.withResolvers<NodeId>();
-  #cast: Cast = { voters: 0 };
+  #setup: ClusterSetup = { voters: 0 };
   #clusterId = "";
   /** The latest stderr output of any daemon, to explain a failed start. */
   lastError = "";
@@ -78,8 +87,8 @@ export class Daemons {
     rmSync(this.#folder, { recursive: true, force: true, maxRetries: 3 });
   };
 
-  get cast(): Cast {
-    return this.#cast;
+  get setup(): ClusterSetup {
+    return this.#setup;
   }
 
   /** Resolves when someone other than the lab kills or stops a node. */
@@ -88,7 +97,7 @@ export class Daemons {
   }
 
   get ids(): NodeId[] {
-    const { voters, spares = 0 } = this.#cast;
+    const { voters, spares = 0 } = this.#setup;
     return Array.from({ length: voters + spares }, (_, at) => `n${at + 1}`);
   }
 
@@ -113,12 +122,12 @@ export class Daemons {
   }
 
   /** Kills all running nodes and prepares a new cluster. */
-  async recast(cast: Cast): Promise<void> {
+  async reset(setup: ClusterSetup): Promise<void> {
     await Promise.all(this.up.map((id) => this.kill(id)));
-    this.#cast = cast;
+    this.#setup = setup;
     this.#clusterId = `lab-${randomUUID()}`;
-    if (cast.prepared === undefined) return;
-    const { logs, ...shared } = cast.prepared;
+    if (setup.prepared === undefined) return;
+    const { logs, ...shared } = setup.prepared;
     const nodes = this.ids.map((id, at) => ({
       id,
       address: this.addressOf(id),
@@ -132,13 +141,21 @@ export class Daemons {
   }
 
   start(id: NodeId): void {
-    const { voters, longTimeoutNode, isSlow = false, isPlain = false, flags = [] } = this.#cast;
-    const founders = this.ids.slice(0, voters);
-    const known = [...new Set([...founders, id])].map((one) => `${one}=${this.addressOf(one)}`);
+    const { voters, longTimeoutNode, isSlow = false, isPlain = false, flags = [] } = this.#setup;
+    const initialVoters = this.ids.slice(0, voters);
+    const initialCluster = [...new Set([...initialVoters, id])].map(
+      (one) => `${one}=${this.addressOf(one)}`,
+    );
     const command = [
       childDaemonProgram(),
       ["--name", id, "--data-dir", this.#directoryOf(id)],
-      ["--cluster-id", this.#clusterId, "--initial-cluster", known.join(","), "--allow-faults"],
+      [
+        "--cluster-id",
+        this.#clusterId,
+        "--initial-cluster",
+        initialCluster.join(","),
+        "--allow-faults",
+      ],
       isSlow
         ? ["--slow"]
         : [
@@ -149,7 +166,9 @@ export class Daemons {
             ...(isPlain ? PLAIN_FLAGS : []),
           ],
       ["--tick-ms", "25", "--log-level", "silent", ...flags],
-      existsSync(this.#directoryOf(id)) ? [] : [founders.includes(id) ? "--bootstrap" : "--join"],
+      existsSync(this.#directoryOf(id))
+        ? []
+        : [initialVoters.includes(id) ? "--bootstrap" : "--join"],
     ].flat();
     const daemon = new ChildDaemon(id);
     this.#daemons.set(id, daemon);
@@ -164,13 +183,13 @@ export class Daemons {
         if (!isExpected && (end === 0 || typeof end === "string")) this.#killed.resolve(id);
       },
     });
-    daemon.expectNoEnd();
+    daemon.expectNoExit();
   }
 
   /** Restarts the running nodes as a slow cluster, which also ends a story's faults. */
   async slowDown(): Promise<void> {
     const { up } = this;
-    this.#cast = { ...this.#cast, isSlow: true };
+    this.#setup = { ...this.#setup, isSlow: true };
     await Promise.all(up.map((id) => this.kill(id)));
     for (const id of up) this.start(id);
   }

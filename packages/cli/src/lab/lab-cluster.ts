@@ -6,13 +6,13 @@ import { type QuorateClient, RequestError } from "@quorate/client/lib";
 import { connect } from "../connection/connect.ts";
 import { CommandError } from "../shell/errors.ts";
 import { cutsBetween, type LinkCut, rulesAt } from "../cluster/health/link-cuts.ts";
-import type { Cast, Daemons } from "./daemons.ts";
-import type { NodePicture } from "./log-picture.ts";
+import type { ClusterSetup, Daemons } from "./daemons.ts";
+import type { NodeLogView } from "./log-picture.ts";
 
 /** By default, a gate drops every message of that type that the node sends. */
-export type GateChoices = Partial<Gate> & Pick<Gate, "message">;
+export type GateOptions = Partial<Gate> & Pick<Gate, "message">;
 
-export type SeenNode = NodeStatus & { readonly entries: readonly DescribedEntry[] };
+export type ObservedNode = NodeStatus & { readonly entries: readonly DescribedEntry[] };
 
 interface Polling {
   readonly timeoutMs: number;
@@ -24,16 +24,17 @@ const STEP_TIMEOUT_MS = 30_000;
 const POLLING: Polling = { timeoutMs: STEP_TIMEOUT_MS, intervalMs: 40 };
 /** Nobody scripts the elections of slow nodes, so one may take many rounds. */
 const SLOW_POLLING: Polling = { timeoutMs: 180_000, intervalMs: 200 };
-const ENTRIES_SEEN = 16;
+const ENTRIES_FETCHED = 16;
 
 /**
- * Observes and controls a story's cluster. Elections are scripted: a gate drops each node's
- * pre-votes until the story lets that node campaign. With plain elections, the story ends its timeout.
+ * Observes and controls a story's cluster. Elections are scripted: a gate (a message filter) drops
+ * each node's pre-votes until the story lets that node campaign. With plain elections, which have
+ * no pre-votes, the story expires the node's election timer instead.
  */
 export class LabCluster {
   readonly daemons: Daemons;
   readonly #signal: AbortSignal;
-  readonly #seen = new Map<NodeId, SeenNode>();
+  readonly #observed = new Map<NodeId, ObservedNode>();
   #cuts: readonly LinkCut[] = [];
   #delayMs = 0;
   #clients: QuorateClient[] = [];
@@ -44,11 +45,11 @@ export class LabCluster {
   }
 
   get isPlain(): boolean {
-    return this.daemons.cast.isPlain === true;
+    return this.daemons.setup.isPlain === true;
   }
 
   get isSlow(): boolean {
-    return this.daemons.cast.isSlow === true;
+    return this.daemons.setup.isSlow === true;
   }
 
   get #polling(): Polling {
@@ -56,11 +57,11 @@ export class LabCluster {
   }
 
   /** The running nodes, as of the last refresh. */
-  get nodes(): SeenNode[] {
+  get nodes(): ObservedNode[] {
     return this.daemons.up.map((id) => this.node(id));
   }
 
-  get pictures(): NodePicture[] {
+  get logViews(): NodeLogView[] {
     const { ids, up } = this.daemons;
     return ids.map((id) => ({ ...this.node(id), isUp: up.includes(id) }));
   }
@@ -70,8 +71,8 @@ export class LabCluster {
     return this.#clients[0] ?? this.client("n1");
   }
 
-  node(id: NodeId): SeenNode {
-    const seen = this.#seen.get(id);
+  node(id: NodeId): ObservedNode {
+    const seen = this.#observed.get(id);
     if (seen === undefined) throw new Error(`${id} has not reported its status yet`);
     return seen;
   }
@@ -89,18 +90,18 @@ export class LabCluster {
   }
 
   /** Starts a new cluster, without a leader. */
-  async begin(cast: Cast): Promise<void> {
+  async begin(setup: ClusterSetup): Promise<void> {
     this.#cuts = [];
     this.#delayMs = 0;
     // On a very busy machine a node may campaign before its gate is set. If so, start over.
     await this.poll("all nodes start without an election", async () => {
       await this.close();
-      await this.daemons.recast(cast);
+      await this.daemons.reset(setup);
       this.#signal.throwIfAborted();
       await Promise.all(this.daemons.ids.map((id) => this.start(id)));
       await this.refresh();
       return this.nodes.every(
-        ({ currentTerm }) => currentTerm === (cast.prepared?.currentTerm ?? 0),
+        ({ currentTerm }) => currentTerm === (setup.prepared?.currentTerm ?? 0),
       );
     });
   }
@@ -121,16 +122,22 @@ export class LabCluster {
   }
 
   /** Injects a fault. Resolves with a function that removes it. */
-  async aim(id: NodeId, fault: AimedFault): Promise<() => Promise<void>> {
+  async injectFault(id: NodeId, fault: AimedFault): Promise<() => Promise<void>> {
     const node = this.observer.inspect(this.daemons.addressOf(id));
     await node.aim(fault, FAULTS_TTL_MAX_MS);
     return () => node.aim(fault, 0);
   }
 
-  gate(id: NodeId, choices: GateChoices): Promise<() => Promise<void>> {
-    if (choices.action === "crash") this.daemons.processOf(id).allowEnd();
+  gate(id: NodeId, options: GateOptions): Promise<() => Promise<void>> {
+    if (options.action === "crash") this.daemons.processOf(id).allowExit();
     const all = { peer: null, index: null, commit: null, term: null };
-    return this.aim(id, { kind: "gate", action: "drop", direction: "to", ...all, ...choices });
+    return this.injectFault(id, {
+      kind: "gate",
+      action: "drop",
+      direction: "to",
+      ...all,
+      ...options,
+    });
   }
 
   async letCampaign(...ids: readonly NodeId[]): Promise<void> {
@@ -192,10 +199,10 @@ export class LabCluster {
   untilCaughtUp(leader: NodeId, ids?: readonly NodeId[]): Promise<void> {
     return this.until(`the nodes catch up with ${leader}`, () => {
       const { lastLogIndex, members, peers } = this.node(leader);
-      const meant = ids ?? members.map(({ id }) => id);
+      const awaitedIds = ids ?? members.map(({ id }) => id);
       return this.nodes.every(
         ({ nodeId, lastApplied }) =>
-          !meant.includes(nodeId) ||
+          !awaitedIds.includes(nodeId) ||
           (lastApplied === lastLogIndex &&
             peers.every(({ id, matchIndex }) => id !== nodeId || matchIndex === lastLogIndex)),
       );
@@ -219,7 +226,7 @@ export class LabCluster {
    * exiting.
    */
   async poll(what: string, attempt: () => Promise<boolean>): Promise<void> {
-    let refusal = "";
+    let lastRequestError = "";
     const endMs = performance.now() + this.#polling.timeoutMs;
     for (let isLast = false; !isLast;) {
       // The last attempt begins after the deadline, which may have passed during a Ctrl-Z.
@@ -229,11 +236,11 @@ export class LabCluster {
         if (await attempt()) return;
       } catch (error) {
         if (!(error instanceof RequestError)) throw error;
-        refusal = error.message;
+        lastRequestError = error.message;
       }
       await sleep(this.#polling.intervalMs);
     }
-    const why = [this.daemons.lastError, refusal].filter((text) => text !== "");
+    const why = [this.daemons.lastError, lastRequestError].filter((text) => text !== "");
     throw new CommandError("checkFailed", `timed out waiting until ${what}`, { why });
   }
 
@@ -246,7 +253,7 @@ export class LabCluster {
   async #refreshNode(id: NodeId): Promise<void> {
     const address = this.daemons.addressOf(id);
     const status = await this.observer.status(address);
-    const entries = await this.observer.inspect(address).log(ENTRIES_SEEN, status.lastLogIndex);
-    this.#seen.set(id, { ...status, entries });
+    const entries = await this.observer.inspect(address).log(ENTRIES_FETCHED, status.lastLogIndex);
+    this.#observed.set(id, { ...status, entries });
   }
 }

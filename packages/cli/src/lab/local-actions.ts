@@ -2,8 +2,11 @@ import type { NodeId } from "@quorate/wire";
 import type { LocalActionResult, LocalActions } from "../dash/index.ts";
 import type { Daemons } from "./daemons.ts";
 
-/** The dashboard's process keys, for the lab's own child processes. */
-export function actionsOn(daemons: Daemons): LocalActions {
+/**
+ * Implements the dashboard's kill, start, restart, pause and resume actions for the lab's child
+ * processes.
+ */
+export function createLabActions(daemons: Daemons): LocalActions {
   const pidOf = (id: NodeId): number | null =>
     daemons.up.includes(id) ? daemons.processOf(id).pid : null;
   const action =

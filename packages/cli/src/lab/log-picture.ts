@@ -2,7 +2,7 @@ import type { DescribedEntry, LogIndex, NodeStatus } from "@quorate/wire";
 import { fit, head, widthOf } from "../dash/text/format.ts";
 
 /** One node at one point in a story. For a node that is down, its last known state. */
-export interface NodePicture extends Pick<
+export interface NodeLogView extends Pick<
   NodeStatus,
   "nodeId" | "role" | "currentTerm" | "leaderId" | "commitIndex"
 > {
@@ -30,12 +30,12 @@ const LEGEND: readonly (readonly [sign: RegExp, meaning: string])[] = [
 ];
 
 /** The legend sentences that apply to `picture`. */
-export function legendOf(picture: string): string[] {
+export function legendFor(picture: string): string[] {
   return LEGEND.filter(([sign]) => sign.test(picture)).map(([, meaning]) => meaning);
 }
 
 /** Reduces each log to the terms of its entries up to `lastIndex`, as the paper's figures do. */
-export function asTerms(nodes: readonly NodePicture[], lastIndex: LogIndex): NodePicture[] {
+export function asTerms(nodes: readonly NodeLogView[], lastIndex: LogIndex): NodeLogView[] {
   return nodes.map((node) => ({
     ...node,
     entries: node.entries
@@ -48,12 +48,12 @@ const COLUMNS_MAX = 76;
 const LABEL_MAX_COLUMNS = 8;
 
 /** Draws one row per log, with as many of the newest entries as fit. */
-export function logLines(nodes: readonly NodePicture[]): string[] {
-  const heads = aligned(["entry:".padStart(19), ...nodes.map(headOf)]);
+export function logLines(nodes: readonly NodeLogView[]): string[] {
+  const heads = aligned(["entry:".padStart(19), ...nodes.map(rowHeading)]);
   const indexes = new Set(nodes.flatMap(({ entries }) => entries.map(({ index }) => index)));
   let tails = heads.map(() => "");
   for (const index of [...indexes].toSorted((a, b) => b - a)) {
-    const column = aligned([` ${index}`, ...nodes.map((node) => cellOf(node, index))]);
+    const column = aligned([` ${index}`, ...nodes.map((node) => formatCell(node, index))]);
     if (`${heads[0]} ${column[0]}${tails[0]}`.length > COLUMNS_MAX) break;
     tails = tails.map((tail, at) => `${column[at]}${tail}`);
   }
@@ -64,11 +64,11 @@ export function logLines(nodes: readonly NodePicture[]): string[] {
   });
 }
 
-function headOf(node: NodePicture): string {
-  return `${node.nodeId} ${wordOf(node).padEnd(9)} term ${node.currentTerm}`;
+function rowHeading(node: NodeLogView): string {
+  return `${node.nodeId} ${roleLabel(node).padEnd(9)} term ${node.currentTerm}`;
 }
 
-function wordOf({ nodeId, isUp, role, leaderId, members, retired }: NodePicture): string {
+function roleLabel({ nodeId, isUp, role, leaderId, members, retired }: NodeLogView): string {
   if (!isUp) return "down";
   if (role === "leader") return "LEADER";
   if (role === "candidate") return role;
@@ -78,14 +78,14 @@ function wordOf({ nodeId, isUp, role, leaderId, members, retired }: NodePicture)
   return leaderId === null ? "no leader" : "follower";
 }
 
-function cellOf({ entries, commitIndex }: NodePicture, index: number): string {
+function formatCell({ entries, commitIndex }: NodeLogView, index: number): string {
   const entry = entries.find((one) => one.index === index);
   if (entry === undefined) return "";
-  const text = `${entry.term}${labelOf(entry)}`;
+  const text = `${entry.term}${entryLabel(entry)}`;
   return index <= commitIndex ? ` ${text} ` : `(${text})`;
 }
 
-function labelOf({ kind, text }: DescribedEntry): string {
+function entryLabel({ kind, text }: DescribedEntry): string {
   // A prepared entry shows only its term, as in the paper's figures.
   if (text.startsWith(TERM_ONLY)) return "";
   if (text.startsWith("put ")) return `:${head(text.slice(4), LABEL_MAX_COLUMNS)}`;

@@ -8,22 +8,22 @@ import { CommandError } from "../shell/errors.ts";
 import { openAllClusters, reservedPorts, spareBasePort } from "./all-clusters.ts";
 import type { ClusterFile, LocalNode } from "./folders/cluster-file.ts";
 import { addressOf, writeClusterFile } from "./folders/cluster-file.ts";
-import { firstNameOf, isSameFolder, NEW_PLACE } from "./folders/cluster-place.ts";
+import { originalName, isSameFolder, NEW_LOCATION } from "./folders/cluster-location.ts";
 import { handshake } from "./processes/handshake.ts";
 import { DamagedFileError } from "./folders/json-file.ts";
 import { LocalCluster } from "./local-cluster.ts";
-import { refuseOtherKey } from "./folders/local-key.ts";
+import { rejectExistingKey } from "./folders/local-key.ts";
 import { directoryArgument, makeNodesFolder } from "./folders/new-directory.ts";
-import { ownershipOf, nodeFolder } from "./folders/node-folder.ts";
+import { detectOwnership, nodeFolder } from "./folders/node-folder.ts";
 import { findFreeBasePort, findPortOwner, firstTakenPort, portsFrom } from "./processes/ports.ts";
 import { readDescription } from "./folders/rebuild-description.ts";
-import { offsetsFor, type RequestedPorts } from "./side-ports.ts";
+import { planPortOffsets, type RequestedPorts } from "./side-ports.ts";
 import type { PortOffsets } from "./folders/stored-cluster.ts";
 
 /**
  * The options given to `up`. Null means the cluster's existing value, or the default for a new one.
  */
-export interface RequestedShape extends RequestedPorts {
+export interface RequestedSettings extends RequestedPorts {
   readonly nodeCount: number | null;
   readonly basePort: number | null;
   readonly directory: string | null;
@@ -41,7 +41,7 @@ const BASE_PORT_DEFAULT = 7_001;
 const PORT_MAX = 65_535;
 const HANDSHAKE_TIMEOUT_MS = 300;
 
-/** The circumstances of {@link checkPorts}. */
+/** The options of {@link checkPorts}. */
 export interface PortCheck {
   readonly stateRoot: string;
   /** The cluster that has the nodes, or null if it is being created. */
@@ -53,14 +53,14 @@ export interface PortCheck {
 }
 
 /** The program that listens on a port. */
-interface Occupant {
+interface PortListener {
   readonly description: string;
   /** Null if it is not a Quorate node, or does not report a cluster id. */
   readonly clusterId: ClusterId | null;
   readonly pid: number | undefined;
 }
 
-async function occupantOf(port: number): Promise<Occupant> {
+async function identifyListener(port: number): Promise<PortListener> {
   const owner = findPortOwner(port);
   const target = { address: `${LOCAL_HOST}:${port}`, clusterId: null, nodeId: null };
   const hello = await handshake(target, HANDSHAKE_TIMEOUT_MS).catch((error: unknown) =>
@@ -84,7 +84,7 @@ async function occupantOf(port: number): Promise<Occupant> {
  * the other program or create a second cluster.
  */
 async function portConflictRemedies(
-  occupant: Occupant,
+  listener: PortListener,
   ports: readonly number[],
   { stateRoot, existing, sidePorts = [] }: PortCheck,
 ): Promise<string[]> {
@@ -98,10 +98,10 @@ async function portConflictRemedies(
   const { clusters } = openAllClusters(stateRoot);
   const other = clusters.find(
     (cluster) =>
-      cluster.file.clusterId === occupant.clusterId ||
-      // A secure node does not name its cluster to a stranger.
+      cluster.file.clusterId === listener.clusterId ||
+      // A secure node does not reveal its cluster id to an unauthenticated client.
       (cluster.keyPath !== null &&
-        cluster.nodes().some(({ pid }) => pid !== null && pid === occupant.pid)),
+        cluster.nodes().some(({ pid }) => pid !== null && pid === listener.pid)),
   );
   return [
     other === undefined
@@ -123,10 +123,10 @@ export async function checkPorts(nodes: readonly LocalNode[], check: PortCheck):
     ports.filter((port) => !freed.includes(port)),
   );
   if (taken === null) return;
-  const occupant = await occupantOf(taken);
-  throw new CommandError("localConflict", `port ${taken} is taken by ${occupant.description}`, {
+  const listener = await identifyListener(taken);
+  throw new CommandError("localConflict", `port ${taken} is taken by ${listener.description}`, {
     why: ["nothing was started"],
-    try: await portConflictRemedies(occupant, ports, check),
+    try: await portConflictRemedies(listener, ports, check),
   });
 }
 
@@ -153,7 +153,7 @@ export interface ClusterPlan {
   readonly nodes: LocalNode[];
   readonly offsets: PortOffsets;
   /** Its folder in the state root. */
-  readonly own: string;
+  readonly clusterFolder: string;
   readonly directory: string;
 }
 
@@ -166,20 +166,26 @@ export interface ClusterPlan {
 export async function planCluster(
   stateRoot: string,
   name: string,
-  shape: RequestedShape,
+  settings: RequestedSettings,
   freed: readonly number[] = [],
 ): Promise<ClusterPlan> {
   const nodes = newNodes(
-    shape.nodeCount ?? NODE_COUNT_DEFAULT,
-    shape.basePort ?? BASE_PORT_DEFAULT,
+    settings.nodeCount ?? NODE_COUNT_DEFAULT,
+    settings.basePort ?? BASE_PORT_DEFAULT,
   );
-  const own = join(stateRoot, name);
-  const directory = shape.directory === null ? own : directoryArgument(shape.directory);
-  const sidePorts = [shape.httpPort, shape.etcd].flatMap((first) =>
+  const clusterFolder = join(stateRoot, name);
+  const directory =
+    settings.directory === null ? clusterFolder : directoryArgument(settings.directory);
+  const sidePorts = [settings.httpPort, settings.etcd].flatMap((first) =>
     typeof first === "number" ? portsFrom(first, nodes.length) : [],
   );
   await checkPorts(nodes, { stateRoot, existing: null, freed, sidePorts });
-  return { nodes, offsets: await offsetsFor(nodes, shape, freed), own, directory };
+  return {
+    nodes,
+    offsets: await planPortOffsets(nodes, settings, freed),
+    clusterFolder,
+    directory,
+  };
 }
 
 /**
@@ -190,10 +196,10 @@ export async function planCluster(
 export async function createCluster(
   stateRoot: string,
   name: string,
-  shape: RequestedShape,
+  settings: RequestedSettings,
 ): Promise<LocalCluster> {
-  const { nodes, offsets, own, directory } = await planCluster(stateRoot, name, shape);
-  const undo = makeNodesFolder(stateRoot, own, directory);
+  const { nodes, offsets, clusterFolder, directory } = await planCluster(stateRoot, name, settings);
+  const undo = makeNodesFolder(stateRoot, clusterFolder, directory);
   const file: ClusterFile = {
     name,
     clusterId: `${name.slice(0, 40)}-${randomBytes(6).toString("hex")}`,
@@ -202,35 +208,38 @@ export async function createCluster(
     nodes,
     removedIds: [],
     bootstrapped: false,
-    ...(shape.secure === true ? { secure: true } : {}),
-    ...(shape.slow === true ? { slow: true } : {}),
-    ...(shape.app === undefined ? {} : { app: shape.app }),
+    ...(settings.secure === true ? { secure: true } : {}),
+    ...(settings.slow === true ? { slow: true } : {}),
+    ...(settings.app === undefined ? {} : { app: settings.app }),
     ...offsets,
-    ...(shape.maxTxnOps === undefined ? {} : { maxTxnOps: shape.maxTxnOps }),
-    ...(shape.restoreFrom === undefined
+    ...(settings.maxTxnOps === undefined ? {} : { maxTxnOps: settings.maxTxnOps }),
+    ...(settings.restoreFrom === undefined
       ? {}
-      : { restoreFrom: shape.restoreFrom, restorePoint: shape.restorePoint }),
+      : { restoreFrom: settings.restoreFrom, restorePoint: settings.restorePoint }),
   };
   try {
-    refuseOtherKey(file);
+    rejectExistingKey(file);
     writeClusterFile(stateRoot, file);
   } catch (error) {
     undo();
     throw error;
   }
-  return new LocalCluster(stateRoot, file, { ...NEW_PLACE, hasDataInside: directory === own });
+  return new LocalCluster(stateRoot, file, {
+    ...NEW_LOCATION,
+    hasDataInside: directory === clusterFolder,
+  });
 }
 
 /**
  * Rebuilds a cluster whose `cluster.json` is lost from its nodes in `directory`. Returns null if
  * there are none, or if they belong to a cluster created under another name.
  */
-function findAgain(stateRoot: string, name: string, directory: string): LocalCluster | null {
+function rebuildCluster(stateRoot: string, name: string, directory: string): LocalCluster | null {
   const stored = readDescription(directory, name);
-  if (stored === null || firstNameOf(stored) !== name) return null;
+  if (stored === null || originalName(stored) !== name) return null;
   const { home: _home, ...file } = stored;
-  const place = { ...NEW_PLACE, hasDataInside: false, isRecorded: false };
-  return new LocalCluster(stateRoot, { ...file, directory }, place);
+  const location = { ...NEW_LOCATION, hasDataInside: false, isRecorded: false };
+  return new LocalCluster(stateRoot, { ...file, directory }, location);
 }
 
 /**
@@ -241,31 +250,31 @@ function findAgain(stateRoot: string, name: string, directory: string): LocalClu
 export function openForUp(
   stateRoot: string,
   name: string,
-  shape: RequestedShape,
+  settings: RequestedSettings,
 ): LocalCluster | null {
-  const directory = shape.directory === null ? null : directoryArgument(shape.directory);
-  const again = (): LocalCluster | null =>
-    directory === null ? null : findAgain(stateRoot, name, directory);
+  const directory = settings.directory === null ? null : directoryArgument(settings.directory);
+  const rebuild = (): LocalCluster | null =>
+    directory === null ? null : rebuildCluster(stateRoot, name, directory);
   let cluster: LocalCluster | null;
   try {
-    cluster = LocalCluster.open(stateRoot, name) ?? again();
+    cluster = LocalCluster.open(stateRoot, name) ?? rebuild();
   } catch (error) {
-    cluster = error instanceof DamagedFileError ? again() : null;
+    cluster = error instanceof DamagedFileError ? rebuild() : null;
     if (cluster === null) throw error;
   }
-  if (cluster !== null) checkShape(cluster, shape);
+  if (cluster !== null) checkRequestedSettings(cluster, settings);
   return cluster;
 }
 
 /** @throws CommandError `localConflict` if the cluster conflicts with the requested options. */
-export function checkShape(cluster: LocalCluster, shape: RequestedShape): void {
-  cluster.refuseCopy();
-  const directory = shape.directory === null ? null : directoryArgument(shape.directory);
-  if (directory !== null && wasMovedTo(cluster, directory)) cluster.noteDirectory(directory);
+export function checkRequestedSettings(cluster: LocalCluster, settings: RequestedSettings): void {
+  cluster.rejectCopy();
+  const directory = settings.directory === null ? null : directoryArgument(settings.directory);
+  if (directory !== null && wasMovedTo(cluster, directory)) cluster.recordDirectory(directory);
   const { name, file } = cluster;
-  const differences = shapeDifferences(file, shape, directory);
+  const differences = settingDifferences(file, settings, directory);
   if (differences.length === 0) return;
-  const nodeCount = shape.nodeCount ?? file.nodes.length;
+  const nodeCount = settings.nodeCount ?? file.nodes.length;
   throw new CommandError(
     "localConflict",
     `cluster "${name}" already exists with different settings`,
@@ -276,7 +285,7 @@ export function checkShape(cluster: LocalCluster, shape: RequestedShape): void {
         ...(nodeCount > file.nodes.length
           ? [`quorate add-node --name ${name}   (add a node)`]
           : []),
-        `quorate up --name ${name}2 -n ${nodeCount} --base-port ${spareBasePort(cluster, nodeCount)}${shape.secure === true ? " --secure" : ""}`,
+        `quorate up --name ${name}2 -n ${nodeCount} --base-port ${spareBasePort(cluster, nodeCount)}${settings.secure === true ? " --secure" : ""}`,
       ],
     },
   );
@@ -285,26 +294,26 @@ export function checkShape(cluster: LocalCluster, shape: RequestedShape): void {
 /** Whether the nodes have moved from the recorded directory to `directory`. */
 function wasMovedTo({ file }: LocalCluster, directory: string): boolean {
   const isHere = (folder: string): boolean =>
-    file.nodes.some(({ id }) => ownershipOf(nodeFolder(folder, id), file.clusterId) === "ours");
+    file.nodes.some(({ id }) => detectOwnership(nodeFolder(folder, id), file.clusterId) === "ours");
   return !isSameFolder(directory, file.directory) && !isHere(file.directory) && isHere(directory);
 }
 
-function shapeDifferences(
+function settingDifferences(
   file: ClusterFile,
-  shape: RequestedShape,
+  settings: RequestedSettings,
   directory: string | null,
 ): string[] {
   const differences: string[] = [];
   const first = file.nodes[0];
-  if (shape.nodeCount !== null && shape.nodeCount !== file.nodes.length) {
-    differences.push(`it has ${file.nodes.length} nodes, not ${shape.nodeCount}`);
+  if (settings.nodeCount !== null && settings.nodeCount !== file.nodes.length) {
+    differences.push(`it has ${file.nodes.length} nodes, not ${settings.nodeCount}`);
   }
-  if (first !== undefined && shape.basePort !== null && shape.basePort !== first.port) {
-    differences.push(`its first node is at ${addressOf(first)}, not at port ${shape.basePort}`);
+  if (first !== undefined && settings.basePort !== null && settings.basePort !== first.port) {
+    differences.push(`its first node is at ${addressOf(first)}, not at port ${settings.basePort}`);
   }
   if (directory !== null && !isSameFolder(directory, file.directory)) {
     differences.push(`its data is in ${file.directory}`);
   }
-  if (shape.secure === true && file.secure !== true) differences.push("it is not secure");
+  if (settings.secure === true && file.secure !== true) differences.push("it is not secure");
   return differences;
 }

@@ -20,7 +20,7 @@ export interface LaunchOptions {
   /** Overall timeout, even for nodes that make progress. Default: none. */
   readonly totalMs?: number | null;
   /** Whether to stop waiting for a node once it reports a slow start. Default: false. */
-  readonly leavesSlow?: boolean;
+  readonly detachIfSlow?: boolean;
   readonly signal: AbortSignal | null;
   /** The exit reason recorded for nodes that are killed because the launch failed. */
   readonly reason: string;
@@ -51,13 +51,13 @@ export async function launchNodes(
   await checkPorts(nodes, { stateRoot: cluster.stateRoot, existing: cluster });
   await checkSidePorts(nodes, cluster.file, cluster.name);
   options.signal?.throwIfAborted();
-  const { totalMs = null, leavesSlow = false, signal } = options;
-  const over = new AbortController();
-  const signals = signal === null ? [over.signal] : [over.signal, signal];
+  const { totalMs = null, detachIfSlow = false, signal } = options;
+  const cancel = new AbortController();
+  const signals = signal === null ? [cancel.signal] : [cancel.signal, signal];
   const wait = {
     stallMs: STALL_TIMEOUT_MS,
     totalMs,
-    leavesSlow,
+    detachIfSlow,
     signal: AbortSignal.any(signals),
   };
   let failedId: NodeId | undefined;
@@ -73,12 +73,12 @@ export async function launchNodes(
   try {
     return [...adopted, ...(await Promise.all(launches))];
   } catch (error) {
-    over.abort();
-    const isUndone = options.areNew === true && !(error instanceof UnfinishedStart);
-    if (isUndone) await rollBack(cluster, toStart, options.reason);
+    cancel.abort();
+    const mustRollBack = options.areNew === true && !(error instanceof UnfinishedStart);
+    if (mustRollBack) await rollBack(cluster, toStart, options.reason);
     await Promise.allSettled(launches);
     const others = toStart.filter((id) => id !== failedId);
-    throw isUndone ? error : withOthers(cluster, others, error);
+    throw mustRollBack ? error : withRunningNodes(cluster, others, error);
   }
 }
 
@@ -88,7 +88,7 @@ function mustUpdateClusterFile({ file }: LocalCluster, started: readonly NodeId[
 }
 
 /** Adds to the error which of the other started nodes are still running. */
-export function withOthers(
+export function withRunningNodes(
   cluster: LocalCluster,
   started: readonly NodeId[],
   error: unknown,

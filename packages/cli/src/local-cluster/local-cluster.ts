@@ -6,14 +6,18 @@ import { LIMITS, type NodeId, pacedMs } from "@quorate/wire";
 import { CommandError } from "../shell/errors.ts";
 import type { ClusterFile, LocalNode } from "./folders/cluster-file.ts";
 import { addressOf, findCluster, writeClusterFile } from "./folders/cluster-file.ts";
-import { type ClusterPlace, copyError, NEW_PLACE } from "./folders/cluster-place.ts";
+import { type ClusterLocation, copyError, NEW_LOCATION } from "./folders/cluster-location.ts";
 import { deleteCluster, deleteNode } from "./folders/delete-cluster.ts";
 import { nodeFolder } from "./folders/node-folder.ts";
 import { spawnNode } from "./processes/node-process.ts";
 import { type LocalNodeReport, type LocalNodeState, reportNode } from "./processes/node-report.ts";
-import { ownNameOf } from "./folders/own-name.ts";
-import { type NotedProcess, signalProcess, stateOfProcess } from "../process/process-identity.ts";
-import { awaitReady, type StartWait } from "./processes/readiness.ts";
+import { canonicalName } from "./folders/canonical-name.ts";
+import {
+  type ProcessIdentity,
+  signalProcess,
+  stateOfProcess,
+} from "../process/process-identity.ts";
+import { awaitReady, type StartWaitOptions } from "./processes/readiness.ts";
 import { readRunFile, type RunFile, writeRunFile } from "./folders/run-file.ts";
 import { realPathOf } from "./folders/state-directory.ts";
 import { keyPathOf, type PortOffsets } from "./folders/stored-cluster.ts";
@@ -31,15 +35,15 @@ const GRACE_DEFAULT_MS = 5_000;
  */
 export class LocalCluster {
   #file: ClusterFile;
-  #place: ClusterPlace;
+  #location: ClusterLocation;
   /** The symlink through which the cluster was opened, or null if it was opened by its own name. */
   #link: string | null = null;
   readonly #stateRoot: string;
 
-  constructor(stateRoot: string, file: ClusterFile, place: ClusterPlace = NEW_PLACE) {
+  constructor(stateRoot: string, file: ClusterFile, location: ClusterLocation = NEW_LOCATION) {
     this.#stateRoot = stateRoot;
     this.#file = file;
-    this.#place = place;
+    this.#location = location;
   }
 
   /**
@@ -48,10 +52,10 @@ export class LocalCluster {
    * @throws CommandError `failed` if it cannot be read.
    */
   static open(stateRoot: string, name: string): LocalCluster | null {
-    const ownName = ownNameOf(stateRoot, name);
+    const ownName = canonicalName(stateRoot, name);
     const found = findCluster(stateRoot, ownName);
     if (found === null) return null;
-    const cluster = new LocalCluster(stateRoot, found.file, found.place);
+    const cluster = new LocalCluster(stateRoot, found.file, found.location);
     cluster.#link = ownName === name ? null : name;
     return cluster;
   }
@@ -74,8 +78,8 @@ export class LocalCluster {
   }
 
   /** Whether this folder is the original cluster or a copy. */
-  get place(): ClusterPlace {
-    return this.#place;
+  get location(): ClusterLocation {
+    return this.#location;
   }
 
   /**
@@ -86,8 +90,8 @@ export class LocalCluster {
    *   lineage.
    */
   claim(): void {
-    this.refuseCopy();
-    if (!this.#place.isRecorded) this.#write({});
+    this.rejectCopy();
+    if (!this.#location.isRecorded) this.#write({});
     for (const { id } of this.#file.nodes) this.#restoreRunFile(id);
   }
 
@@ -99,8 +103,8 @@ export class LocalCluster {
   }
 
   /** @throws CommandError `localConflict` for a copy, naming both folders. */
-  refuseCopy(): void {
-    if (this.#place.kind !== "own") throw copyError(this.#stateRoot, this.name, this.#place);
+  rejectCopy(): void {
+    if (this.#location.kind !== "own") throw copyError(this.#stateRoot, this.name, this.#location);
   }
 
   /**
@@ -108,7 +112,7 @@ export class LocalCluster {
    *
    * @throws CommandError `usage` if the cluster was opened through a symlink.
    */
-  refuseLink(): void {
+  rejectLink(): void {
     if (this.#link === null) return;
     throw new CommandError("usage", `"${this.#link}" is only a link to cluster "${this.name}"`, {
       why: ["nothing was deleted"],
@@ -122,7 +126,7 @@ export class LocalCluster {
 
   /** @throws CommandError `notFound` for an unknown node. */
   node(id: NodeId): LocalNodeReport {
-    return reportNode(this.#file, this.#place, this.#nodeOf(id));
+    return reportNode(this.#file, this.#location, this.#requireNode(id));
   }
 
   /**
@@ -133,9 +137,9 @@ export class LocalCluster {
    * @throws UnfinishedStart if the process is running but does not become ready.
    * @throws CommandError `failed`, with the end of its log, if the process exits.
    */
-  async start(id: NodeId, wait: StartWait): Promise<RunFile> {
+  async start(id: NodeId, wait: StartWaitOptions): Promise<RunFile> {
     this.claim();
-    const node = this.#nodeOf(id);
+    const node = this.#requireNode(id);
     const directory = this.#directoryOf(id);
     const { run, exited, ignoreExit } = spawnNode(this.file, node, directory);
     const target = {
@@ -147,11 +151,11 @@ export class LocalCluster {
     const starting = { target, exited, observe: () => this.node(id) };
     const hello = await awaitReady(starting, wait).finally(ignoreExit);
     if (hello === null) return run;
-    const known = { ...run, bootId: hello.bootId, softwareVersion: hello.softwareVersion };
+    const readyRun = { ...run, bootId: hello.bootId, softwareVersion: hello.softwareVersion };
     // Another command may have stopped it by now, and recorded the exit.
-    if (readRunFile(directory)?.lastExit === null) writeRunFile(directory, known);
+    if (readRunFile(directory)?.lastExit === null) writeRunFile(directory, readyRun);
     if (node.joining) this.#write({ nodes: this.#nodesWith({ ...node, joining: false }) });
-    return known;
+    return readyRun;
   }
 
   /** Records a running process that was started without a `run.json` as the node's process. */
@@ -163,7 +167,7 @@ export class LocalCluster {
    * Signals the node's process after verifying its pid and start time. Returns the process, or null
    * if it was not running.
    */
-  signal(id: NodeId, signal: NodeJS.Signals): NotedProcess | null {
+  signal(id: NodeId, signal: NodeJS.Signals): ProcessIdentity | null {
     this.#restoreRunFile(id);
     const { run, state } = this.node(id);
     if (run === null || state === "down" || !signalProcess(run, signal)) return null;
@@ -171,10 +175,10 @@ export class LocalCluster {
   }
 
   /** Resolves with true once the process has exited, or with false after `timeoutMs`. */
-  async waitUntilGone(noted: NotedProcess, timeoutMs: number): Promise<boolean> {
+  async waitForExit(identity: ProcessIdentity, timeoutMs: number): Promise<boolean> {
     const deadline = performance.now() + timeoutMs;
     for (;;) {
-      const state = stateOfProcess(noted);
+      const state = stateOfProcess(identity);
       if (state === "gone" || state === "recycled") return true;
       if (performance.now() > deadline) return false;
       // Only the parent is notified when a process exits, so poll.
@@ -183,12 +187,12 @@ export class LocalCluster {
   }
 
   /** Sends SIGKILL and waits for the exit. Returns null if the node was not running. */
-  async kill(id: NodeId, reason: string): Promise<NotedProcess | null> {
-    const noted = this.signal(id, "SIGKILL");
-    if (noted === null) return null;
-    await this.#expectGone(id, noted);
-    this.noteExit(id, noted, `SIGKILL by ${reason}`);
-    return noted;
+  async kill(id: NodeId, reason: string): Promise<ProcessIdentity | null> {
+    const identity = this.signal(id, "SIGKILL");
+    if (identity === null) return null;
+    await this.#requireExit(id, identity);
+    this.recordExit(id, identity, `SIGKILL by ${reason}`);
+    return identity;
   }
 
   /**
@@ -200,35 +204,35 @@ export class LocalCluster {
     graceMs: number | null,
     reason: string,
   ): Promise<"stopped" | "killed" | null> {
-    const noted = this.signal(id, "SIGTERM");
-    if (noted === null) return null;
+    const identity = this.signal(id, "SIGTERM");
+    if (identity === null) return null;
     this.signal(id, "SIGCONT");
     const waitMs = graceMs ?? pacedMs(GRACE_DEFAULT_MS, this.file.slow);
-    if (await this.waitUntilGone(noted, waitMs)) {
-      this.noteExit(id, noted, `SIGTERM by ${reason}`);
+    if (await this.waitForExit(identity, waitMs)) {
+      this.recordExit(id, identity, `SIGTERM by ${reason}`);
       return "stopped";
     }
-    signalProcess(noted, "SIGKILL");
-    await this.#expectGone(id, noted);
-    this.noteExit(id, noted, `SIGKILL by ${reason}, ${waitMs} ms after SIGTERM`);
+    signalProcess(identity, "SIGKILL");
+    await this.#requireExit(id, identity);
+    this.recordExit(id, identity, `SIGKILL by ${reason}, ${waitMs} ms after SIGTERM`);
     return "killed";
   }
 
   /** Records why the process exited, unless another one has been started since. */
-  noteExit(id: NodeId, noted: NotedProcess, reason: string): void {
+  recordExit(id: NodeId, identity: ProcessIdentity, reason: string): void {
     const directory = this.#directoryOf(id);
     const run = readRunFile(directory);
-    if (run === null || run.pid !== noted.pid || run.startTime !== noted.startTime) return;
+    if (run === null || run.pid !== identity.pid || run.startTime !== identity.startTime) return;
     writeRunFile(directory, { ...run, lastExit: { at: new Date().toISOString(), reason } });
   }
 
   /** Records that every node has run once, so none is bootstrapped from an empty folder again. */
-  noteBootstrapped(): void {
+  recordBootstrapped(): void {
     this.#write({ bootstrapped: true });
   }
 
-  /** They apply from each node's next start. The caller must hold the cluster's lock. */
-  notePortOffsets(offsets: PortOffsets): void {
+  /** The offsets apply from each node's next start. The caller must hold the cluster's lock. */
+  setPortOffsets(offsets: PortOffsets): void {
     this.#write(offsets);
   }
 
@@ -261,7 +265,7 @@ export class LocalCluster {
   }
 
   /** Records that the restore has finished, after which the nodes start like any others. */
-  noteRestored(): void {
+  recordRestored(): void {
     this.#write({ bootstrapped: true, restoreFrom: undefined, restorePoint: undefined });
   }
 
@@ -270,7 +274,7 @@ export class LocalCluster {
     const found = findCluster(this.#stateRoot, this.name);
     if (found === null) return;
     this.#file = found.file;
-    this.#place = found.place;
+    this.#location = found.location;
   }
 
   /** Adds a node that will join. The caller must hold the cluster's lock. */
@@ -283,18 +287,21 @@ export class LocalCluster {
    * deleted only if `purge` is set and they belong to this cluster. Returns the paths that remain.
    * The caller must hold the cluster's lock.
    */
-  removeNode(id: NodeId, how: { readonly wasMember: boolean; readonly purge: boolean }): string[] {
-    const removedIds = how.wasMember ? [...this.#file.removedIds, id] : this.#file.removedIds;
-    this.refuseCopy();
-    const kept = how.purge
-      ? deleteNode(this.#file, this.#place, id)
+  removeNode(
+    id: NodeId,
+    options: { readonly wasMember: boolean; readonly purge: boolean },
+  ): string[] {
+    const removedIds = options.wasMember ? [...this.#file.removedIds, id] : this.#file.removedIds;
+    this.rejectCopy();
+    const kept = options.purge
+      ? deleteNode(this.#file, this.#location, id)
       : [join(this.#directoryOf(id), "data")];
     this.#write({ nodes: this.#file.nodes.filter((node) => node.id !== id), removedIds });
     return kept;
   }
 
   /** Whether a folder of a node with this name exists on disk. */
-  hasTracesOf(id: NodeId): boolean {
+  hasNodeFolder(id: NodeId): boolean {
     return realPathOf(this.#directoryOf(id)) !== null;
   }
 
@@ -306,18 +313,18 @@ export class LocalCluster {
   }
 
   #write(changes: Partial<ClusterFile>): void {
-    this.refuseCopy();
+    this.rejectCopy();
     const file = { ...this.#file, ...changes };
     writeClusterFile(this.#stateRoot, file);
     this.#file = file;
     const hasDataInside = file.directory === join(this.#stateRoot, this.name);
-    this.#place = { ...this.#place, hasDataInside, isRecorded: true };
+    this.#location = { ...this.#location, hasDataInside, isRecorded: true };
   }
 
   /**
    * Records that the cluster's `nodes` folder is now in `directory`. Requires the cluster's lock.
    */
-  noteDirectory(directory: string): void {
+  recordDirectory(directory: string): void {
     this.#write({ directory });
   }
 
@@ -326,29 +333,29 @@ export class LocalCluster {
    * only the copy. Returns the paths that remain. All its processes must have exited.
    */
   delete(): string[] {
-    this.refuseLink();
-    const left = this.nodes().filter((node) => node.state !== "down");
-    if (left.length > 0) {
+    this.rejectLink();
+    const running = this.nodes().filter((node) => node.state !== "down");
+    if (running.length > 0) {
       throw new CommandError(
         "failed",
-        `some nodes are still running: ${left.map(({ id }) => id).join(", ")}`,
+        `some nodes are still running: ${running.map(({ id }) => id).join(", ")}`,
         {
           try: [`quorate down --name ${this.name}`],
         },
       );
     }
-    return deleteCluster(join(this.#stateRoot, this.name), this.#file, this.#place);
+    return deleteCluster(join(this.#stateRoot, this.name), this.#file, this.#location);
   }
 
-  async #expectGone(id: NodeId, noted: NotedProcess): Promise<void> {
-    if (await this.waitUntilGone(noted, KILL_WAIT_MS)) return;
-    throw new CommandError("failed", `${id} (pid ${noted.pid}) did not exit after SIGKILL`, {
+  async #requireExit(id: NodeId, identity: ProcessIdentity): Promise<void> {
+    if (await this.waitForExit(identity, KILL_WAIT_MS)) return;
+    throw new CommandError("failed", `${id} (pid ${identity.pid}) did not exit after SIGKILL`, {
       why: ["it is blocked in the kernel, most likely on disk I/O"],
-      try: [`ps -o pid,stat,wchan -p ${noted.pid}`],
+      try: [`ps -o pid,stat,wchan -p ${identity.pid}`],
     });
   }
 
-  #nodeOf(id: NodeId): LocalNode {
+  #requireNode(id: NodeId): LocalNode {
     const node = this.file.nodes.find((member) => member.id === id);
     if (node !== undefined) return node;
     const ids = this.file.nodes.map((member) => member.id).join(", ");

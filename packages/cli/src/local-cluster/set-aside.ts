@@ -1,18 +1,18 @@
 /*
- * `up --fresh --from` moves the old cluster into a folder `before-restore`, and deletes it only once the
- * restore has succeeded. The description there moves first and returns last, so its presence tells a
- * later command what a killed one has left to do.
+ * `up --fresh --from` moves the old cluster into a folder `before-restore`, and deletes it only
+ * once the restore has succeeded. Its `cluster.json` is moved there first and moved back last, so
+ * finding it there tells a later command that an interrupted one left work to finish.
  */
 import { lstatSync, readlinkSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { basename, dirname, isAbsolute, join, resolve, sep } from "node:path";
 import { syncFolder } from "@quorate/wire/files";
 
 import type { FoundCluster } from "./folders/cluster-file.ts";
-import { findPlace } from "./folders/cluster-place.ts";
+import { locateCluster } from "./folders/cluster-location.ts";
 import { deleteCluster, ownsData } from "./folders/delete-cluster.ts";
-import { onFile, onFileIfThere } from "../shell/file-failure.ts";
+import { withFileErrors, withFileErrorsOrNull } from "../shell/file-failure.ts";
 import type { LocalCluster } from "./local-cluster.ts";
-import { namesIn } from "./folders/node-folder.ts";
+import { listFolder } from "./folders/node-folder.ts";
 import {
   IF_SUPPORTED,
   makePrivateDirectory,
@@ -21,27 +21,27 @@ import {
 } from "./folders/state-directory.ts";
 import { caPathOf, keyPathOf, readStoredCluster } from "./folders/stored-cluster.ts";
 
-const ASIDE = "before-restore";
+const SET_ASIDE_FOLDER = "before-restore";
 
-/** A cluster that was set aside. `file` describes it as it was in its own place. */
-export interface AsideCluster extends FoundCluster {
+/** A cluster that was set aside. `file` describes it as it was at its original location. */
+export interface SetAsideCluster extends FoundCluster {
   /** The cluster's folder in the state root. */
-  readonly own: string;
+  readonly clusterFolder: string;
 }
 
 /** Null if no cluster of this name is set aside. */
-export function findAside(stateRoot: string, name: string): AsideCluster | null {
-  const own = join(stateRoot, name);
-  const stored = readStoredCluster(join(own, ASIDE), name);
+export function findSetAside(stateRoot: string, name: string): SetAsideCluster | null {
+  const clusterFolder = join(stateRoot, name);
+  const stored = readStoredCluster(join(clusterFolder, SET_ASIDE_FOLDER), name);
   if (stored === null) return null;
-  const { directory, place } = findPlace(stateRoot, stored);
-  return { own, file: { ...stored, directory }, place };
+  const { directory, location } = locateCluster(stateRoot, stored);
+  return { clusterFolder, file: { ...stored, directory }, location };
 }
 
 /** Whether the cluster that has taken its place has finished its restore. */
-export function isSuperseded({ own, file }: AsideCluster): boolean {
+export function isSuperseded({ clusterFolder, file }: SetAsideCluster): boolean {
   // A description that is rebuilt from the nodes' logs would not show an unfinished restore.
-  const current = readStoredCluster(own, file.name);
+  const current = readStoredCluster(clusterFolder, file.name);
   return (
     current !== null && current.clusterId !== file.clusterId && current.restoreFrom === undefined
   );
@@ -49,53 +49,57 @@ export function isSuperseded({ own, file }: AsideCluster): boolean {
 
 /** Its processes must have exited, and the caller must hold its lock. */
 export function setAside(cluster: LocalCluster): void {
-  // This writes a missing description, and the current place of a cluster that was moved.
-  if (cluster.place.kind === "own") cluster.claim();
-  const { stateRoot, name, file, place } = cluster;
-  const paths = pathsOf({ own: join(stateRoot, name), file, place });
-  // What an earlier deletion has kept there must never be taken for this cluster.
-  for (const path of paths) clear(asideOf(path));
+  // This writes a missing `cluster.json`, and records the new location of a cluster that was moved.
+  if (cluster.location.kind === "own") cluster.claim();
+  const { stateRoot, name, file, location } = cluster;
+  const paths = pathsToMove({ clusterFolder: join(stateRoot, name), file, location });
+  // Files left there by an earlier deletion must never be mistaken for this cluster's.
+  for (const path of paths) vacate(setAsidePath(path));
   for (const path of paths) {
-    makePrivateDirectory(dirname(asideOf(path)));
-    move(path, asideOf(path));
+    makePrivateDirectory(dirname(setAsidePath(path)));
+    move(path, setAsidePath(path));
   }
 }
 
 /** Any cluster that had taken its place must have been deleted. */
-export function putBack(old: AsideCluster): void {
-  const paths = pathsOf(old).toReversed();
-  for (const path of paths.filter((one) => exists(asideOf(one)))) {
-    clear(path);
-    move(asideOf(path), path);
+export function putBack(old: SetAsideCluster): void {
+  const paths = pathsToMove(old).toReversed();
+  for (const path of paths.filter((one) => exists(setAsidePath(one)))) {
+    vacate(path);
+    move(setAsidePath(path), path);
   }
-  for (const path of paths) removeIfEmpty(dirname(asideOf(path)));
+  for (const path of paths) removeIfEmpty(dirname(setAsidePath(path)));
 }
 
 /** Returns the paths that were kept, because they are not provably the cluster's. */
-export function deleteAside(old: AsideCluster): string[] {
-  const { own, file, place } = old;
-  const directory = asideFolderOf(old);
-  const real = ownsData(place) ? realPathOf(file.directory) : null;
+export function deleteSetAside(old: SetAsideCluster): string[] {
+  const { clusterFolder, file, location } = old;
+  const directory = setAsideFolder(old);
+  const real = ownsData(location) ? realPathOf(file.directory) : null;
   if (real !== null) repairLinks(real, "nodes");
-  const kept = deleteCluster(join(own, ASIDE), { ...file, directory }, place);
-  if (!place.hasDataInside && ownsData(place)) removeIfEmpty(file.directory);
+  const kept = deleteCluster(
+    join(clusterFolder, SET_ASIDE_FOLDER),
+    { ...file, directory },
+    location,
+  );
+  if (!location.hasDataInside && ownsData(location)) removeIfEmpty(file.directory);
   return kept;
 }
 
 /** The folder that holds its nodes. */
-export function asideFolderOf({ file }: AsideCluster): string {
-  return join(file.directory, ASIDE);
+export function setAsideFolder({ file }: SetAsideCluster): string {
+  return join(file.directory, SET_ASIDE_FOLDER);
 }
 
 /** Makes the relative symlinks that lead out of `nodes` absolute: they are now one folder deeper. */
 function repairLinks(directory: string, name: string): void {
-  const path = join(directory, ASIDE, name);
-  const stats = onFileIfThere(path, "accessed", () => lstatSync(path));
+  const path = join(directory, SET_ASIDE_FOLDER, name);
+  const stats = withFileErrorsOrNull(path, "accessed", () => lstatSync(path));
   if (stats?.isDirectory() === true) {
-    for (const inside of namesIn(path)) repairLinks(directory, join(name, inside));
+    for (const inside of listFolder(path)) repairLinks(directory, join(name, inside));
   }
   if (stats?.isSymbolicLink() !== true) return;
-  onFile(path, "written", () => {
+  withFileErrors(path, "written", () => {
     const link = readlinkSync(path);
     const target = resolve(directory, dirname(name), link);
     if (isAbsolute(link) || target.startsWith(join(directory, "nodes") + sep)) return;
@@ -106,29 +110,29 @@ function repairLinks(directory: string, name: string): void {
 }
 
 /** In the order in which they are set aside. */
-function pathsOf({ own, file, place }: AsideCluster): string[] {
+function pathsToMove({ clusterFolder, file, location }: SetAsideCluster): string[] {
   const key = keyPathOf(file);
   const data = [join(file.directory, "nodes"), ...(key === null ? [] : [key, caPathOf(key)])];
-  return [join(own, "cluster.json"), ...(ownsData(place) ? data : [])];
+  return [join(clusterFolder, "cluster.json"), ...(ownsData(location) ? data : [])];
 }
 
-function asideOf(path: string): string {
-  return join(dirname(path), ASIDE, basename(path));
+function setAsidePath(path: string): string {
+  return join(dirname(path), SET_ASIDE_FOLDER, basename(path));
 }
 
 function exists(path: string): boolean {
-  return onFileIfThere(path, "accessed", () => lstatSync(path)) !== null;
+  return withFileErrorsOrNull(path, "accessed", () => lstatSync(path)) !== null;
 }
 
 /** Frees a path without deleting any file. */
-function clear(path: string): void {
+function vacate(path: string): void {
   if (basename(path) === "nodes" && removeIfEmpty(path)) return;
   move(path, `${path}.left-${Date.now()}`);
 }
 
 function move(from: string, to: string): void {
   if (!exists(from)) return;
-  onFile(from, "moved", () => {
+  withFileErrors(from, "moved", () => {
     renameSync(from, to);
     syncFolder(dirname(to), IF_SUPPORTED);
     syncFolder(dirname(from), IF_SUPPORTED);

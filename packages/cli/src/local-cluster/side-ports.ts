@@ -1,4 +1,7 @@
-/* The ports that local nodes have besides their own. Each lies at a fixed distance from that one. */
+/*
+ * The side ports of local nodes: HTTP and etcd's API. Each is at a fixed offset from the node's
+ * main port.
+ */
 import { CommandError } from "../shell/errors.ts";
 import type { LocalCluster } from "./local-cluster.ts";
 import { findFreeBasePort, findPortOwner, firstTakenPort, PORT_MAX } from "./processes/ports.ts";
@@ -38,7 +41,7 @@ export function sidePortsOf(file: ClusterFile): RequestedPorts {
 }
 
 /** Fills in the ports that `requested` leaves open. */
-export function withPortsOf(before: RequestedPorts, requested: RequestedPorts): RequestedPorts {
+export function mergePorts(before: RequestedPorts, requested: RequestedPorts): RequestedPorts {
   const { httpPort = before.httpPort, etcd = before.etcd } = requested;
   return { httpPort, etcd: etcd === true ? (before.etcd ?? true) : etcd };
 }
@@ -57,14 +60,19 @@ function requestedOffsets(
 }
 
 /** @throws CommandError `usage` if one of the ports does not exist, or is needed twice. */
-function checkFit(nodes: readonly LocalNode[], offsets: PortOffsets, side: SidePort): void {
+function validateSidePorts(
+  nodes: readonly LocalNode[],
+  offsets: PortOffsets,
+  side: SidePort,
+): void {
   const others = nodes.flatMap((node) => portsOf({ ...offsets, [side]: undefined }, node));
-  const unfit = nodes
+  const invalidPort = nodes
     .flatMap((node) => sidePortOf(offsets, node, side) ?? [])
     .find((port) => others.includes(port) || port > PORT_MAX);
-  if (unfit === undefined) return;
-  const why = unfit > PORT_MAX ? "there is no such port" : "a node needs it for something else";
-  throw new CommandError("usage", `${FLAGS[side]} needs port ${unfit}, but ${why}`, {
+  if (invalidPort === undefined) return;
+  const why =
+    invalidPort > PORT_MAX ? "there is no such port" : "a node needs it for something else";
+  throw new CommandError("usage", `${FLAGS[side]} needs port ${invalidPort}, but ${why}`, {
     try: [`repeat this command with ${FLAGS[side]} PORT, the first of ${nodes.length} free ports`],
   });
 }
@@ -106,13 +114,13 @@ export async function checkSidePorts(
 }
 
 /** The offsets of a new cluster. @throws CommandError unless all the ports are free. */
-export async function offsetsFor(
+export async function planPortOffsets(
   nodes: readonly LocalNode[],
   requested: RequestedPorts,
   freed: readonly number[],
 ): Promise<PortOffsets> {
   const offsets = requestedOffsets(nodes, {}, requested);
-  for (const side of SIDE_PORTS) checkFit(nodes, offsets, side);
+  for (const side of SIDE_PORTS) validateSidePorts(nodes, offsets, side);
   await checkSidePorts(nodes, offsets, null, freed);
   return Object.fromEntries(Object.entries(offsets).filter(([, offset]) => offset !== undefined));
 }
@@ -126,7 +134,7 @@ export async function moveSidePorts(
   const offsets = requestedOffsets(file.nodes, file, requested);
   const moved = SIDE_PORTS.filter((side) => offsets[side] !== file[side]);
   if (moved[0] === undefined) return;
-  for (const side of moved) checkFit(file.nodes, offsets, side);
+  for (const side of moved) validateSidePorts(file.nodes, offsets, side);
   if (cluster.nodes().some(({ state }) => state !== "down")) {
     const how = describeDifference(file, offsets, moved[0]);
     throw new CommandError("localConflict", `cluster "${name}" is running ${how}`, {
@@ -134,7 +142,7 @@ export async function moveSidePorts(
     });
   }
   await checkSidePorts(file.nodes, offsets, name);
-  cluster.notePortOffsets(offsets);
+  cluster.setPortOffsets(offsets);
 }
 
 function describeDifference(before: ClusterFile, after: PortOffsets, side: SidePort): string {

@@ -97,7 +97,7 @@ export class Printer {
   }
 
   /** Like `bytes`, with backpressure: resolves once stdout can accept more. */
-  async flow(chunk: string | Uint8Array): Promise<void> {
+  async writeAndDrain(chunk: string | Uint8Array): Promise<void> {
     const { stdout } = this.#options;
     const isDrained = stdout.write(chunk) !== false;
     if (isDrained || !(stdout instanceof EventEmitter)) return;
@@ -107,7 +107,7 @@ export class Printer {
 
   /** Prints one of a stream of results as a JSON line. Omitted in the other formats. */
   async entry(kind: string, fields: Readonly<Record<string, JsonValue>>): Promise<void> {
-    if (this.format === "json") await this.flow(jsonLine(kind, fields));
+    if (this.format === "json") await this.writeAndDrain(jsonLine(kind, fields));
   }
 
   /** Prints the result as one JSON document. Omitted in the other formats. */

@@ -1,69 +1,69 @@
 import type { NodeId } from "@quorate/wire";
-import type { Exchanged, NodeRecord, TraceEvent } from "./trace-event.ts";
-import { isExchange, isTurn, keyOf } from "./trace-event.ts";
+import type { MessageFact, NodeRecord, TraceEvent } from "./trace-event.ts";
+import { isMessageEvent, isTransition, messageKey } from "./trace-event.ts";
 
 /** Each node's events, in that node's order. */
-export type Lanes = ReadonlyMap<NodeId, readonly TraceEvent[]>;
+export type EventsByNode = ReadonlyMap<NodeId, readonly TraceEvent[]>;
 
-export interface Ordered {
+export interface OrderedEvent {
   readonly event: TraceEvent;
   /** On a common clock. It never decreases. */
   readonly atMs: number;
   /** The other end of the same message, if a trace shows it. */
-  partner: Ordered | null;
+  partner: OrderedEvent | null;
 }
 
 /** The sends and receipts of one message and of its identical retries. */
 interface Channel {
-  readonly sends: TraceEvent<Exchanged>[];
-  readonly receipts: TraceEvent<Exchanged>[];
+  readonly sends: TraceEvent<MessageFact>[];
+  readonly receipts: TraceEvent<MessageFact>[];
   /** Sent and not yet received. */
-  readonly inFlight: Ordered[];
+  readonly inFlight: OrderedEvent[];
   sendsLeft: number;
   receiptsLeft: number;
 }
 
 /**
- * Merges the lanes so that every receipt follows its send. Clocks only choose between events that
- * do not depend on each other.
+ * Merges the nodes' event lists (lanes) so that every receipt follows its send. Clocks only order
+ * events that do not depend on each other.
  */
 export function causalOrder(
-  lanes: Lanes,
+  lanes: EventsByNode,
   records: readonly NodeRecord[],
-): { order: Ordered[]; shifts: Map<NodeId, number> } {
-  const channels = channelsOf(lanes);
+): { order: OrderedEvent[]; shifts: Map<NodeId, number> } {
+  const channels = groupIntoChannels(lanes);
   const shifts = clockShifts(lanes, new Set(channels.values()), records);
   const timeOf = (event: TraceEvent): number => event.atMs + (shifts.get(event.nodeId) ?? 0);
-  const left = new Map([...lanes].map(([id, events]) => [id, events.toReversed()]));
+  const remaining = new Map([...lanes].map(([id, events]) => [id, events.toReversed()]));
   const isReady = (event: TraceEvent): boolean => {
     const channel = channels.get(event);
-    if (channel === undefined || !isExchange(event) || event.fact.kind === "send") return true;
+    if (channel === undefined || !isMessageEvent(event) || event.fact.kind === "send") return true;
     if (channel.inFlight.length > 0) return true;
-    return channel.sendsLeft === 0 && !awaitsSender(event, left.get(event.fact.peer)?.at(-1));
+    return channel.sendsLeft === 0 && !awaitsSender(event, remaining.get(event.fact.peer)?.at(-1));
   };
-  const order: Ordered[] = [];
+  const order: OrderedEvent[] = [];
   for (;;) {
-    const heads = [...left.values()].flatMap((events) => events.at(-1) ?? []);
+    const heads = [...remaining.values()].flatMap((events) => events.at(-1) ?? []);
     heads.sort((one, other) =>
       timeOf(one) === timeOf(other)
-        ? rankOf(one, order) - rankOf(other, order)
+        ? tieBreakRank(one, order) - tieBreakRank(other, order)
         : timeOf(one) - timeOf(other),
     );
-    // If all wait, one is a duplicate, or was sent before its sender's trace begins.
+    // If no event is ready, one is a duplicate, or was sent before its sender's trace begins.
     const event =
       heads.find(isReady) ?? heads.find((one) => wasSent(channels.get(one))) ?? heads[0];
     if (event === undefined) return { order, shifts };
-    left.get(event.nodeId)?.pop();
+    remaining.get(event.nodeId)?.pop();
     const atMs = Math.max(timeOf(event), order.at(-1)?.atMs ?? -Infinity);
-    const ordered: Ordered = { event, atMs, partner: null };
+    const ordered: OrderedEvent = { event, atMs, partner: null };
     order.push(ordered);
     const channel = channels.get(event);
-    if (channel !== undefined) pass(channel, ordered);
+    if (channel !== undefined) matchSendAndReceipt(channel, ordered);
   }
 }
 
 /** Within one millisecond, a node finishes what an input made it do before another node acts. */
-function rankOf({ nodeId, fact }: TraceEvent, order: readonly Ordered[]): number {
+function tieBreakRank({ nodeId, fact }: TraceEvent, order: readonly OrderedEvent[]): number {
   return nodeId === order.at(-1)?.event.nodeId && fact.kind !== "receive" ? 0 : 1;
 }
 
@@ -71,22 +71,27 @@ function wasSent(channel: Channel | undefined): boolean {
   return channel !== undefined && channel.sendsLeft < channel.sends.length;
 }
 
-/** Even if its send was not retained, a message follows its sender's entry into its term. */
-function awaitsSender({ fact }: TraceEvent<Exchanged>, next: TraceEvent | undefined): boolean {
+/**
+ * Even if the send event was not retained, a receipt must come after the sender has entered the
+ * message's term.
+ */
+function awaitsSender({ fact }: TraceEvent<MessageFact>, next: TraceEvent | undefined): boolean {
   if (next === undefined) return false;
   const { type, term } = fact.message;
   if (next.before.term < (type === "PreVote" ? term - 1 : term)) return true;
   const isCandidate = next.before.term === term && next.before.role === "candidate";
-  return type === "AppendEntries" && (isCandidate || (isTurn(next, "won") && next.term === term));
+  return (
+    type === "AppendEntries" && (isCandidate || (isTransition(next, "won") && next.term === term))
+  );
 }
 
-function pass(channel: Channel, ordered: Ordered): void {
+function matchSendAndReceipt(channel: Channel, ordered: OrderedEvent): void {
   if (ordered.event.fact.kind === "send") {
     channel.sendsLeft -= 1;
     channel.inFlight.push(ordered);
     return;
   }
-  // Of more retries than ever arrived, the oldest are taken to be the lost ones.
+  // If more retries were sent than received, the oldest are assumed to be the lost ones.
   const { inFlight } = channel;
   inFlight.splice(0, Math.max(0, inFlight.length - channel.receiptsLeft));
   channel.receiptsLeft -= 1;
@@ -96,11 +101,11 @@ function pass(channel: Channel, ordered: Ordered): void {
   ordered.partner = send;
 }
 
-function channelsOf(lanes: Lanes): Map<TraceEvent, Channel> {
+function groupIntoChannels(lanes: EventsByNode): Map<TraceEvent, Channel> {
   const byKey = new Map<string, Channel>();
   const channels = new Map<TraceEvent, Channel>();
-  for (const event of [...lanes.values()].flat().filter(isExchange)) {
-    const key = keyOf(event);
+  for (const event of [...lanes.values()].flat().filter(isMessageEvent)) {
+    const key = messageKey(event);
     const channel = byKey.get(key) ?? {
       sends: [],
       receipts: [],
@@ -118,7 +123,7 @@ function channelsOf(lanes: Lanes): Map<TraceEvent, Channel> {
 
 /** The least correction of each node's clock with which no message arrives before it is sent. */
 function clockShifts(
-  lanes: Lanes,
+  lanes: EventsByNode,
   channels: ReadonlySet<Channel>,
   records: readonly NodeRecord[],
 ): Map<NodeId, number> {
@@ -131,7 +136,7 @@ function clockShifts(
   });
   const shifts = new Map<NodeId, number>();
   const waiting = [...lanes].sort(([, a], [, b]) => b.length - a.length).map(([id]) => id);
-  const boundsOf = (id: NodeId): { least: number; most: number } => {
+  const shiftBounds = (id: NodeId): { least: number; most: number } => {
     let [least, most] = [-Infinity, Infinity];
     for (const { send, receipt } of trips) {
       const tripMs = receipt.atMs - send.atMs;
@@ -142,9 +147,9 @@ function clockShifts(
     return { least, most };
   };
   while (waiting.length > 0) {
-    const linked = waiting.findIndex((id) => Object.values(boundsOf(id)).some(Number.isFinite));
+    const linked = waiting.findIndex((id) => Object.values(shiftBounds(id)).some(Number.isFinite));
     for (const id of waiting.splice(Math.max(0, linked), 1)) {
-      const { least, most } = boundsOf(id);
+      const { least, most } = shiftBounds(id);
       const skewMs = records.find(({ nodeId }) => nodeId === id)?.skewMs ?? 0;
       shifts.set(id, Math.max(least, Math.min(-skewMs, most)));
     }

@@ -4,10 +4,13 @@ import { parseShallowJson } from "@quorate/wire/text";
 import { DetailedEvents } from "./detailed-events.ts";
 import { RetainedEvents } from "./retained-events.ts";
 import type { NodeRecord, Span, TraceEvent, Traces } from "./trace-event.ts";
-import { nodeIdOf, type TraceLine } from "./trace-page.ts";
+import { parseNodeId, type TraceLine } from "./trace-page.ts";
 import { TraceReader } from "./trace-reader.ts";
 
-/** A recording tells the time at which a page was read only to a quarter of a second. */
+/**
+ * Smaller clock skews are ignored, because a recording has a page's read time only to within a
+ * quarter of a second.
+ */
 const SKEW_MIN_MS = 500;
 const SPANS_MAX = 64;
 /** Several times the largest cluster, for members that come and go. */
@@ -16,7 +19,7 @@ const NODES_MAX = 64;
 /** Reads the pages of all nodes' traces, and retains a bounded part of them. */
 export class ClusterTraces implements Traces {
   readonly problems: Map<NodeId, string> = new Map();
-  readonly #nodes = new Map<NodeId, FollowedNode>();
+  readonly #nodes = new Map<NodeId, TracedNode>();
   readonly #eventsMax: number;
 
   /** @param eventsMax - how many `events` each record keeps. They make reading much slower. */
@@ -29,44 +32,44 @@ export class ClusterTraces implements Traces {
   }
 
   /** Reads one `trace` line. Returns false, and ignores it, if it is not from the node `expected`. */
-  take(text: string, expected?: NodeId): boolean {
+  addLine(text: string, expected?: NodeId): boolean {
     let line: TraceLine;
     try {
       line = parseShallowJson(text) as TraceLine;
-      nodeIdOf(line.nodeId);
+      parseNodeId(line.nodeId);
     } catch {
-      // The next page of some node no longer continues its last one.
-      for (const node of this.#nodes.values()) this.#giveUp(node, "it is damaged");
+      // The line's node is unknown, so any node's trace may now have a gap.
+      for (const node of this.#nodes.values()) this.#markUnreadable(node, "it is damaged");
       return true;
     }
     if (line.nodeId !== (expected ?? line.nodeId)) return false;
-    const node = this.#nodeOf(line.nodeId);
+    const node = this.#getOrAddNode(line.nodeId);
     if (line.version !== TRACE_VERSION) {
-      this.#giveUp(node, "it has a format that this Quorate cannot read");
+      this.#markUnreadable(node, "it has a format that this Quorate cannot read");
       return true;
     }
     try {
       if (node.read(line)) this.problems.delete(line.nodeId);
     } catch {
-      this.#giveUp(node, "it is damaged");
+      this.#markUnreadable(node, "it is damaged");
     }
     return true;
   }
 
-  /** Notes that the pages so far were all read by `nowMs`, which reveals wrong clocks. */
-  readBy(nowMs: number, id?: NodeId): void {
+  /** Updates the estimates of clock skew, given that the pages so far were all read by `nowMs`. */
+  estimateSkew(nowMs: number, id?: NodeId): void {
     for (const node of this.#nodes.values()) {
-      if (node.nodeId === (id ?? node.nodeId)) node.readBy(nowMs);
+      if (node.nodeId === (id ?? node.nodeId)) node.estimateSkew(nowMs);
     }
   }
 
-  #giveUp(node: FollowedNode, problem: string): void {
+  #markUnreadable(node: TracedNode, problem: string): void {
     node.interrupt();
     this.problems.set(node.nodeId, problem);
   }
 
-  #nodeOf(nodeId: NodeId): FollowedNode {
-    const node = this.#nodes.get(nodeId) ?? new FollowedNode(nodeId, this.#eventsMax);
+  #getOrAddNode(nodeId: NodeId): TracedNode {
+    const node = this.#nodes.get(nodeId) ?? new TracedNode(nodeId, this.#eventsMax);
     this.#nodes.delete(nodeId);
     this.#nodes.set(nodeId, node);
     for (const oldest of [...this.#nodes.keys()].slice(0, -NODES_MAX)) {
@@ -77,7 +80,7 @@ export class ClusterTraces implements Traces {
   }
 }
 
-class FollowedNode implements NodeRecord {
+class TracedNode implements NodeRecord {
   readonly nodeId: NodeId;
   spans: readonly Span[] = [];
   aheadMs: number | null = null;
@@ -107,7 +110,7 @@ class FollowedNode implements NodeRecord {
     return Math.abs(aheadMs) < SKEW_MIN_MS ? 0 : aheadMs;
   }
 
-  readBy(nowMs: number): void {
+  estimateSkew(nowMs: number): void {
     const toMs = this.spans.at(-1)?.toMs;
     if (toMs !== undefined) this.aheadMs = Math.max(this.aheadMs ?? -Infinity, toMs - nowMs);
   }

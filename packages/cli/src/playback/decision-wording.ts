@@ -1,10 +1,10 @@
 import type { RaftCore, Refusal, Transition } from "@quorate/node/playback";
 import type { NodeId, PreVote, RequestVote } from "@quorate/wire";
-import { listed } from "../output/listed.ts";
-import type { Turn } from "./trace-event.ts";
+import { formatList } from "../output/format-list.ts";
+import type { TransitionFact } from "./trace-event.ts";
 
-/** A core that has reported a decision, and has not acted on it yet. */
-export interface Deciding {
+/** The state of a Raft core that has reported a decision, and has not acted on it yet. */
+export interface DecisionContext {
   readonly id: NodeId;
   readonly view: ReturnType<RaftCore["view"]>;
   readonly electionTicks: number;
@@ -15,35 +15,35 @@ export interface Deciding {
   readonly peer: NodeId;
 }
 
-/** A turn of the election for `term`. */
-export type TurnInTerm = Omit<Turn, "kind"> & { readonly term: number };
+/** A transition in the election for `term`. */
+export type TermTransition = Omit<TransitionFact, "kind"> & { readonly term: number };
 
-export function turnOf(reason: Transition, deciding: Deciding): TurnInTerm {
-  const { id, view, supporters, peer } = deciding;
+export function describeTransition(reason: Transition, context: DecisionContext): TermTransition {
+  const { id, view, supporters, peer } = context;
   const { currentTerm: term } = view;
   const next = term + 1;
-  const lostLeader = (result: string): TurnInTerm => ({
+  const lostLeader = (result: string): TermTransition => ({
     turn: "lostLeader",
     term: next,
     sentence: `${id} loses its connection to the leader ${peer} and cannot reconnect${result}.`,
     lost: peer,
   });
-  const preVote = (cause: string): TurnInTerm => ({
+  const preVote = (cause: string): TermTransition => ({
     turn: "preVote",
     term: next,
     sentence: `${cause}, so it ${view.role === "preCandidate" ? "repeats its" : "starts a"} pre-vote for term ${next}.`,
   });
-  const candidate = (cause: string): TurnInTerm => ({
+  const candidate = (cause: string): TermTransition => ({
     turn: "candidate",
     term: next,
     sentence: `${cause}: it becomes a candidate in term ${next} and votes for itself, which counts once it is on disk.`,
   });
-  const other = (predicate: string): TurnInTerm => ({
+  const other = (predicate: string): TermTransition => ({
     turn: "other",
     term: view.role === "candidate" ? term : next,
     sentence: `${id} ${predicate}.`,
   });
-  const campaign = deciding.hasPreVotes ? preVote : candidate;
+  const campaign = context.hasPreVotes ? preVote : candidate;
   switch (reason) {
     case "leaderDown":
       return lostLeader("");
@@ -52,19 +52,19 @@ export function turnOf(reason: Transition, deciding: Deciding): TurnInTerm {
     case "firstInOrder":
       return preVote(`${id} is the first of the remaining voters and need not wait for its timer`);
     case "timerExpired":
-      return campaign(timeoutClause(deciding));
+      return campaign(timeoutClause(context));
     case "timerForced":
       return campaign(`${id} is told to time out now`);
     case "preVotesWon":
       return candidate(`${id} has a majority of pre-votes`);
     case "timeoutNow":
       return candidate(
-        `${id} ${deciding.hasPreVotes ? "skips the pre-vote" : "times out"}, as asked`,
+        `${id} ${context.hasPreVotes ? "skips the pre-vote" : "times out"}, as asked`,
       );
     case "ownVoteDurable":
       return other("stores the new term and its own vote on disk");
     case "votesWon": {
-      const votes = `the vote${supporters.length === 1 ? "" : "s"} of ${listed(supporters)}`;
+      const votes = `the vote${supporters.length === 1 ? "" : "s"} of ${formatList(supporters)}`;
       const sentence = `${id} wins term ${term} with ${votes}, and appends an empty entry ${view.lastLogIndex + 1}.`;
       return { turn: "won", term, sentence };
     }
@@ -87,7 +87,7 @@ export function turnOf(reason: Transition, deciding: Deciding): TurnInTerm {
   }
 }
 
-function timeoutClause({ id, view, electionTicks }: Deciding): string {
+function timeoutClause({ id, view, electionTicks }: DecisionContext): string {
   const { role, leaderId, currentTerm } = view;
   const short = view.electionTimeoutTicks < electionTicks ? "shortened " : "";
   if (role === "candidate") {
@@ -101,7 +101,7 @@ function timeoutClause({ id, view, electionTicks }: Deciding): string {
 /** Why a node refuses `request`, as a clause. */
 export function refusalClause(
   reason: Refusal,
-  { id, view }: Deciding,
+  { id, view }: DecisionContext,
   { lastLogIndex, lastLogTerm }: PreVote | RequestVote,
 ): string {
   const { role, leaderId, votedFor, currentTerm } = view;

@@ -1,7 +1,7 @@
 import type { RaftCore } from "@quorate/node/playback";
 import type { NodeSnapshot } from "./episode.ts";
-import { detailOf } from "./node-detail.ts";
-import { isExchange, type Message, type TraceEvent } from "./trace-event.ts";
+import { captureDetail } from "./node-detail.ts";
+import { isMessageEvent, type Message, type TraceEvent } from "./trace-event.ts";
 
 /** All of one node's latest events. Each has the node's whole state, so any may be left out. */
 export class DetailedEvents {
@@ -9,8 +9,8 @@ export class DetailedEvents {
   readonly #max: number;
   readonly #lastMessages = new Map<string, Message>();
   readonly #clientReads = new Set<number>();
-  /** How many of the last events rest on the replay alone so far. */
-  #unsettled = 0;
+  /** How many of the last events come from the replay and are not yet confirmed by recorded effects. */
+  #unconfirmedCount = 0;
 
   constructor(max: number) {
     this.#max = max;
@@ -25,27 +25,32 @@ export class DetailedEvents {
     const isStart = fact.kind === "start";
     if (isStart) this.#lastMessages.clear();
     const detail =
-      core === null ? undefined : detailOf(event.nodeId, core, last?.detail, this.#clientReads);
+      core === null
+        ? undefined
+        : captureDetail(event.nodeId, core, last?.detail, this.#clientReads);
     this.events.push({
       ...event,
-      // The time of a tick is an estimate, which the next reading of the clock may fall short of.
+      // A tick's time is an estimate, and the next clock reading may be earlier, so keep times
+      // monotonic.
       atMs: Math.max(event.atMs, last?.atMs ?? 0),
       detail,
       detailBefore: isStart ? detail : last?.detail,
       previous: this.#replaceLast(event),
     });
-    this.#unsettled = isStart ? 0 : this.#unsettled + 1;
+    this.#unconfirmedCount = isStart ? 0 : this.#unconfirmedCount + 1;
     if (this.events.length > 2 * this.#max) this.events = this.events.slice(-this.#max);
   }
 
-  /** If the replay was wrong, its last events are withdrawn. */
-  settle(stateIfWrong: NodeSnapshot | null): void {
-    if (stateIfWrong !== null && this.#unsettled > 0) this.events.splice(-this.#unsettled);
-    this.#unsettled = 0;
+  /** Confirms the latest replayed events, or removes them if the replay diverged from the trace. */
+  confirmOrRevert(stateIfDiverged: NodeSnapshot | null): void {
+    if (stateIfDiverged !== null && this.#unconfirmedCount > 0) {
+      this.events.splice(-this.#unconfirmedCount);
+    }
+    this.#unconfirmedCount = 0;
   }
 
   #replaceLast(event: TraceEvent): Message | undefined {
-    if (!isExchange(event)) return undefined;
+    if (!isMessageEvent(event)) return undefined;
     const { kind, peer, message } = event.fact;
     const key = `${kind} ${peer} ${message.type}`;
     const previous = this.#lastMessages.get(key);

@@ -1,17 +1,17 @@
 import type { NodeId } from "@quorate/wire";
 import type { LinkCut } from "../cluster/health/link-cuts.ts";
-import { causalOrder, type Ordered } from "./causal-order.ts";
-import { alikeInElection, isImplied } from "./election-folds.ts";
+import { causalOrder, type OrderedEvent } from "./causal-order.ts";
+import { electionFoldRule, isImplied } from "./election-folds.ts";
 import type { Episode, Step } from "./episode.ts";
-import { nodesOf, stepsOf } from "./episode-steps.ts";
-import { foldSteps, withoutDeadEnds } from "./folded-steps.ts";
-import { electionClause, messageStep, type Passage } from "./message-wording.ts";
+import { involvedNodes, buildSteps } from "./episode-steps.ts";
+import { foldSteps, dropUnansweredSends } from "./folded-steps.ts";
+import { electionClause, messageStep, type Delivery } from "./message-wording.ts";
 import { withFoldedPreVotes } from "./pre-vote-rounds.ts";
-import { isExchange, isTurn, type TraceEvent, type Traces } from "./trace-event.ts";
+import { isMessageEvent, isTransition, type TraceEvent, type Traces } from "./trace-event.ts";
 import { Coverage } from "./trace-gaps.ts";
 
 /** A node that learns of the result later than this did not take part in the election. */
-const AFTERMATH_MS = 1000;
+const RESULT_WINDOW_MS = 1000;
 /** A pause of this length, with no message in flight, separates two attempts. */
 const QUIET_MS = 50;
 /** Without a quorum, rounds repeat indefinitely. The first and the last steps tell the story. */
@@ -28,11 +28,11 @@ export interface Election {
 }
 
 /** The elections that the traces may show, oldest first. The last one has no winner. */
-export function electionsIn({ records }: Traces): Election[] {
+export function findElections({ records }: Traces): Election[] {
   const leaders = new Map<number, NodeId>();
   for (const event of records.flatMap(({ elections }) => elections)) {
     if (event.after.role === "leader") leaders.set(event.after.term, event.nodeId);
-    if (isExchange(event) && event.fact.kind === "receive") {
+    if (isMessageEvent(event) && event.fact.kind === "receive") {
       const { message, peer } = event.fact;
       if (message.type === "AppendEntries") leaders.set(message.term, peer);
     }
@@ -55,35 +55,35 @@ export function electionEpisode(
     term > election.afterTerm && term <= election.term;
   const lanes = new Map(traces.records.map((one) => [one.nodeId, one.elections.filter(belongs)]));
   const { order: all, shifts } = causalOrder(lanes, traces.records);
-  const order = withoutAftermath(withoutPrelude(all), election);
+  const order = dropLaterEvents(dropEarlierAttempts(all), election);
   if (!order.some(({ event }) => isCampaign(event))) return null;
   const coverage = new Coverage(traces, "election", order, shifts);
-  const told = stepsOf(order, coverage.bystanders(), (ordered) =>
+  const eventSteps = buildSteps(order, coverage.uninvolvedStates(), (ordered) =>
     ordered.event.fact.kind === "turn"
       ? [{ sentence: ordered.event.fact.sentence, message: null }]
       : messageStep(
           ordered,
           coverage,
-          (passage) =>
-            isRepetition(passage, ordered, order, coverage) ? null : electionClause(passage),
+          (delivery) =>
+            isRepetition(delivery, ordered, order, coverage) ? null : electionClause(delivery),
           cuts,
         ),
   ).map((one) => ({
     ...one,
-    alike: alikeInElection(one.ordered),
+    alike: electionFoldRule(one.ordered),
     isImplied: isImplied(one.ordered),
   }));
-  const steps = told.map(({ step }) => step);
-  const fewer = withFoldedPreVotes(order, withoutDeadEnds(told, coverage));
-  const nodes = nodesOf(order);
+  const steps = eventSteps.map(({ step }) => step);
+  const reducedSteps = withFoldedPreVotes(order, dropUnansweredSends(eventSteps, coverage));
+  const nodes = involvedNodes(order);
   return {
     kind: "election",
-    title: titleOf(election, order),
-    atMs: order.find(({ event }) => isTurn(event, "won"))?.atMs ?? order[0]?.atMs ?? 0,
+    title: electionTitle(election, order),
+    atMs: order.find(({ event }) => isTransition(event, "won"))?.atMs ?? order[0]?.atMs ?? 0,
     nodes,
-    steps: shortened(steps),
-    foldedSteps: shortened(foldSteps(order, fewer, steps[0]?.statesBefore)),
-    gaps: coverage.gapsOf(nodes),
+    steps: omitMiddleSteps(steps),
+    foldedSteps: omitMiddleSteps(foldSteps(order, reducedSteps, steps[0]?.statesBefore)),
+    gaps: coverage.findGaps(nodes),
   };
 }
 
@@ -93,82 +93,94 @@ function isCampaign({ fact }: TraceEvent): boolean {
 }
 
 /**
- * The two ends may retain different messages of a new leader's stream. An end without its partner
- * is worth a step only if nothing else passed that way, and is never evidence of a loss by itself.
+ * Sender and receiver may retain different messages of a new leader's stream. An unmatched send
+ * gets a step only if no other such message used that link, and alone it never proves a loss.
  */
 function isRepetition(
-  { message, receipt, from, to }: Passage,
-  ordered: Ordered,
-  order: readonly Ordered[],
+  { message, receipt, from, to }: Delivery,
+  ordered: OrderedEvent,
+  order: readonly OrderedEvent[],
   coverage: Coverage,
 ): boolean {
   if (receipt !== null || !message.type.startsWith("AppendEntries")) return false;
-  const isAlike = ({ event }: Ordered, nodeId: NodeId, kind: string, peer: NodeId): boolean =>
+  const isSameKind = (
+    { event }: OrderedEvent,
+    nodeId: NodeId,
+    kind: string,
+    peer: NodeId,
+  ): boolean =>
     event.nodeId === nodeId &&
-    isExchange(event) &&
+    isMessageEvent(event) &&
     event.fact.kind === kind &&
     event.fact.peer === peer &&
     event.fact.message.type === message.type;
-  if (order.find((one) => isAlike(one, from, "send", to)) !== ordered) return true;
+  if (order.find((one) => isSameKind(one, from, "send", to)) !== ordered) return true;
   const isCovered = coverage.covers(to, ordered.atMs, ordered.atMs);
-  return isCovered && order.some((one) => isAlike(one, to, "receive", from));
+  return isCovered && order.some((one) => isSameKind(one, to, "receive", from));
 }
 
-/** Drops the attempts that the old leader outlived. It cuts only between attempts. */
-function withoutPrelude(order: readonly Ordered[]): readonly Ordered[] {
-  const outlived = order.findLastIndex(({ event }) => event.isOutlived === true);
-  if (outlived < 0) return order;
+/** Drops the earlier attempts that failed to depose the old leader. It cuts only between attempts. */
+function dropEarlierAttempts(order: readonly OrderedEvent[]): readonly OrderedEvent[] {
+  const lastFailed = order.findLastIndex(({ event }) => event.leaderSurvived === true);
+  if (lastFailed < 0) return order;
   const cuts: number[] = [];
   let inFlight = 0;
   for (const [at, { event, partner, atMs }] of order.entries()) {
     const isQuiet = inFlight === 0 && atMs - (order[at - 1]?.atMs ?? -Infinity) >= QUIET_MS;
-    if (isQuiet && isOpening(event)) cuts.push(at);
+    if (isQuiet && startsAttempt(event)) cuts.push(at);
     if (partner !== null) inFlight += event.fact.kind === "send" ? 1 : -1;
   }
-  return order.slice(cuts.find((at) => at > outlived) ?? cuts.at(-1));
+  return order.slice(cuts.find((at) => at > lastFailed) ?? cuts.at(-1));
 }
 
 /** Whether a node does this of its own accord, and not in reply to another node. */
-function isOpening(event: TraceEvent): boolean {
+function startsAttempt(event: TraceEvent): boolean {
   const { fact, before } = event;
-  if (isExchange(event)) return fact.kind === "send" && event.fact.message.type === "TimeoutNow";
-  return isTurn(event, "lostLeader") || isTurn(event, "preVote") || before.role === "leader";
+  if (isMessageEvent(event)) {
+    return fact.kind === "send" && event.fact.message.type === "TimeoutNow";
+  }
+  return (
+    isTransition(event, "lostLeader") || isTransition(event, "preVote") || before.role === "leader"
+  );
 }
 
-function withoutAftermath(order: readonly Ordered[], { term, winner }: Election): Ordered[] {
-  const isOfTerm = ({ event }: Ordered): boolean =>
-    isExchange(event) &&
+function dropLaterEvents(
+  order: readonly OrderedEvent[],
+  { term, winner }: Election,
+): OrderedEvent[] {
+  const isOfTerm = ({ event }: OrderedEvent): boolean =>
+    isMessageEvent(event) &&
     event.fact.message.type === "AppendEntries" &&
     event.fact.message.term === term;
-  const end = order.find(({ event }) => isTurn(event, "committed")) ?? order.find(isOfTerm);
+  const end = order.find(({ event }) => isTransition(event, "committed")) ?? order.find(isOfTerm);
   if (winner === null || end === undefined) return [...order];
-  // After the commit, only the followers' first exchanges with the new leader are still news.
+  // After the commit, only the followers' first exchanges with the new leader are still relevant.
   const last = order.findLast(
-    (one) => one === end || (one.atMs <= end.atMs + AFTERMATH_MS && isNews(one, term)),
+    (one) => one === end || (one.atMs <= end.atMs + RESULT_WINDOW_MS && isRelevant(one, term)),
   );
   const kept = order.slice(0, order.indexOf(last ?? end) + 1);
   for (const { partner } of order.slice(kept.length)) if (partner !== null) partner.partner = null;
   return kept;
 }
 
-function isNews({ event }: Ordered, term: number): boolean {
+function isRelevant({ event }: OrderedEvent, term: number): boolean {
   return event.after.term === term || event.before.role === "leader";
 }
 
-function titleOf({ term, winner }: Election, order: readonly Ordered[]): string {
+function electionTitle({ term, winner }: Election, order: readonly OrderedEvent[]): string {
   if (winner === null) return "An election without a winner so far";
   const events = order.map(({ event }) => event);
-  const requests = events.filter(isExchange).map(({ fact }) => fact.message);
+  const requests = events.filter(isMessageEvent).map(({ fact }) => fact.message);
   const isHandOver = requests.some(
     (one) => one.type === "RequestVote" && one.term === term && one.leadershipTransfer,
   );
-  const failed = events.filter((event) => isTurn(event, "candidate") && event.term < term);
+  const failed = events.filter((event) => isTransition(event, "candidate") && event.term < term);
   const isSplit = new Set(failed.map((event) => event.term)).size < failed.length;
   const how = isSplit ? " after a split vote" : "";
   return `${winner} wins term ${term}${isHandOver ? " by a hand-over" : how}`;
 }
 
-function shortened(steps: readonly Step[]): readonly Step[] {
+function omitMiddleSteps(steps: readonly Step[]): readonly Step[] {
   const omitted = steps.slice(FIRST_STEPS, -LAST_STEPS);
   const last = omitted.at(-1);
   if (last === undefined || omitted.length < 10) return steps;

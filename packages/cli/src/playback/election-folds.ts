@@ -1,94 +1,106 @@
-/* Which steps of an election are alike, and the sentence for several of them. */
-import type { Ordered } from "./causal-order.ts";
-import { type Alike, alikeBy, namesOf, type Told } from "./episode-steps.ts";
+/*
+ * Decides which steps of an election can be folded (merged) into one, and builds the sentence for
+ * the folded step.
+ */
+import type { OrderedEvent } from "./causal-order.ts";
+import { type FoldRule, foldByClause, formatNodeNames, type EventStep } from "./episode-steps.ts";
 import {
-  byPredicate,
-  contentOf,
-  effectOf,
-  type Passage,
-  passageOf,
-  type Predicate,
-  refusalOf,
-  tallyOf,
+  joinByPhrase,
+  describeAppend,
+  describeEffect,
+  type Delivery,
+  toDelivery,
+  type VerbPhrase,
+  describeRefusal,
+  tallyClause,
 } from "./message-wording.ts";
-import { isTurn } from "./trace-event.ts";
+import { isTransition } from "./trace-event.ts";
 
-/** A candidate's storing of its own vote, which its candidacy announces. */
-export function isImplied({ event }: Ordered): boolean {
+/**
+ * Whether the event is a candidate persisting its own vote. The step for its candidacy already
+ * mentions that.
+ */
+export function isImplied({ event }: OrderedEvent): boolean {
   const { before, after } = event;
   return (
-    isTurn(event, "other") &&
+    isTransition(event, "other") &&
     before.role === "candidate" &&
     after.role === "candidate" &&
     before.term === after.term
   );
 }
 
-export function alikeInElection(ordered: Ordered): Alike | undefined {
+export function electionFoldRule(ordered: OrderedEvent): FoldRule | undefined {
   const { nodeId, fact } = ordered.event;
   if (fact.kind === "turn" && fact.lost !== undefined) {
     const predicate = `lose their connections to the leader ${fact.lost}`;
-    return alikeBy(nodeId, (names) => `One after another, ${names} ${predicate}`);
+    return foldByClause(nodeId, (names) => `One after another, ${names} ${predicate}`);
   }
-  const passage = passageOf(ordered);
-  if (passage === null) return undefined;
-  const { from, to, message } = passage;
+  const delivery = toDelivery(ordered);
+  if (delivery === null) return undefined;
+  const { from, to, message } = delivery;
   const { term } = message;
   if (message.type === "RequestVote") {
-    return broadcast(to, (names) => `${from} asks ${names} for their votes in term ${term}`);
+    return broadcastFoldRule(
+      to,
+      (names) => `${from} asks ${names} for their votes in term ${term}`,
+    );
   }
   if (message.type === "AppendEntries") {
-    const what = `${contentOf(message)} as the leader of term ${term}`;
-    return broadcast(to, (names) => `${from} sends ${names} ${what}`);
+    const what = `${describeAppend(message)} as the leader of term ${term}`;
+    return broadcastFoldRule(to, (names) => `${from} sends ${names} ${what}`);
   }
-  return alikeReply(passage);
+  return replyFoldRule(delivery);
 }
 
 /** A reply that is lost, or that changes its recipient's role or term, stays a step of its own. */
-function alikeReply(passage: Passage): Alike | undefined {
-  const { from, to, message, receipt } = passage;
-  if (receipt === null || effectOf(receipt) !== null) return undefined;
+function replyFoldRule(delivery: Delivery): FoldRule | undefined {
+  const { from, to, message, receipt } = delivery;
+  if (receipt === null || describeEffect(receipt) !== null) return undefined;
   if (message.type === "AppendEntriesReply" && message.success) {
     const stored = `have stored the log up to entry ${message.matchIndex}`;
-    return alikeBy(from, (names) => `${names} tell ${to} that they ${stored}`);
+    return foldByClause(from, (names) => `${names} tell ${to} that they ${stored}`);
   }
   if (message.type !== "RequestVoteReply") return undefined;
   if (!message.voteGranted) {
-    const clause = (all: readonly Told[]): string => byPredicate(all.flatMap(refusalIn));
+    const clause = (all: readonly EventStep[]): string => joinByPhrase(all.flatMap(voteRefusal));
     return { kind: `no votes for ${to} in term ${message.term}`, nodeId: from, clause };
   }
   return {
     kind: `votes for ${to} in term ${message.term}`,
     nodeId: from,
-    clause: (all) => `${namesOf(all)} grant their votes to ${to}${tallyOf(receipt, message)}`,
+    clause: (all) =>
+      `${formatNodeNames(all)} grant their votes to ${to}${tallyClause(receipt, message)}`,
   };
 }
 
-function refusalIn({ ordered }: Told): (readonly [string, Predicate])[] {
-  const passage = passageOf(ordered);
-  if (passage?.message.type !== "RequestVoteReply") return [];
-  return [[passage.from, refusalOf(passage, passage.message, ` to vote for ${passage.to}`)]];
+function voteRefusal({ ordered }: EventStep): (readonly [string, VerbPhrase])[] {
+  const delivery = toDelivery(ordered);
+  if (delivery?.message.type !== "RequestVoteReply") return [];
+  return [
+    [delivery.from, describeRefusal(delivery, delivery.message, ` to vote for ${delivery.to}`)],
+  ];
 }
 
-function broadcast(to: string, clause: (names: string) => string): Alike {
+function broadcastFoldRule(to: string, clause: (names: string) => string): FoldRule {
   return {
-    ...alikeBy(to, clause),
+    ...foldByClause(to, clause),
     clause: (all) => {
-      const fates = all.flatMap((told) => {
-        const fate = fateOf(told);
-        return fate === null ? [] : [[told.alike?.nodeId ?? "", fate] as const];
+      const outcomes = all.flatMap((eventStep) => {
+        const outcome = describeOutcome(eventStep);
+        return outcome === null ? [] : [[eventStep.alike?.nodeId ?? "", outcome] as const];
       });
-      const names = namesOf(all);
-      if (fates.length === 0) return clause(names);
-      return clause(names) + `; ${byPredicate(fates)}`.replace(`; ${names} `, ", and they ");
+      const names = formatNodeNames(all);
+      if (outcomes.length === 0) return clause(names);
+      return clause(names) + `; ${joinByPhrase(outcomes)}`.replace(`; ${names} `, ", and they ");
     },
   };
 }
 
-function fateOf({ ordered: { event }, step }: Told): Predicate | null {
+function describeOutcome({ ordered: { event }, step }: EventStep): VerbPhrase | null {
   if (step.message?.verdict === "lost") return ["does not get it in time", "do not get it in time"];
   if (event.fact.kind !== "receive") return null;
   const { reason } = event.fact;
-  if (reason === null) return effectOf(event);
+  if (reason === null) return describeEffect(event);
   return [`ignores it because ${reason}`, `ignore it, each because ${reason}`];
 }

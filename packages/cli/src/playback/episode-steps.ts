@@ -1,47 +1,47 @@
 import type { NodeId } from "@quorate/wire";
-import { listed } from "../output/listed.ts";
-import type { Ordered } from "./causal-order.ts";
+import { formatList } from "../output/format-list.ts";
+import type { OrderedEvent } from "./causal-order.ts";
 import type { NodeSnapshot, Step } from "./episode.ts";
-import { isExchange } from "./trace-event.ts";
+import { isMessageEvent } from "./trace-event.ts";
 
-/** What a step says. */
-export type Wording = Pick<Step, "sentence" | "message"> & Pick<Told, "alike">;
+/** The text and the message of a step. */
+export type StepContent = Pick<Step, "sentence" | "message"> & Pick<EventStep, "alike">;
 
-/** A step, with the event that it tells of. */
-export interface Told {
-  readonly ordered: Ordered;
+/** A step, with the event that it describes. */
+export interface EventStep {
+  readonly ordered: OrderedEvent;
   readonly step: Step;
-  readonly alike?: Alike | undefined;
+  readonly alike?: FoldRule | undefined;
   /** When folded, it has no step, and its change shows in the previous step of its node. */
   readonly isImplied?: boolean;
 }
 
 /** Steps of the same `kind` differ only in one node, and can be folded into one. */
-export interface Alike {
+export interface FoldRule {
   readonly kind: string;
   readonly nodeId: NodeId;
-  /** What two or more of them say, if this one is the last. */
-  readonly clause: (all: readonly Told[]) => string;
+  /** Builds the clause for two or more folded steps. The last step's rule is used. */
+  readonly clause: (all: readonly EventStep[]) => string;
 }
 
-/** For steps that are alike if they have the same `clause`. */
-export function alikeBy(nodeId: NodeId, clause: (names: string) => string): Alike {
-  return { kind: clause(""), nodeId, clause: (all) => clause(namesOf(all)) };
+/** A rule that folds steps which have the same `clause`. */
+export function foldByClause(nodeId: NodeId, clause: (names: string) => string): FoldRule {
+  return { kind: clause(""), nodeId, clause: (all) => clause(formatNodeNames(all)) };
 }
 
-export function namesOf(all: readonly Told[]): string {
-  return listed(all.flatMap(({ alike }) => alike?.nodeId ?? []).sort());
+export function formatNodeNames(all: readonly EventStep[]): string {
+  return formatList(all.flatMap(({ alike }) => alike?.nodeId ?? []).sort());
 }
 
-/** One step for each event that `word` has a sentence for. The others only advance the states. */
-export function stepsOf(
-  order: readonly Ordered[],
-  bystanders: ReadonlyMap<NodeId, NodeSnapshot>,
-  word: (ordered: Ordered) => readonly Wording[],
-): Told[] {
-  const states = new Map(bystanders);
+/** One step for each event that `describe` has a sentence for. The others only advance the states. */
+export function buildSteps(
+  order: readonly OrderedEvent[],
+  uninvolvedStates: ReadonlyMap<NodeId, NodeSnapshot>,
+  describe: (ordered: OrderedEvent) => readonly StepContent[],
+): EventStep[] {
+  const states = new Map(uninvolvedStates);
   for (const { event } of order.toReversed()) states.set(event.nodeId, event.before);
-  const steps: Told[] = [];
+  const steps: EventStep[] = [];
   const down = new Set<NodeId>();
   let startMs: number | undefined;
   for (const ordered of order) {
@@ -51,12 +51,12 @@ export function stepsOf(
     down.delete(nodeId);
     if (fact.kind === "receive") down.delete(fact.peer);
     if (fact.kind === "turn" && fact.lost !== undefined) down.add(fact.lost);
-    for (const { alike, ...wording } of word(ordered)) {
+    for (const { alike, ...content } of describe(ordered)) {
       startMs ??= ordered.atMs;
       const offsetMs = Math.round(ordered.atMs - startMs);
       const first = steps.length === 0 ? opening : {};
       const step = {
-        ...wording,
+        ...content,
         ...first,
         nodeId,
         offsetMs,
@@ -70,7 +70,7 @@ export function stepsOf(
 }
 
 /** The members that the nodes knew of, and whoever else took part. */
-export function nodesOf(order: readonly Ordered[]): NodeId[] {
+export function involvedNodes(order: readonly OrderedEvent[]): NodeId[] {
   const nodes = new Set<NodeId>();
   for (const configuration of new Set(order.map(({ event }) => event.configuration))) {
     const { voters, votersOutgoing, learners } = configuration;
@@ -78,7 +78,7 @@ export function nodesOf(order: readonly Ordered[]): NodeId[] {
   }
   for (const { event } of order) {
     nodes.add(event.nodeId);
-    if (isExchange(event)) nodes.add(event.fact.peer);
+    if (isMessageEvent(event)) nodes.add(event.fact.peer);
   }
   return [...nodes].sort();
 }

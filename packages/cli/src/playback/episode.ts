@@ -27,11 +27,11 @@ export interface Episode {
   readonly unfolded?: Episode;
   readonly gaps: readonly Gap[];
   /** The nodes that the dashboard saw to be unavailable at the time. */
-  readonly absences?: ReadonlyMap<NodeId, Absence>;
+  readonly absences?: ReadonlyMap<NodeId, Unavailability>;
 }
 
 /** Why a node was unavailable, and its last report. The figures are null if it never sent one. */
-export interface Absence {
+export interface Unavailability {
   /** `killed`: a command or a dashboard on this machine has recorded that it sent SIGKILL. */
   readonly condition: "killed" | "down" | "paused" | "no reply" | "unreachable";
   readonly term: number | null;

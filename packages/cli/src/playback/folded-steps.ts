@@ -1,13 +1,16 @@
-/* Folds steps that are alike, such as the messages of a broadcast, into one. */
+/* Folds (merges) similar steps, such as the messages of a broadcast, into one. */
 import { isDeepStrictEqual } from "node:util";
 import type { NodeId } from "@quorate/wire";
-import type { Ordered } from "./causal-order.ts";
+import type { OrderedEvent } from "./causal-order.ts";
 import type { Episode, Step } from "./episode.ts";
-import type { Told } from "./episode-steps.ts";
+import type { EventStep } from "./episode-steps.ts";
 import type { Coverage } from "./trace-gaps.ts";
 
-/** `episode` as a reader sees it first. A node that was dead has no trace to miss. */
-export function folded(episode: Episode): Episode {
+/**
+ * The default view of `episode`, with folded steps. It reports no trace gaps for nodes that were
+ * down.
+ */
+export function foldEpisode(episode: Episode): Episode {
   const { foldedSteps: steps = [], absences } = episode;
   if (steps.length === 0) return episode;
   const isDead = (id: NodeId): boolean =>
@@ -17,31 +20,31 @@ export function folded(episode: Episode): Episode {
 }
 
 /** Leaves out the messages to nodes that have no trace at the time, and do not reply. */
-export function withoutDeadEnds(all: readonly Told[], coverage: Coverage): Told[] {
-  const lastHeard = new Map(all.map(({ step }, at) => [step.message?.from, at]));
+export function dropUnansweredSends(all: readonly EventStep[], coverage: Coverage): EventStep[] {
+  const lastStepBySender = new Map(all.map(({ step }, at) => [step.message?.from, at]));
   return all.filter(({ ordered: { event, atMs } }, at) => {
     if (event.fact.kind !== "send") return true;
     const { peer, isPeerDown, message } = event.fact;
     if (isPeerDown) return false;
-    if (coverage.covers(peer, atMs, atMs) || (lastHeard.get(peer) ?? -1) > at) return true;
+    if (coverage.covers(peer, atMs, atMs) || (lastStepBySender.get(peer) ?? -1) > at) return true;
     return message.type.endsWith("Reply");
   });
 }
 
 interface Group {
-  readonly members: [Told, ...Told[]];
+  readonly members: [EventStep, ...EventStep[]];
   /** The members that change their nodes' states. */
-  readonly changes: Told[];
+  readonly changes: EventStep[];
 }
 
 /** One step for each group of `all`, which are some of the steps of `order`. */
 export function foldSteps(
-  order: readonly Ordered[],
-  all: readonly Told[],
+  order: readonly OrderedEvent[],
+  all: readonly EventStep[],
   statesBefore: Step["states"] = new Map(),
 ): Step[] {
   const states = new Map(statesBefore);
-  return groupsOf(order, all).map(({ members, changes }, at) => {
+  return groupSteps(order, all).map(({ members, changes }, at) => {
     for (const { ordered } of changes) states.set(ordered.event.nodeId, ordered.event.after);
     const [{ step }] = members;
     const one = { ...step, states: new Map(states), ...(at === 0 ? { statesBefore } : {}) };
@@ -58,41 +61,44 @@ export function foldSteps(
  * A step joins the last group of its kind, unless that would move it before its cause, or reorder
  * its node's changes. So every node goes through its real states, in their real order.
  */
-function groupsOf(order: readonly Ordered[], all: readonly Told[]): Group[] {
-  const toldAt = Map.groupBy(all, ({ ordered }) => ordered);
+function groupSteps(order: readonly OrderedEvent[], all: readonly EventStep[]): Group[] {
+  const stepsByEvent = Map.groupBy(all, ({ ordered }) => ordered);
   const groups: Group[] = [];
   /** The last groups in which each node took part, and in which it changed. */
-  const places = new Map<NodeId, { acted: number; changed: number; state: unknown }>();
-  const sentAfter = new Map<Ordered | null, number>();
+  const positions = new Map<NodeId, { acted: number; changed: number; state: unknown }>();
+  const sentAfter = new Map<OrderedEvent | null, number>();
   for (const ordered of order) {
     const { nodeId, fact, after, before } = ordered.event;
-    const place = places.get(nodeId) ?? { acted: 0, changed: 0, state: before };
-    places.set(nodeId, place);
-    sentAfter.set(ordered, place.acted);
-    for (const told of toldAt.get(ordered) ?? []) {
-      const isChange = fact.kind !== "receive" || !isDeepStrictEqual(place.state, after);
+    const position = positions.get(nodeId) ?? { acted: 0, changed: 0, state: before };
+    positions.set(nodeId, position);
+    sentAfter.set(ordered, position.acted);
+    for (const eventStep of stepsByEvent.get(ordered) ?? []) {
+      const isChange = fact.kind !== "receive" || !isDeepStrictEqual(position.state, after);
       // Without its sender's trace, any earlier step may be the cause of a message.
       const cause =
         fact.kind === "receive" ? (sentAfter.get(ordered.partner) ?? groups.length - 1) : 0;
-      const earliest = Math.max(cause, isChange ? place.acted : place.changed);
-      const at = told.isImplied === true ? place.acted : join(groups, told, earliest);
-      place.acted = Math.max(place.acted, at);
+      const earliest = Math.max(cause, isChange ? position.acted : position.changed);
+      const at =
+        eventStep.isImplied === true ? position.acted : addToGroup(groups, eventStep, earliest);
+      position.acted = Math.max(position.acted, at);
       if (!isChange) continue;
-      groups[at]?.changes.push(told);
-      [place.changed, place.state] = [at, after];
+      groups[at]?.changes.push(eventStep);
+      [position.changed, position.state] = [at, after];
     }
   }
   return groups;
 }
 
-/** Adds `told` to a group from `earliest` on, or to a new one, and returns that group's index. */
-function join(groups: Group[], told: Told, earliest: number): number {
-  const at = groups.findLastIndex(({ members }) => members[0].alike?.kind === told.alike?.kind);
-  const members: Told[] = groups[at]?.members ?? [];
-  const isRetry = members.some(({ alike }) => alike?.nodeId === told.alike?.nodeId);
-  if (told.alike === undefined || isRetry || at < earliest) {
-    return groups.push({ members: [told], changes: [] }) - 1;
+/** Adds `eventStep` to a group from `earliest` on, or to a new one, and returns that group's index. */
+function addToGroup(groups: Group[], eventStep: EventStep, earliest: number): number {
+  const at = groups.findLastIndex(
+    ({ members }) => members[0].alike?.kind === eventStep.alike?.kind,
+  );
+  const members: EventStep[] = groups[at]?.members ?? [];
+  const isRetry = members.some(({ alike }) => alike?.nodeId === eventStep.alike?.nodeId);
+  if (eventStep.alike === undefined || isRetry || at < earliest) {
+    return groups.push({ members: [eventStep], changes: [] }) - 1;
   }
-  members.push(told);
+  members.push(eventStep);
   return at;
 }

@@ -1,57 +1,57 @@
 import type { NodeId, PreVoteReply, RequestVoteReply } from "@quorate/wire";
 import type { LinkCut } from "../cluster/health/link-cuts.ts";
-import { listed } from "../output/listed.ts";
-import type { Ordered } from "./causal-order.ts";
+import { formatList } from "../output/format-list.ts";
+import type { OrderedEvent } from "./causal-order.ts";
 import type { StepMessage } from "./episode.ts";
-import type { Wording } from "./episode-steps.ts";
-import type { Append, Exchanged, Message, TraceEvent } from "./trace-event.ts";
-import { endsOf, isExchange } from "./trace-event.ts";
+import type { StepContent } from "./episode-steps.ts";
+import type { Append, MessageFact, Message, TraceEvent } from "./trace-event.ts";
+import { messageEndpoints, isMessageEvent } from "./trace-event.ts";
 import type { Coverage } from "./trace-gaps.ts";
 
-/** One message, with the ends that the traces show. */
-export interface Passage {
+/** One message, with its send and receive events where the traces show them. */
+export interface Delivery {
   readonly from: NodeId;
   readonly to: NodeId;
   readonly message: Message;
-  readonly send: TraceEvent<Exchanged> | null;
-  readonly receipt: TraceEvent<Exchanged> | null;
+  readonly send: TraceEvent<MessageFact> | null;
+  readonly receipt: TraceEvent<MessageFact> | null;
 }
 
 /** Null if the event is not a message. */
-export function passageOf({ event, partner }: Ordered): Passage | null {
-  if (!isExchange(event)) return null;
-  const other = partner !== null && isExchange(partner.event) ? partner.event : null;
+export function toDelivery({ event, partner }: OrderedEvent): Delivery | null {
+  if (!isMessageEvent(event)) return null;
+  const other = partner !== null && isMessageEvent(partner.event) ? partner.event : null;
   const [send, receipt] = event.fact.kind === "send" ? [event, other] : [other, event];
-  return { ...endsOf(event), message: event.fact.message, send, receipt };
+  return { ...messageEndpoints(event), message: event.fact.message, send, receipt };
 }
 
 /**
  * The step for a message: at its receipt, or at its send if no trace shows it arriving.
  *
- * @param clauseOf - what the message says, and what its recipient made of it
+ * @param describe - describes the message and its effect on the recipient
  */
 export function messageStep(
-  ordered: Ordered,
+  ordered: OrderedEvent,
   coverage: Coverage,
-  clauseOf: (passage: Passage) => string | null,
+  describe: (delivery: Delivery) => string | null,
   cuts: readonly LinkCut[] = [],
-): Wording[] {
+): StepContent[] {
   const { event, partner, atMs } = ordered;
-  const passage = passageOf(ordered);
-  if (passage === null || !isExchange(event)) return [];
+  const delivery = toDelivery(ordered);
+  if (delivery === null || !isMessageEvent(event)) return [];
   const { kind, message, isPeerDown } = event.fact;
   if (kind === "send" && partner !== null) return [];
-  const { from, to, receipt } = passage;
-  const clause = clauseOf(passage);
+  const { from, to, receipt } = delivery;
+  const clause = describe(delivery);
   if (clause === null) return [];
-  const drawn = { from, to, label: labelOf(message), verdict: verdictOf(message) };
-  if (receipt !== null) return [{ sentence: `${clause}.`, message: drawn }];
+  const stepMessage = { from, to, label: messageLabel(message), verdict: classifyMessage(message) };
+  if (receipt !== null) return [{ sentence: `${clause}.`, message: stepMessage }];
   const isMissed = coverage.coversArrival(to, atMs);
-  let fate = `; no trace shows whether it arrives`;
-  if (isMissed) fate = `, but ${whyMissed(drawn, cuts)}`;
-  else if (isPeerDown) fate = `, although it has lost its connection to ${to}`;
-  const verdict = isMissed || isPeerDown ? "lost" : drawn.verdict;
-  return [{ sentence: `${clause}${fate}.`, message: { ...drawn, verdict } }];
+  let outcomeClause = `; no trace shows whether it arrives`;
+  if (isMissed) outcomeClause = `, but ${whyMissed(stepMessage, cuts)}`;
+  else if (isPeerDown) outcomeClause = `, although it has lost its connection to ${to}`;
+  const verdict = isMissed || isPeerDown ? "lost" : stepMessage.verdict;
+  return [{ sentence: `${clause}${outcomeClause}.`, message: { ...stepMessage, verdict } }];
 }
 
 function whyMissed({ from, to }: LinkCut, cuts: readonly LinkCut[]): string {
@@ -60,7 +60,7 @@ function whyMissed({ from, to }: LinkCut, cuts: readonly LinkCut[]): string {
     : `${to}'s trace does not show it arriving in time`;
 }
 
-function labelOf(message: Message): string {
+function messageLabel(message: Message): string {
   switch (message.type) {
     case "PreVoteReply":
       return message.voteGranted ? "pre-vote" : "no pre-vote";
@@ -73,15 +73,15 @@ function labelOf(message: Message): string {
   }
 }
 
-export function verdictOf(message: Message): StepMessage["verdict"] {
+export function classifyMessage(message: Message): StepMessage["verdict"] {
   if ("voteGranted" in message) return message.voteGranted ? "granted" : "refused";
   if ("success" in message) return message.success ? "granted" : "refused";
   return "request";
 }
 
-/** What a message of an election says, and what its recipient made of it. */
-export function electionClause(passage: Passage): string {
-  const { from, to, message, receipt } = passage;
+/** Describes a message of an election and its effect on the recipient. */
+export function electionClause(delivery: Delivery): string {
+  const { from, to, message, receipt } = delivery;
   switch (message.type) {
     case "PreVote":
       return `${from} asks ${to} for its pre-vote in term ${message.term}`;
@@ -89,24 +89,24 @@ export function electionClause(passage: Passage): string {
       const asks = `${from} asks ${to} for its vote in term ${message.term}`;
       const reason = receipt?.fact.reason ?? null;
       return reason === null
-        ? `${asks}${changeOf(receipt)}`
+        ? `${asks}${effectClause(receipt)}`
         : `${asks}, and ${to} ignores the request because ${reason}`;
     }
     case "PreVoteReply":
     case "RequestVoteReply":
-      return voteClause(passage, message);
+      return voteClause(delivery, message);
     case "TimeoutNow":
       return `${from} hands over its leadership: it tells ${to} to start an election at once`;
     case "AppendEntries":
-      return `${from} sends ${to} ${contentOf(message)} as the leader of term ${message.term}${changeOf(receipt)}`;
+      return `${from} sends ${to} ${describeAppend(message)} as the leader of term ${message.term}${effectClause(receipt)}`;
     case "AppendEntriesReply":
-      return `${appendReplyClause(passage, message)}${changeOf(receipt)}`;
+      return `${appendReplyClause(delivery, message)}${effectClause(receipt)}`;
     default:
-      return `${from} sends ${to} ${message.type} in term ${message.term}${changeOf(receipt)}`;
+      return `${from} sends ${to} ${message.type} in term ${message.term}${effectClause(receipt)}`;
   }
 }
 
-export function contentOf({ prevLogIndex, lastIndex }: Append): string {
+export function describeAppend({ prevLogIndex, lastIndex }: Append): string {
   return lastIndex === prevLogIndex ? "a heartbeat" : entriesText(prevLogIndex + 1, lastIndex);
 }
 
@@ -115,7 +115,7 @@ export function entriesText(first: number, last: number): string {
 }
 
 function appendReplyClause(
-  { from, to }: Passage,
+  { from, to }: Delivery,
   reply: Extract<Message, { type: "AppendEntriesReply" }>,
 ): string {
   if (reply.success) {
@@ -130,28 +130,28 @@ function appendReplyClause(
 
 type VoteReply = PreVoteReply | RequestVoteReply;
 
-/** What one node does, and what several do. */
-export type Predicate = readonly [singular: string, plural: string];
+/** A verb phrase in its forms for one node and for several. */
+export type VerbPhrase = readonly [singular: string, plural: string];
 
 /** "n1 and n2 move to term 3; n4 steps down". */
-export function byPredicate(nodes: readonly (readonly [NodeId, Predicate])[]): string {
+export function joinByPhrase(nodes: readonly (readonly [NodeId, VerbPhrase])[]): string {
   return [...Map.groupBy(nodes, ([, [singular]]) => singular)]
     .map(
       ([singular, same]) =>
-        `${listed(same.map(([id]) => id).sort())} ${same[1]?.[1][1] ?? singular}`,
+        `${formatList(same.map(([id]) => id).sort())} ${same[1]?.[1][1] ?? singular}`,
     )
     .join("; ");
 }
 
-function voteClause(passage: Passage, reply: VoteReply): string {
-  const { from, to, receipt } = passage;
+function voteClause(delivery: Delivery, reply: VoteReply): string {
+  const { from, to, receipt } = delivery;
   const what = reply.type === "PreVoteReply" ? "pre-vote" : "vote";
-  if (reply.voteGranted) return `${from} grants its ${what} to ${to}${tallyOf(receipt, reply)}`;
-  const [refuses] = refusalOf(passage, reply, ` ${to} its ${what}`);
-  return `${from} ${refuses}${changeOf(receipt)}`;
+  if (reply.voteGranted) return `${from} grants its ${what} to ${to}${tallyClause(receipt, reply)}`;
+  const [refuses] = describeRefusal(delivery, reply, ` ${to} its ${what}`);
+  return `${from} ${refuses}${effectClause(receipt)}`;
 }
 
-export function refusalOf({ send }: Passage, reply: VoteReply, object: string): Predicate {
+export function describeRefusal({ send }: Delivery, reply: VoteReply, object: string): VerbPhrase {
   const isAhead = reply.type === "PreVoteReply" && reply.term >= reply.preVoteTerm;
   const reason = send?.fact.reason ?? (isAhead ? `it is already in term ${reply.term}` : null);
   return reason === null
@@ -160,7 +160,7 @@ export function refusalOf({ send }: Passage, reply: VoteReply, object: string): 
 }
 
 /** What a granted vote means to its recipient, as a relative clause. */
-export function tallyOf(receipt: TraceEvent | null, reply: VoteReply): string {
+export function tallyClause(receipt: TraceEvent | null, reply: VoteReply): string {
   if (receipt === null) return "";
   const { role, term, votes } = receipt.after;
   const isAwaited =
@@ -175,7 +175,7 @@ export function tallyOf(receipt: TraceEvent | null, reply: VoteReply): string {
 }
 
 /** How a message changed its recipient's role or term. */
-export function effectOf({ before, after }: TraceEvent): Predicate | null {
+export function describeEffect({ before, after }: TraceEvent): VerbPhrase | null {
   if (before.role !== "follower" && after.role === "follower") {
     return before.role === "leader"
       ? ["steps down", "step down"]
@@ -185,8 +185,8 @@ export function effectOf({ before, after }: TraceEvent): Predicate | null {
   return before.term < term ? [`moves to term ${term}`, `move to term ${term}`] : null;
 }
 
-function changeOf(receipt: TraceEvent | null): string {
+function effectClause(receipt: TraceEvent | null): string {
   if (receipt === null) return "";
-  const effect = effectOf(receipt);
+  const effect = describeEffect(receipt);
   return effect === null ? "" : `, and ${receipt.nodeId} ${effect[0]}`;
 }

@@ -23,14 +23,17 @@ export interface LogEnd {
 /** The rest of a node's state, which only the live view needs. */
 export interface NodeDetail extends LogEnd {
   readonly leaderId: NodeId | null;
-  /** A leader's may be ahead of that of its event, which advances as entries are applied. */
+  /**
+   * On a leader, this may be ahead of the event's commit index, which advances as entries are
+   * applied.
+   */
   readonly commitIndex: number;
   readonly durableIndex: number;
   readonly configuration: Configuration;
   readonly configurationIndex: number;
   /** Empty unless it leads. */
   readonly peers: ReturnType<RaftCore["view"]>["peers"];
-  /** Null unless a client's read, or a follower's, waits for one. */
+  /** Null unless a read from a client or a follower is waiting for a confirmation round. */
   readonly round: ReadRound | null;
 }
 
@@ -40,7 +43,7 @@ export interface ReadRound {
   readonly confirmedBy: readonly NodeId[];
 }
 
-export function detailOf(
+export function captureDetail(
   nodeId: NodeId,
   core: RaftCore,
   before: NodeDetail | undefined,
@@ -50,7 +53,7 @@ export function detailOf(
   const { leaderId, durableIndex, lastApplied, configuration, configurationIndex, peers } = view;
   const index = view.snapshotIndex;
   return {
-    log: logOf(nodeId, core, view.firstLogIndex, before?.log ?? []),
+    log: captureLogTail(nodeId, core, view.firstLogIndex, before?.log ?? []),
     snapshot: index === 0 ? null : { index, term: core.termAt(index) ?? 0 },
     lastApplied,
     leaderId,
@@ -59,18 +62,18 @@ export function detailOf(
     configuration,
     configurationIndex,
     peers,
-    round: view.round > view.confirmedRound ? roundOf(core, clientReads) : null,
+    round: view.round > view.confirmedRound ? pendingReadRound(core, clientReads) : null,
   };
 }
 
-function roundOf(core: RaftCore, clientReads: ReadonlySet<number>): ReadRound | null {
+function pendingReadRound(core: RaftCore, clientReads: ReadonlySet<number>): ReadRound | null {
   const { roundInFlight = null, waitingReads = [], progress = [] } = core.image().leader ?? {};
   if (roundInFlight === null) return null;
-  const idsOf = (reads: typeof roundInFlight.reads): number[] =>
+  const externalReadIds = (reads: typeof roundInFlight.reads): number[] =>
     reads
       .filter((one) => one.from !== null || clientReads.has(one.requestId))
       .map((one) => one.requestId);
-  const [requestIds, next] = [idsOf(roundInFlight.reads), idsOf(waitingReads)];
+  const [requestIds, next] = [externalReadIds(roundInFlight.reads), externalReadIds(waitingReads)];
   // The replies of this round prove nothing to a read that arrived after it began.
   if (requestIds.length === 0) {
     return next.length === 0 ? null : { requestIds: next, confirmedBy: [] };
@@ -79,7 +82,7 @@ function roundOf(core: RaftCore, clientReads: ReadonlySet<number>): ReadRound | 
   return { requestIds, confirmedBy: confirmed.map(({ plain }) => plain.id) };
 }
 
-function logOf(
+function captureLogTail(
   nodeId: NodeId,
   core: RaftCore,
   firstLogIndex: number,
@@ -92,12 +95,18 @@ function logOf(
     const [entry, same] = [core.entryAt(index), known[index - offset]];
     if (entry === null) break;
     const { term } = entry;
-    log.push(same?.term === term ? same : { nodeId, index, term, kind: kindOf(entry, log, core) });
+    log.push(
+      same?.term === term ? same : { nodeId, index, term, kind: classifyEntry(entry, log, core) },
+    );
   }
   return log.length === known.length && log.at(-1) === known.at(-1) ? known : log;
 }
 
-function kindOf(entry: LogEntry, earlier: LogEnd["log"], core: RaftCore): LoggedEntry["kind"] {
+function classifyEntry(
+  entry: LogEntry,
+  earlier: LogEnd["log"],
+  core: RaftCore,
+): LoggedEntry["kind"] {
   if (entry.kind !== "configuration") return entry.kind;
   if (decodeConfiguration(entry.data).votersOutgoing.length > 0) return "joint";
   const last = earlier.findLast(({ kind }) => kind !== "command" && kind !== "noop");

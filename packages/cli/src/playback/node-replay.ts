@@ -3,21 +3,29 @@ import { allVoters, CoreReplay, isVoter, majorityOf } from "@quorate/node/playba
 import type { Configuration, NodeId, RaftMessage } from "@quorate/wire";
 import { decodeConfiguration } from "@quorate/wire";
 import { entryOf, type Row } from "@quorate/wire/trace";
-import { type Deciding, refusalClause, turnOf, type TurnInTerm } from "./decision-wording.ts";
+import {
+  type DecisionContext,
+  refusalClause,
+  describeTransition,
+  type TermTransition,
+} from "./decision-wording.ts";
 import type { NodeSnapshot } from "./episode.ts";
 import { ENTRIES_SHOWN } from "./node-detail.ts";
-import { checkCheckpoint, nodeIdOf, roleOf, whole } from "./trace-page.ts";
+import { checkCheckpoint, parseNodeId, parseRole, parseUint } from "./trace-page.ts";
 
 /** What a node decided on one input. */
 export interface Decisions {
-  readonly turns: (TurnInTerm & { readonly before: NodeSnapshot })[];
+  readonly transitions: (TermTransition & { readonly before: NodeSnapshot })[];
   refusal: { readonly clause: string; readonly isSilent: boolean } | null;
 }
 
-/** The effects that slow motion shows, or that prove a decision. */
-const COMPARED: ReadonlySet<unknown> = new Set(["dice", "send", "store", "apply", "state"]);
+/**
+ * The effects that are compared with the recording: those that playback shows, or that confirm a
+ * decision. `dice` is a random draw.
+ */
+const COMPARED_EFFECTS: ReadonlySet<unknown> = new Set(["dice", "send", "store", "apply", "state"]);
 
-const TURN_OF_ROLE = {
+const TRANSITION_BY_ROLE = {
   follower: "other",
   preCandidate: "preVote",
   candidate: "candidate",
@@ -39,8 +47,8 @@ export class NodeReplay {
   #confirmed: NodeSnapshot;
   #replay: CoreReplay | null;
   #input: { readonly row: Row; readonly message: RaftMessage | null } = { row: [], message: null };
-  #decisions: Decisions = { turns: [], refusal: null };
-  readonly #onChecked: (stateIfWrong: NodeSnapshot | null) => void;
+  #decisions: Decisions = { transitions: [], refusal: null };
+  readonly #onChecked: (stateIfDiverged: NodeSnapshot | null) => void;
 
   /**
    * @param onChecked - called when the recorded effects confirm or refute the decisions since its
@@ -49,26 +57,29 @@ export class NodeReplay {
   constructor(
     id: NodeId,
     checkpoint: SavedCheckpoint,
-    onChecked: (stateIfWrong: NodeSnapshot | null) => void,
+    onChecked: (stateIfDiverged: NodeSnapshot | null) => void,
   ) {
     checkCheckpoint(checkpoint);
     this.#replay = new CoreReplay(checkpoint);
     const { core, config } = this.#replay;
     this.id = id;
     this.hasPreVotes = config.plainElections !== true;
-    this.electionTicks = whole(config.electionTicks);
+    this.electionTicks = parseUint(config.electionTicks);
     this.configuration = core.configuration;
-    this.state = this.#confirmed = snapshotOf(id, core, core.commitIndex);
+    this.state = this.#confirmed = captureState(id, core, core.commitIndex);
     this.#onChecked = onChecked;
     core.observe({
       changes: (reason) => {
         const before = this.#snapshot(core);
-        this.#decisions.turns.push({ ...turnOf(reason, this.#deciding(core)), before });
+        this.#decisions.transitions.push({
+          ...describeTransition(reason, this.#decisionContext(core)),
+          before,
+        });
       },
       refuses: (reason, isSilent) => {
         const { message } = this.#input;
         if (message?.type !== "PreVote" && message?.type !== "RequestVote") return;
-        const clause = refusalClause(reason, this.#deciding(core), message);
+        const clause = refusalClause(reason, this.#decisionContext(core), message);
         this.#decisions.refusal = { clause, isSilent };
       },
     });
@@ -82,14 +93,14 @@ export class NodeReplay {
   /** Applies the input `row`, which delivers `message` and had the recorded `effects`. */
   step(row: Row, message: RaftMessage | null, effects: readonly Row[]): Decisions {
     const replay = this.#replay;
-    if (replay === null) return this.#follow(effects);
+    if (replay === null) return this.#applyRecordedEffects(effects);
     this.#input = { row, message };
-    this.#decisions = { turns: [], refusal: null };
-    if (!agrees(replay, row, effects)) {
+    this.#decisions = { transitions: [], refusal: null };
+    if (!replayMatches(replay, row, effects)) {
       this.#replay = null;
       this.state = { ...this.#confirmed, votes: null, logTail: [] };
       this.#onChecked(this.state);
-      return this.#follow(effects);
+      return this.#applyRecordedEffects(effects);
     }
     this.state = this.#snapshot(replay.core);
     this.configuration = replay.core.configuration;
@@ -105,18 +116,18 @@ export class NodeReplay {
   }
 
   /** Whether the log has this entry. Without a core, it is assumed to. */
-  has(index: number, term: number): boolean {
+  hasEntry(index: number, term: number): boolean {
     return this.core === null || this.core.termAt(index) === term;
   }
 
   /** A leader's commit index advances with {@link applied}, where a step explains it. */
   #snapshot(core: RaftCore): NodeSnapshot {
-    return snapshotOf(this.id, core, (core.role === "leader" ? this.state : core).commitIndex);
+    return captureState(this.id, core, (core.role === "leader" ? this.state : core).commitIndex);
   }
 
-  #deciding(core: RaftCore): Deciding {
+  #decisionContext(core: RaftCore): DecisionContext {
     const { id, electionTicks } = this;
-    const supporters = tallyOf(core)?.from ?? [];
+    const supporters = tallyVotes(core)?.from ?? [];
     const { hasPreVotes } = this;
     return {
       id,
@@ -129,24 +140,26 @@ export class NodeReplay {
   }
 
   /** Takes the state from the recorded effects. */
-  #follow(effects: readonly Row[]): Decisions {
+  #applyRecordedEffects(effects: readonly Row[]): Decisions {
     const { id, state: before } = this;
     const [, role = before.role, term = before.term] =
       effects.find(([kind]) => kind === "state") ?? [];
     const votedFor = term === before.term ? before.votedFor : null;
-    this.state = { ...before, role: roleOf(role), term: whole(term), votedFor };
-    for (const row of effects) if (row[0] === "store") this.#followStore(row);
+    this.state = { ...before, role: parseRole(role), term: parseUint(term), votedFor };
+    for (const row of effects) if (row[0] === "store") this.#applyStoreEffect(row);
     const { state } = this;
-    if (state.role === before.role && term === before.term) return { turns: [], refusal: null };
+    if (state.role === before.role && term === before.term) {
+      return { transitions: [], refusal: null };
+    }
     const name = state.role === "preCandidate" ? "pre-candidate" : state.role;
     const sentence = `${id} is now a ${name} in term ${state.term}.`;
     // A pre-vote and a resignation belong to the election of the next term.
     const isNext = role === "preCandidate" || (term === before.term && before.role !== "candidate");
-    const turn = { turn: TURN_OF_ROLE[state.role], term: state.term + (isNext ? 1 : 0) };
-    return { turns: [{ ...turn, sentence, before }], refusal: null };
+    const turn = { turn: TRANSITION_BY_ROLE[state.role], term: state.term + (isNext ? 1 : 0) };
+    return { transitions: [{ ...turn, sentence, before }], refusal: null };
   }
 
-  #followStore([, , changes, ...entries]: Row): void {
+  #applyStoreEffect([, , changes, ...entries]: Row): void {
     const { hardState } = JSON.parse(String(changes ?? "{}")) as {
       readonly hardState?: { readonly votedFor: unknown } | null;
     };
@@ -157,28 +170,28 @@ export class NodeReplay {
     }
     this.state = {
       ...this.state,
-      votedFor: votedFor === null ? null : nodeIdOf(votedFor),
-      lastIndex: whole(entries.at(-3) ?? this.state.lastIndex),
+      votedFor: votedFor === null ? null : parseNodeId(votedFor),
+      lastIndex: parseUint(entries.at(-3) ?? this.state.lastIndex),
       isVoter: isVoter(this.configuration, this.id),
     };
   }
 }
 
-function agrees(replay: CoreReplay, input: Row, effects: readonly Row[]): boolean {
+function replayMatches(replay: CoreReplay, input: Row, effects: readonly Row[]): boolean {
   let replayed: Row[];
   try {
-    replayed = replay.step(input, effects).filter(([kind]) => COMPARED.has(kind));
+    replayed = replay.step(input, effects).filter(([kind]) => COMPARED_EFFECTS.has(kind));
   } catch {
     return false;
   }
-  const recorded = effects.filter(([kind]) => COMPARED.has(kind));
+  const recorded = effects.filter(([kind]) => COMPARED_EFFECTS.has(kind));
   return (
-    replayed.length === recorded.length && replayed.every((row, at) => isAlike(row, recorded[at]))
+    replayed.length === recorded.length && replayed.every((row, at) => rowsMatch(row, recorded[at]))
   );
 }
 
 /** Versions encode configurations differently, so the text in rows with entries may differ. */
-function isAlike(row: Row, other: Row = []): boolean {
+function rowsMatch(row: Row, other: Row = []): boolean {
   const hasEntries = row[0] === "store" || row[0] === "apply" || row[3] === "AppendEntries";
   return (
     row.length === other.length &&
@@ -188,21 +201,24 @@ function isAlike(row: Row, other: Row = []): boolean {
   );
 }
 
-function snapshotOf(id: NodeId, core: RaftCore, commitIndex: number): NodeSnapshot {
+function captureState(id: NodeId, core: RaftCore, commitIndex: number): NodeSnapshot {
   return {
-    role: roleOf(core.role),
-    term: whole(core.currentTerm),
+    role: parseRole(core.role),
+    term: parseUint(core.currentTerm),
     votedFor: core.votedFor,
-    votes: tallyOf(core),
-    lastIndex: whole(core.lastLogIndex),
-    commitIndex: whole(commitIndex),
+    votes: tallyVotes(core),
+    lastIndex: parseUint(core.lastLogIndex),
+    commitIndex: parseUint(commitIndex),
     isVoter: isVoter(core.configuration, id),
     logTail: core.termRuns(ENTRIES_SHOWN),
   };
 }
 
-/** While joint, a candidate needs what it has, plus enough for a majority of each half. */
-function tallyOf(core: RaftCore): NodeSnapshot["votes"] {
+/**
+ * In a joint configuration, `needed` is the votes so far plus those missing for a majority of each
+ * half.
+ */
+function tallyVotes(core: RaftCore): NodeSnapshot["votes"] {
   if (core.role !== "candidate" && core.role !== "preCandidate") return null;
   const votes = new Map(core.image().votes);
   const from = allVoters(core.configuration).filter((id) => votes.get(id) === true);

@@ -1,7 +1,7 @@
-import type { Moment } from "../dash-state/moments.ts";
+import type { ClusterMoment } from "../dash-state/moments.ts";
 import { ClusterTraces } from "./cluster-traces.ts";
 import type { Episode, EpisodeSource } from "./episode.ts";
-import { EpisodeShelf } from "./episode-shelf.ts";
+import { EpisodeStore } from "./episode-store.ts";
 
 /** The recorder reads every node's trace four times a second. */
 const WRITE_INTERVAL_MS = 250;
@@ -11,8 +11,8 @@ const SETTLING_MS = 2000;
 /** The episodes of a recording, collected while it is read. Pass it to `readRecording`. */
 export class RecordedEpisodes implements EpisodeSource {
   readonly #traces = new ClusterTraces();
-  readonly #shelf = new EpisodeShelf();
-  #last: Moment | null = null;
+  readonly #store = new EpisodeStore();
+  #last: ClusterMoment | null = null;
   #electionsDueMs = Infinity;
   #writeDueMs = 0;
   #lastWrites: readonly unknown[] = [];
@@ -21,40 +21,40 @@ export class RecordedEpisodes implements EpisodeSource {
   /** The recording's elections so far, oldest first; at most the last hundred. */
   get elections(): readonly Episode[] {
     this.#catchUp();
-    return this.#shelf.elections;
+    return this.#store.elections;
   }
 
   /** Reads a `trace` line. */
-  takeTrace(text: string): void {
-    this.#traces.take(text);
+  addTraceLine(text: string): void {
+    this.#traces.addLine(text);
     this.#hasNewLines = true;
   }
 
   /** Notes the cluster's state after an `input` line. */
-  takeMoment(now: Moment): void {
-    if (now.cluster.timeline.reigns !== this.#last?.cluster.timeline.reigns) {
+  addClusterState(now: ClusterMoment): void {
+    if (now.cluster.timeline.leaderPeriods !== this.#last?.cluster.timeline.leaderPeriods) {
       this.#electionsDueMs = Math.min(this.#electionsDueMs, now.atMs + SETTLING_MS);
     }
     this.#last = now;
-    this.#shelf.note(now.cluster, now.atMs);
-    this.#traces.readBy(now.atMs);
+    this.#store.note(now.cluster, now.atMs);
+    this.#traces.estimateSkew(now.atMs);
     if (now.atMs >= this.#electionsDueMs) {
-      const { reigns } = now.cluster.timeline;
-      const isSettled = (reigns.at(-1)?.atMs ?? 0) + SETTLING_MS <= now.atMs;
+      const { leaderPeriods } = now.cluster.timeline;
+      const isSettled = (leaderPeriods.at(-1)?.atMs ?? 0) + SETTLING_MS <= now.atMs;
       this.#electionsDueMs = isSettled ? Infinity : now.atMs + SETTLING_MS;
-      this.#shelf.addElections(this.#traces, reigns, now.atMs);
+      this.#store.addElections(this.#traces, leaderPeriods, now.atMs);
     }
     if (now.atMs >= this.#writeDueMs) this.#addWrite(now.atMs);
   }
 
   find(kind: Episode["kind"], atMs: number): Promise<Episode | string> {
     this.#catchUp();
-    return Promise.resolve(this.#shelf.latest(kind, atMs) ?? this.#whyNone(kind));
+    return Promise.resolve(this.#store.latest(kind, atMs) ?? this.#whyNone(kind));
   }
 
   #whyNone(kind: Episode["kind"]): string {
     if (this.#traces.records.length === 0) return "This recording contains no traces.";
-    return this.#shelf.latest(kind, Infinity) === null
+    return this.#store.latest(kind, Infinity) === null
       ? `The traces in this recording show no ${kind}.`
       : `The traces show no ${kind} up to this moment, but there is one later in the recording.`;
   }
@@ -63,7 +63,7 @@ export class RecordedEpisodes implements EpisodeSource {
     if (this.#last === null || !this.#hasNewLines) return;
     this.#hasNewLines = false;
     const { atMs, cluster } = this.#last;
-    this.#shelf.addElections(this.#traces, cluster.timeline.reigns, atMs);
+    this.#store.addElections(this.#traces, cluster.timeline.leaderPeriods, atMs);
     this.#addWrite(atMs);
   }
 
@@ -72,6 +72,6 @@ export class RecordedEpisodes implements EpisodeSource {
     const last = this.#traces.records.map(({ writes }) => writes.at(-1));
     if (last.every((event, at) => event === this.#lastWrites[at])) return;
     this.#lastWrites = last;
-    this.#shelf.addWrite(this.#traces, atMs);
+    this.#store.addWrite(this.#traces, atMs);
   }
 }

@@ -1,7 +1,7 @@
 import type { NodeId } from "@quorate/wire";
 import type { NodeSnapshot } from "./episode.ts";
 import type { NodeReplay } from "./node-replay.ts";
-import { type Exchanged, isExchange, type Message, type TraceEvent } from "./trace-event.ts";
+import { type MessageFact, isMessageEvent, type Message, type TraceEvent } from "./trace-event.ts";
 
 /** About thirty ordinary elections, or a minute without a quorum. */
 const ELECTION_EVENTS_MAX = 1000;
@@ -17,30 +17,36 @@ export class RetainedEvents {
   /** Which of the first messages of `#term` were already retained. */
   readonly #seen = new Map<string, Set<number>>();
   /** The highest commit or match index exchanged with each peer in `#term`. */
-  readonly #reached = new Map<NodeId, number>();
+  readonly #highestIndexes = new Map<NodeId, number>();
   #term = 0;
   #settledTerm = 0;
   #joinedTerm = 0;
-  /** How many of the last election events rest on the replay alone so far. */
-  #unsettled = 0;
+  /**
+   * How many of the last election events come from the replay and are not yet confirmed by recorded
+   * effects.
+   */
+  #unconfirmedCount = 0;
 
   addToElection(event: TraceEvent): void {
     this.elections.push(event);
-    this.#unsettled += 1;
+    this.#unconfirmedCount += 1;
     if (this.elections.length > 2 * ELECTION_EVENTS_MAX) {
       this.elections = this.elections.slice(-ELECTION_EVENTS_MAX);
     }
   }
 
-  /** If the replay was wrong, only the messages remain of its last events, with the known state. */
-  settle(stateIfWrong: NodeSnapshot | null): void {
-    if (stateIfWrong !== null && this.#unsettled > 0) {
-      const states = { before: stateIfWrong, after: stateIfWrong };
-      for (const event of this.elections.splice(-this.#unsettled).filter(isExchange)) {
+  /**
+   * Confirms the latest replayed events. If the replay diverged, keeps only their messages, with
+   * the last confirmed state.
+   */
+  confirmOrRevert(stateIfDiverged: NodeSnapshot | null): void {
+    if (stateIfDiverged !== null && this.#unconfirmedCount > 0) {
+      const states = { before: stateIfDiverged, after: stateIfDiverged };
+      for (const event of this.elections.splice(-this.#unconfirmedCount).filter(isMessageEvent)) {
         this.elections.push({ ...event, ...states, fact: { ...event.fact, reason: null } });
       }
     }
-    this.#unsettled = 0;
+    this.#unconfirmedCount = 0;
   }
 
   addToWrites(event: TraceEvent): void {
@@ -52,19 +58,19 @@ export class RetainedEvents {
     if (writes.length > 2 * WRITE_EVENTS_MAX) this.writes = writes.slice(-WRITE_EVENTS_MAX);
   }
 
-  /** Marks the attempts to replace the leader of `term` that it has outlived. */
-  markOutlived(term: number, beforeMs: number): void {
+  /** Marks the election attempts that failed to depose the leader of `term`. */
+  markLeaderSurvived(term: number, beforeMs: number): void {
     const last = this.elections
       .slice(-64)
       .findLast((event) => event.term > term && event.atMs < beforeMs);
-    if (last !== undefined) last.isOutlived = true;
+    if (last !== undefined) last.leaderSurvived = true;
   }
 
   /** The term of the election that a message belongs to; null if it is routine. */
-  electionOf({ kind, peer, message }: Exchanged, node: NodeReplay): number | null {
+  electionTermFor({ kind, peer, message }: MessageFact, node: NodeReplay): number | null {
     // Without a core, a leader's first message precedes the record of its term.
     const term = Math.max(node.state.term, message.type === "AppendEntries" ? message.term : 0);
-    this.#enter(term);
+    this.#enterTerm(term);
     switch (message.type) {
       case "PreVote":
       case "RequestVote":
@@ -77,7 +83,7 @@ export class RetainedEvents {
       case "AppendEntries":
       case "AppendEntriesReply":
         if (message.term === this.#settledTerm) return null;
-        return message.term === term && this.#isOpening(`${kind} ${peer}`, message, node)
+        return message.term === term && this.#isFirstExchange(`${kind} ${peer}`, message, node)
           ? message.term
           : null;
       default:
@@ -86,11 +92,11 @@ export class RetainedEvents {
   }
 
   /** Whether a message carries entries, or news of a higher match or commit index. */
-  advancesWrites({ peer, message }: Exchanged, node: NodeReplay): boolean {
+  advancesWrites({ peer, message }: MessageFact, node: NodeReplay): boolean {
     if (message.term !== node.state.term) return false;
     let index: number;
     if (message.type === "AppendEntries") {
-      if (!node.has(message.lastIndex, message.lastTerm)) return false;
+      if (!node.hasEntry(message.lastIndex, message.lastTerm)) return false;
       index = Math.min(message.leaderCommit, message.lastIndex);
     } else if (message.type === "AppendEntriesReply" && message.success) {
       index = message.matchIndex;
@@ -98,9 +104,11 @@ export class RetainedEvents {
       return false;
     }
     const key = `${message.type} ${peer}`;
-    const isNews = index > (this.#reached.get(key) ?? 0);
-    if (isNews) this.#reached.set(key, index);
-    return isNews || (message.type === "AppendEntries" && message.lastIndex > message.prevLogIndex);
+    const isHigher = index > (this.#highestIndexes.get(key) ?? 0);
+    if (isHigher) this.#highestIndexes.set(key, index);
+    return (
+      isHigher || (message.type === "AppendEntries" && message.lastIndex > message.prevLogIndex)
+    );
   }
 
   /**
@@ -108,14 +116,17 @@ export class RetainedEvents {
    * node has already stored the first entry of `joinedTerm`.
    */
   restart(settledTerm: number, joinedTerm: number): void {
-    this.#unsettled = 0;
+    this.#unconfirmedCount = 0;
     this.#joinedTerm = joinedTerm;
     this.#term = -1;
     this.#settledTerm = settledTerm;
   }
 
-  /** The sender and the receiver both apply this rule, so that they retain the same messages. */
-  #isOpening(link: string, message: Message, node: NodeReplay): boolean {
+  /**
+   * Whether this is one of a new leader's first messages on the link. The sender and the receiver
+   * both apply this rule, so that they retain the same messages.
+   */
+  #isFirstExchange(link: string, message: Message, node: NodeReplay): boolean {
     if (message.type === "AppendEntries") {
       const isFirst = this.#isNew(`first ${link}`, 0, 1);
       // A trace that starts in the middle of a term has missed the first one.
@@ -126,7 +137,7 @@ export class RetainedEvents {
     if (message.type !== "AppendEntriesReply") return false;
     if (!message.success) return this.#isNew(`no ${link}`, message.prevLogIndex, PROBES_MAX);
     const { term, matchIndex } = message;
-    return term !== this.#joinedTerm && node.has(matchIndex, term) && this.#isNew(link, 0, 1);
+    return term !== this.#joinedTerm && node.hasEntry(matchIndex, term) && this.#isNew(link, 0, 1);
   }
 
   #isNew(kind: string, variant: number, max: number): boolean {
@@ -136,10 +147,10 @@ export class RetainedEvents {
     return true;
   }
 
-  #enter(term: number): void {
+  #enterTerm(term: number): void {
     if (term === this.#term) return;
     this.#term = term;
     this.#seen.clear();
-    this.#reached.clear();
+    this.#highestIndexes.clear();
   }
 }

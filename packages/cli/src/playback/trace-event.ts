@@ -12,7 +12,7 @@ export interface Append extends Omit<AppendEntries, "entries"> {
 
 export type Message = Exclude<RaftMessage, AppendEntries> | Append;
 
-export interface Exchanged {
+export interface MessageFact {
   readonly kind: "send" | "receive";
   readonly peer: NodeId;
   readonly message: Message;
@@ -22,8 +22,8 @@ export interface Exchanged {
   readonly isPeerDown: boolean;
 }
 
-/** A change of role, or another turn in an election. */
-export interface Turn {
+/** A change of role, or another transition in an election. */
+export interface TransitionFact {
   readonly kind: "turn";
   readonly turn: "lostLeader" | "preVote" | "candidate" | "won" | "committed" | "other";
   readonly sentence: string;
@@ -32,8 +32,8 @@ export interface Turn {
 }
 
 export type Fact =
-  | Exchanged
-  | Turn
+  | MessageFact
+  | TransitionFact
   | {
       readonly kind: "propose";
       readonly index: number;
@@ -57,23 +57,26 @@ export type Fact =
     };
 
 /** Something that one node's trace shows. */
-export interface TraceEvent<Shown extends Fact = Fact> {
+export interface TraceEvent<F extends Fact = Fact> {
   readonly nodeId: NodeId;
   /** On that node's wall clock. */
   readonly atMs: number;
   /** The term that it belongs to. For a pre-vote, that is the proposed term. */
   readonly term: number;
-  readonly fact: Shown;
+  readonly fact: F;
   readonly before: NodeSnapshot;
   readonly after: NodeSnapshot;
   readonly configuration: Configuration;
   /** Only in a {@link NodeRecord}'s `events`, and only while the replay agrees with the trace. */
   readonly detail?: NodeDetail | undefined;
   readonly detailBefore?: NodeDetail | undefined;
-  /** In the same events: the last message of this type that went the same way in this term. */
+  /**
+   * Also only in `events`: the last message of this type in the same direction on this link, in
+   * this term.
+   */
   readonly previous?: Message | undefined;
-  /** The old leader was still heard from an election timeout later. */
-  isOutlived?: true;
+  /** This election attempt failed: the old leader was still active an election timeout later. */
+  leaderSurvived?: true;
 }
 
 /** An unbroken part of a trace. */
@@ -124,20 +127,23 @@ export function withoutEntries(message: RaftMessage): Message {
   };
 }
 
-export function isExchange(event: TraceEvent): event is TraceEvent<Exchanged> {
+export function isMessageEvent(event: TraceEvent): event is TraceEvent<MessageFact> {
   return event.fact.kind === "send" || event.fact.kind === "receive";
 }
 
-export function isTurn({ fact }: TraceEvent, turn: Turn["turn"]): boolean {
+export function isTransition({ fact }: TraceEvent, turn: TransitionFact["turn"]): boolean {
   return fact.kind === "turn" && fact.turn === turn;
 }
 
-export function endsOf({ nodeId, fact }: TraceEvent<Exchanged>): { from: NodeId; to: NodeId } {
+export function messageEndpoints({ nodeId, fact }: TraceEvent<MessageFact>): {
+  from: NodeId;
+  to: NodeId;
+} {
   return fact.kind === "send" ? { from: nodeId, to: fact.peer } : { from: fact.peer, to: nodeId };
 }
 
 /** Equal for the send and the receipt of a message. Retries have the same key too. */
-export function keyOf(event: TraceEvent<Exchanged>): string {
-  const { from, to } = endsOf(event);
+export function messageKey(event: TraceEvent<MessageFact>): string {
+  const { from, to } = messageEndpoints(event);
   return `${from} ${to} ${JSON.stringify(event.fact.message)}`;
 }

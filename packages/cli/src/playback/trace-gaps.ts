@@ -1,5 +1,5 @@
 import { type NodeId, SLOW } from "@quorate/wire";
-import type { Ordered } from "./causal-order.ts";
+import type { OrderedEvent } from "./causal-order.ts";
 import type { Episode, Gap, NodeSnapshot } from "./episode.ts";
 import { WRITE_EVENTS_MAX } from "./retained-events.ts";
 import type { NodeRecord, Span, Traces } from "./trace-event.ts";
@@ -14,13 +14,13 @@ const LOST_AFTER_MS = 100;
 export class Coverage {
   readonly #traces: Traces;
   readonly #kind: Episode["kind"];
-  readonly #order: readonly Ordered[];
+  readonly #order: readonly OrderedEvent[];
   readonly #shifts: ReadonlyMap<NodeId, number>;
 
   constructor(
     traces: Traces,
     kind: Episode["kind"],
-    order: readonly Ordered[],
+    order: readonly OrderedEvent[],
     shifts: ReadonlyMap<NodeId, number>,
   ) {
     this.#traces = traces;
@@ -44,7 +44,7 @@ export class Coverage {
   }
 
   /** The states of the nodes that ran throughout and took no part, such as a cut-off leader. */
-  bystanders(): Map<NodeId, NodeSnapshot> {
+  uninvolvedStates(): Map<NodeId, NodeSnapshot> {
     const [fromMs = 0, toMs = 0] = [this.#order[0]?.atMs, this.#order.at(-1)?.atMs];
     const states = new Map<NodeId, NodeSnapshot>();
     for (const record of this.#traces.records) {
@@ -57,22 +57,24 @@ export class Coverage {
     return states;
   }
 
-  gapsOf(nodes: readonly NodeId[]): Gap[] {
-    const bystanders = this.bystanders();
+  findGaps(nodes: readonly NodeId[]): Gap[] {
+    const uninvolved = this.uninvolvedStates();
     return nodes.flatMap((nodeId) => {
-      const predicate = bystanders.has(nodeId) ? null : this.#shortfallOf(nodeId);
-      return predicate === null ? [] : [{ nodeId, text: `${nodeId}'s trace ${predicate}.` }];
+      const description = uninvolved.has(nodeId) ? null : this.#describeGap(nodeId);
+      return description === null ? [] : [{ nodeId, text: `${nodeId}'s trace ${description}.` }];
     });
   }
 
-  #shortfallOf(id: NodeId): string | null {
+  #describeGap(id: NodeId): string | null {
     const [fromMs = 0, toMs = 0] = [this.#order[0]?.atMs, this.#order.at(-1)?.atMs];
     const tookPart = this.#order.some(({ event }) => event.nodeId === id);
     if (this.covers(id, fromMs + SLACK_MS, toMs - SLACK_MS)) {
       if (tookPart) return null;
       if (this.covers(id, fromMs, toMs + SLACK_MS)) return `shows nothing of this ${this.#kind}`;
     }
-    return tookPart && this.#coversOnReaderClock(id) ? null : this.#lackOf(id, tookPart, toMs);
+    return tookPart && this.#coversOnReaderClock(id)
+      ? null
+      : this.#describeMissingTrace(id, tookPart, toMs);
   }
 
   /**
@@ -90,7 +92,7 @@ export class Coverage {
     );
   }
 
-  #lackOf(id: NodeId, tookPart: boolean, toMs: number): string {
+  #describeMissingTrace(id: NodeId, tookPart: boolean, toMs: number): string {
     const episode = `this ${this.#kind}`;
     const problem = this.#traces.problems.get(id);
     const because = problem === undefined ? "" : `: ${problem}`;
@@ -110,9 +112,12 @@ export class Coverage {
 
 /** The state after a node's last event before `atMs`; null if it may have changed unnoticed. */
 function stateAt({ elections, writes, spans }: NodeRecord, atMs: number): NodeSnapshot | null {
-  const [turn, write] = [elections, writes].map((all) => all.findLast((one) => one.atMs <= atMs));
+  const [electionEvent, write] = [elections, writes].map((all) =>
+    all.findLast((one) => one.atMs <= atMs),
+  );
   if (write === undefined && writes.length >= WRITE_EVENTS_MAX) return null;
-  const last = (write?.atMs ?? -Infinity) > (turn?.atMs ?? -Infinity) ? write : turn;
+  const last =
+    (write?.atMs ?? -Infinity) > (electionEvent?.atMs ?? -Infinity) ? write : electionEvent;
   const sinceMs = spans.findLast(({ fromMs }) => (fromMs ?? 0) <= atMs)?.fromMs ?? 0;
   // A heartbeat ends a pre-vote without an event.
   if (last === undefined || last.atMs < sinceMs || last.after.role === "preCandidate") return null;

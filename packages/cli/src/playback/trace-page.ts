@@ -16,22 +16,22 @@ const ENTRIES_MAX = 1_000_000;
 
 const ROLES: readonly Role[] = ["follower", "preCandidate", "candidate", "leader"];
 
-export function whole(value: unknown): number {
+export function parseUint(value: unknown): number {
   if (typeof value === "number" && Number.isSafeInteger(value) && value >= 0) return value;
   throw new Error("a number is invalid");
 }
 
-export function timeOf(value: unknown): number {
+export function parseTimestamp(value: unknown): number {
   if (typeof value === "number" && Number.isFinite(value)) return value;
   throw new Error("a time is invalid");
 }
 
-export function nodeIdOf(value: unknown): NodeId {
+export function parseNodeId(value: unknown): NodeId {
   if (typeof value === "string" && isIdentifier(value)) return value;
   throw new Error("a node id is invalid");
 }
 
-export function roleOf(value: unknown): Role {
+export function parseRole(value: unknown): Role {
   const role = ROLES.find((one) => one === value);
   if (role === undefined) throw new Error("a role is invalid");
   return role;
@@ -40,15 +40,15 @@ export function roleOf(value: unknown): Role {
 /** Validates the values of a checkpoint that can reach the screen. The core takes them on trust. */
 export function checkCheckpoint({ terms, image }: SavedCheckpoint): void {
   const { votedFor, leaderId } = image.plain;
-  const [base, placed] = image.configurations;
-  const members = [base, ...placed].flatMap(({ configuration }) => [
+  const [base, inLog] = image.configurations;
+  const members = [base, ...inLog].flatMap(({ configuration }) => [
     ...allVoters(configuration),
     ...configuration.learners,
   ]);
-  for (const id of [votedFor, leaderId]) if (id !== null) nodeIdOf(id);
-  for (const id of members) nodeIdOf(id);
-  for (const { term } of [image.beforeFirst, ...terms]) whole(term);
-  if (terms.reduce((sum, { count }) => sum + whole(count), 0) > ENTRIES_MAX) {
+  for (const id of [votedFor, leaderId]) if (id !== null) parseNodeId(id);
+  for (const id of members) parseNodeId(id);
+  for (const { term } of [image.beforeFirst, ...terms]) parseUint(term);
+  if (terms.reduce((sum, { count }) => sum + parseUint(count), 0) > ENTRIES_MAX) {
     throw new Error("the log is too long");
   }
 }
@@ -59,18 +59,18 @@ export function checkedMessage(cells: Row): RaftMessage {
   // These two make up almost all of a busy trace, so they avoid the codec.
   if (message.type === "AppendEntries") {
     const { term, prevLogIndex, prevLogTerm, leaderCommit } = message;
-    for (const value of [term, prevLogIndex, prevLogTerm, leaderCommit]) whole(value);
-    for (const entry of message.entries) whole(whole(entry.index) + whole(entry.term));
+    for (const value of [term, prevLogIndex, prevLogTerm, leaderCommit]) parseUint(value);
+    for (const entry of message.entries) parseUint(parseUint(entry.index) + parseUint(entry.term));
     return message;
   }
   if (message.type === "AppendEntriesReply") {
     const { term, prevLogIndex, matchIndex, conflictIndex, conflictTerm } = message;
-    for (const value of [term, prevLogIndex, matchIndex, conflictIndex]) whole(value);
-    whole(conflictTerm ?? 0);
+    for (const value of [term, prevLogIndex, matchIndex, conflictIndex]) parseUint(value);
+    parseUint(conflictTerm ?? 0);
     return message;
   }
-  const light = message.type === "InstallSnapshot" ? { ...message, data: NO_BYTES } : message;
-  return decodeBody(encodeFrame(light).subarray(FRAME_PREFIX_BYTES)) as RaftMessage;
+  const withoutData = message.type === "InstallSnapshot" ? { ...message, data: NO_BYTES } : message;
+  return decodeBody(encodeFrame(withoutData).subarray(FRAME_PREFIX_BYTES)) as RaftMessage;
 }
 
 const NO_BYTES = new Uint8Array(0);

@@ -7,22 +7,22 @@ import {
 } from "@quorate/node/playback";
 import type { InstallSnapshot, NodeId, RaftMessage } from "@quorate/wire";
 import { isEffect, type Row } from "@quorate/wire/trace";
-import type { TurnInTerm } from "./decision-wording.ts";
+import type { TermTransition } from "./decision-wording.ts";
 import type { DetailedEvents } from "./detailed-events.ts";
 import type { NodeSnapshot } from "./episode.ts";
-import { listed } from "../output/listed.ts";
+import { formatList } from "../output/format-list.ts";
 import { type Decisions, NodeReplay } from "./node-replay.ts";
 import type { RetainedEvents } from "./retained-events.ts";
 import {
-  type Exchanged,
+  type MessageFact,
   type Fact,
   type Span,
   type TraceEvent,
   withoutEntries,
 } from "./trace-event.ts";
-import { checkedMessage, nodeIdOf, timeOf, whole } from "./trace-page.ts";
+import { checkedMessage, parseNodeId, parseTimestamp, parseUint } from "./trace-page.ts";
 
-/** A stalled disk holds back any number of replies. */
+/** Bounds the lists of pending replies, because a stalled disk can hold back any number of them. */
 const WAITING_MAX = 256;
 
 const DEFAULT_TICK_MS = 10;
@@ -38,11 +38,11 @@ export class TraceReader {
   /** The reasons for refusals whose replies the trace has not shown yet. */
   #refusals: { readonly key: string; readonly clause: string }[] = [];
   /** Messages that leave once their batch is durable. */
-  #deferred: (DeferredEnvelope & { readonly fact: Exchanged })[] = [];
+  #deferred: (DeferredEnvelope & { readonly fact: MessageFact })[] = [];
   #durableSequence: number;
   #before: NodeSnapshot;
   /** The term whose leader it has heard from since the last tick. */
-  #heardTerm: number | null = null;
+  #leaderContactTerm: number | null = null;
   /** The last term whose first commit was noted. */
   #committedTerm: number;
 
@@ -52,10 +52,10 @@ export class TraceReader {
     events: RetainedEvents,
     detailed: DetailedEvents | null,
   ) {
-    const node = new NodeReplay(nodeId, checkpoint, (stateIfWrong) => {
-      events.settle(stateIfWrong);
-      detailed?.settle(stateIfWrong);
-      if (stateIfWrong !== null) this.#refusals = [];
+    const node = new NodeReplay(nodeId, checkpoint, (stateIfDiverged) => {
+      events.confirmOrRevert(stateIfDiverged);
+      detailed?.confirmOrRevert(stateIfDiverged);
+      if (stateIfDiverged !== null) this.#refusals = [];
     });
     const { role, term, commitIndex, lastIndex } = node.state;
     const { nextSequence, inFlight } = checkpoint.image.persistence;
@@ -65,12 +65,12 @@ export class TraceReader {
     this.#events = events;
     this.#detailed = detailed;
     this.#before = node.state;
-    this.#durableSequence = whole(nextSequence) - (inFlight === null ? 1 : 2);
-    this.#committedTerm = node.has(commitIndex, term) ? term : 0;
+    this.#durableSequence = parseUint(nextSequence) - (inFlight === null ? 1 : 2);
+    this.#committedTerm = node.hasEntry(commitIndex, term) ? term : 0;
     const isLeader = role === "leader";
     events.restart(
       isLeader ? this.#committedTerm : 0,
-      !isLeader && node.has(lastIndex, term) ? term : 0,
+      !isLeader && node.hasEntry(lastIndex, term) ? term : 0,
     );
   }
 
@@ -78,9 +78,9 @@ export class TraceReader {
   read(rows: readonly Row[]): void {
     const firstTime = rows.find(([kind]) => kind === "time")?.[1];
     if (this.#clock.nowMs === null && firstTime !== undefined) {
-      this.#clock.set(timeOf(firstTime), false);
+      this.#clock.set(parseTimestamp(firstTime), false);
       this.span.fromMs = this.#clock.nowMs;
-      this.#note({ kind: "start" });
+      this.#addDetailEvent({ kind: "start" });
     }
     for (let at = 0; at < rows.length;) {
       const row = rows[at] ?? [];
@@ -94,7 +94,7 @@ export class TraceReader {
   }
 
   #readTime([, atMs, to, ...chunk]: Row, isBeforeTick: boolean): void {
-    this.#clock.set(timeOf(atMs), isBeforeTick && to === undefined);
+    this.#clock.set(parseTimestamp(atMs), isBeforeTick && to === undefined);
     if (to !== undefined) this.#send(["send", to, 0, ...chunk]);
   }
 
@@ -102,18 +102,18 @@ export class TraceReader {
     const node = this.#node;
     const [kind, first] = row;
     if (kind === "tick") this.#tick();
-    if (kind === "peerDown") this.#downPeers.add(nodeIdOf(first));
+    if (kind === "peerDown") this.#downPeers.add(parseNodeId(first));
     if (kind === "snapshotReceived") checkedMessage(row.slice(2));
     const message = kind === "receive" ? checkedMessage(row.slice(2)) : null;
     const durableIndex = node.core?.durableIndex ?? 0;
     this.#before = node.state;
     const decisions = node.step(row, message, effects);
-    if (message !== null) this.#receive(nodeIdOf(first), message, decisions);
-    for (const [at, turn] of decisions.turns.entries()) {
-      this.#before = turn.before;
-      this.#turn(turn, decisions.turns[at + 1]?.before);
+    if (message !== null) this.#receive(parseNodeId(first), message, decisions);
+    for (const [at, transition] of decisions.transitions.entries()) {
+      this.#before = transition.before;
+      this.#addTransition(transition, decisions.transitions[at + 1]?.before);
     }
-    if (kind === "persisted") this.#persisted(whole(first), durableIndex);
+    if (kind === "persisted") this.#persisted(parseUint(first), durableIndex);
     if (kind === "readIndex" && first === true) this.#clientRead();
     this.#readEffects(row, effects);
   }
@@ -121,7 +121,7 @@ export class TraceReader {
   #clientRead(): void {
     const { core } = this.#node;
     if (core === null || this.#detailed === null) return;
-    this.#note({ kind: "read", requestId: core.image().plain.nextReadId - 1 });
+    this.#addDetailEvent({ kind: "read", requestId: core.image().plain.nextReadId - 1 });
   }
 
   #readEffects(row: Row, effects: readonly Row[]): void {
@@ -130,7 +130,7 @@ export class TraceReader {
       else if (effect[0] === "apply") this.#apply(effect);
       else if (effect[0] === "result") this.#readResult(row, effect);
       else if (effect[0] === "reads") {
-        this.#note({
+        this.#addDetailEvent({
           kind: "readDone",
           requestId: Number(effect[1]),
           isConfirmed: effect[2] !== null,
@@ -144,55 +144,58 @@ export class TraceReader {
     if (kind === "propose") {
       this.#propose(row, result);
     } else if (kind === "snapshotTaken" && result[1] !== "null") {
-      this.#note({ kind: "snapshot", index: whole(first), from: null });
+      this.#addDetailEvent({ kind: "snapshot", index: parseUint(first), from: null });
     } else if (kind === "snapshotReceived" && result[1] === "true") {
       const index = (checkedMessage(row.slice(2)) as InstallSnapshot).lastIncludedIndex;
-      this.#note({ kind: "snapshot", index: whole(index), from: nodeIdOf(first) });
+      this.#addDetailEvent({ kind: "snapshot", index: parseUint(index), from: parseNodeId(first) });
     }
   }
 
   #tick(): void {
     const { state, electionTicks } = this.#node;
     const clock = this.#clock;
-    if (state.role === "leader" || this.#heardTerm === state.term) {
-      this.#events.markOutlived(state.term, (clock.nowMs ?? 0) - electionTicks * clock.tickMs);
+    if (state.role === "leader" || this.#leaderContactTerm === state.term) {
+      this.#events.markLeaderSurvived(
+        state.term,
+        (clock.nowMs ?? 0) - electionTicks * clock.tickMs,
+      );
     }
-    this.#heardTerm = null;
+    this.#leaderContactTerm = null;
     clock.tick();
   }
 
-  #receive(peer: NodeId, message: RaftMessage, { turns, refusal }: Decisions): void {
+  #receive(peer: NodeId, message: RaftMessage, { transitions, refusal }: Decisions): void {
     const { type } = message;
     const { state } = this.#node;
     this.#downPeers.delete(peer);
     if ((type === "AppendEntries" || type === "InstallSnapshot") && message.term === state.term) {
-      this.#heardTerm = state.term;
+      this.#leaderContactTerm = state.term;
     }
     if (refusal?.isSilent === false) {
       const key = `${peer} ${type}Reply ${type === "PreVote" ? message.term : state.term}`;
       this.#refusals = [...this.#refusals.slice(-WAITING_MAX), { key, clause: refusal.clause }];
     }
     const reason = refusal?.isSilent === true ? refusal.clause : null;
-    this.#exchange(
+    this.#addMessageEvent(
       { kind: "receive", peer, message: withoutEntries(message), reason, isPeerDown: false },
-      turns[0]?.before,
+      transitions[0]?.before,
     );
   }
 
   #send([, recipient, sequence, ...cells]: Row): void {
     const [to, afterSequence, message] = [
-      nodeIdOf(recipient),
-      whole(sequence),
+      parseNodeId(recipient),
+      parseUint(sequence),
       checkedMessage(cells),
     ];
-    const fact: Exchanged = {
+    const fact: MessageFact = {
       kind: "send",
       peer: to,
       message: withoutEntries(message),
       reason: this.#reasonFor(to, message),
       isPeerDown: this.#downPeers.has(to),
     };
-    if (afterSequence <= this.#durableSequence) return this.#exchange(fact);
+    if (afterSequence <= this.#durableSequence) return this.#addMessageEvent(fact);
     const waiting = { to, message, afterSequence, fact };
     this.#deferred = this.#deferred.slice(-WAITING_MAX);
     addWaiting(this.#deferred, waiting);
@@ -205,13 +208,13 @@ export class TraceReader {
     return at < 0 ? null : (this.#refusals.splice(at, 1)[0]?.clause ?? null);
   }
 
-  #exchange(fact: Exchanged, after: NodeSnapshot = this.#node.state): void {
+  #addMessageEvent(fact: MessageFact, after: NodeSnapshot = this.#node.state): void {
     const events = this.#events;
     const isNewTerm = this.#before.term < after.term;
-    const electionTerm = events.electionOf(fact, this.#node);
+    const electionTerm = events.electionTermFor(fact, this.#node);
     const isWrite = events.advancesWrites(fact, this.#node);
-    if (electionTerm === null && !isWrite && !isNewTerm) return this.#note(fact, after);
-    const event = this.#event(fact, after.term, after);
+    if (electionTerm === null && !isWrite && !isNewTerm) return this.#addDetailEvent(fact, after);
+    const event = this.#createEvent(fact, after.term, after);
     if (isWrite) events.addToWrites(event);
     if (electionTerm !== null || isNewTerm) {
       events.addToElection({ ...event, term: electionTerm ?? event.term });
@@ -221,22 +224,27 @@ export class TraceReader {
   #propose([, bytes, mark]: Row, [, index]: Row): void {
     if (typeof index !== "number") return;
     const isClientWrite = typeof mark === "boolean" ? mark : null;
-    this.#write({ kind: "propose", index: whole(index), bytes: whole(bytes), isClientWrite });
+    this.#addWriteEvent({
+      kind: "propose",
+      index: parseUint(index),
+      bytes: parseUint(bytes),
+      isClientWrite,
+    });
   }
 
   #persisted(sequence: number, durableIndexBefore: number): void {
     const { core, state } = this.#node;
     // Without a core, the log is known only as far as this batch.
-    const index = whole(core?.durableIndex ?? state.lastIndex);
-    if (index > durableIndexBefore) this.#write({ kind: "persisted", index });
+    const index = parseUint(core?.durableIndex ?? state.lastIndex);
+    if (index > durableIndexBefore) this.#addWriteEvent({ kind: "persisted", index });
     const waiting = this.#deferred;
     this.#durableSequence = sequence;
     this.#deferred = waiting.filter(({ afterSequence }) => afterSequence > sequence);
-    for (const one of waiting) if (one.afterSequence <= sequence) this.#exchange(one.fact);
+    for (const one of waiting) if (one.afterSequence <= sequence) this.#addMessageEvent(one.fact);
   }
 
   #apply([, ...entries]: Row): void {
-    const [firstIndex, index] = [whole(entries[0]), whole(entries.at(-3))];
+    const [firstIndex, index] = [parseUint(entries[0]), parseUint(entries.at(-3))];
     this.#node.applied(index);
     const { id, core, state, configuration } = this.#node;
     const { role, term } = state;
@@ -245,33 +253,35 @@ export class TraceReader {
       (voter === id ? core?.durableIndex : peers?.find((one) => one.id === voter)?.matchIndex) ?? 0;
     const voters = peers === undefined ? [] : allVoters(configuration);
     const holders = voters.map((voter) => [voter, storedOn(voter)] as const);
-    this.#write({ kind: "apply", firstIndex, index, holders });
+    this.#addWriteEvent({ kind: "apply", firstIndex, index, holders });
     if (role !== "leader" || this.#committedTerm === term || entries.at(-2) !== term) return;
     this.#committedTerm = term;
-    const noopIndex = whole(entries.find((_, at) => at % 3 === 0 && entries[at + 1] === term));
+    const noopIndex = parseUint(entries.find((_, at) => at % 3 === 0 && entries[at + 1] === term));
     const names = holders.filter(([, stored]) => stored >= noopIndex).map(([voter]) => voter);
     const where = hasQuorum(configuration, (voter) => names.includes(voter))
-      ? `, which ${listed(names)} ${names.length === 1 ? "has" : "have"} stored,`
+      ? `, which ${formatList(names)} ${names.length === 1 ? "has" : "have"} stored,`
       : "";
     const sentence = `${id} commits entry ${noopIndex}${where} and with it every earlier entry.`;
-    this.#turn({ turn: "committed", term, sentence });
+    this.#addTransition({ turn: "committed", term, sentence });
   }
 
-  /** For a fact that no episode needs. */
-  #note(fact: Fact, after = this.#node.state): void {
-    if (this.#detailed !== null) this.#event(fact, after.term, after);
+  /** Records a fact only among the detailed events, because no episode needs it. */
+  #addDetailEvent(fact: Fact, after = this.#node.state): void {
+    if (this.#detailed !== null) this.#createEvent(fact, after.term, after);
   }
 
-  #write(fact: Fact): void {
+  #addWriteEvent(fact: Fact): void {
     const { state } = this.#node;
-    this.#events.addToWrites(this.#event(fact, state.term, state));
+    this.#events.addToWrites(this.#createEvent(fact, state.term, state));
   }
 
-  #turn({ turn, term, sentence, lost }: TurnInTerm, after = this.#node.state): void {
-    this.#events.addToElection(this.#event({ kind: "turn", turn, sentence, lost }, term, after));
+  #addTransition({ turn, term, sentence, lost }: TermTransition, after = this.#node.state): void {
+    this.#events.addToElection(
+      this.#createEvent({ kind: "turn", turn, sentence, lost }, term, after),
+    );
   }
 
-  #event(fact: Fact, term: number, after: NodeSnapshot): TraceEvent {
+  #createEvent(fact: Fact, term: number, after: NodeSnapshot): TraceEvent {
     const before = this.#before;
     this.#before = after;
     const { id: nodeId, configuration, core } = this.#node;

@@ -1,10 +1,13 @@
 import type { NodeId } from "@quorate/wire";
-import type { Lanes } from "./causal-order.ts";
-import type { Exchanged, Message, NodeRecord, TraceEvent } from "./trace-event.ts";
-import { isExchange, keyOf } from "./trace-event.ts";
+import type { EventsByNode } from "./causal-order.ts";
+import type { MessageFact, Message, NodeRecord, TraceEvent } from "./trace-event.ts";
+import { isMessageEvent, messageKey } from "./trace-event.ts";
 
-/** Traces are read at slightly different times, so the very last write may be in only one. */
-const CHOICE_MS = 500;
+/**
+ * Writes this close to the last one are candidates too: traces are read at slightly different
+ * times, so the very last write may be in only one.
+ */
+const CANDIDATE_WINDOW_MS = 500;
 
 /** A command in the log. */
 export interface Write {
@@ -16,11 +19,11 @@ export interface Write {
   readonly isFromClient: boolean;
 }
 
-/** Of the last writes, the latest one that the most traces follow to its end. */
+/** Among the last writes, the latest one that the most traces show from arrival to apply. */
 export function latestWrite(records: readonly NodeRecord[], untilMs: number): Write | null {
   // Where a leader's trace marks the clients' writes, the other entries of its term are left out.
   const markedTerms = new Set(
-    records.flatMap(({ writes }) => writes.filter(isMarked)).map(({ term }) => term),
+    records.flatMap(({ writes }) => writes.filter(hasClientWriteFlag)).map(({ term }) => term),
   );
   const lists = records.map(({ writes, skewMs }) =>
     writes
@@ -29,35 +32,38 @@ export function latestWrite(records: readonly NodeRecord[], untilMs: number): Wr
           ? fact.isClientWrite !== false
           : fact.kind === "receive" && !markedTerms.has(term),
       )
-      .flatMap((event) => writeOf(event, event.atMs - skewMs))
+      .flatMap((event) => toWrites(event, event.atMs - skewMs))
       .filter(({ atMs }) => atMs <= untilMs),
   );
   const term = Math.max(0, ...lists.map((writes) => writes.at(-1)?.term ?? 0));
-  const [own, ...others] = [
+  const [preferred, ...others] = [
     ...lists.filter((writes, at) => writes.at(-1)?.leaderId === records[at]?.nodeId),
     ...lists.toSorted((a, b) => (b.at(-1)?.index ?? 0) - (a.at(-1)?.index ?? 0)),
   ].filter((writes) => writes.at(-1)?.term === term);
-  const last = own?.at(-1);
-  if (own === undefined || last === undefined) return null;
+  const last = preferred?.at(-1);
+  if (preferred === undefined || last === undefined) return null;
   const ranges = records.map(({ writes }) => appliedRange(writes, term));
-  const scoreOf = ({ index }: Write): number =>
+  const countCoveringTraces = ({ index }: Write): number =>
     ranges.filter(([first, end]) => first < index && index <= end).length;
   // A leader's trace may end before its last writes.
   const newest = others
     .flatMap((writes) => writes.at(-1) ?? [])
     .filter((one) => one.index > last.index);
-  return [...own, ...newest.filter((one) => one.atMs > last.atMs + CHOICE_MS)]
+  return [...preferred, ...newest.filter((one) => one.atMs > last.atMs + CANDIDATE_WINDOW_MS)]
     .filter(
-      (write, _, all) => write.term === term && write.atMs >= (all.at(-1)?.atMs ?? 0) - CHOICE_MS,
+      (write, _, all) =>
+        write.term === term && write.atMs >= (all.at(-1)?.atMs ?? 0) - CANDIDATE_WINDOW_MS,
     )
-    .reduce((best, write) => (scoreOf(write) >= scoreOf(best) ? write : best));
+    .reduce((best, write) =>
+      countCoveringTraces(write) >= countCoveringTraces(best) ? write : best,
+    );
 }
 
-function isMarked({ fact }: TraceEvent): boolean {
+function hasClientWriteFlag({ fact }: TraceEvent): boolean {
   return fact.kind === "propose" && fact.isClientWrite !== null;
 }
 
-function writeOf({ nodeId, term, fact }: TraceEvent, atMs: number): Write[] {
+function toWrites({ nodeId, term, fact }: TraceEvent, atMs: number): Write[] {
   if (fact.kind === "propose") {
     const isFromClient = fact.isClientWrite === true;
     return [{ index: fact.index, term, leaderId: nodeId, atMs, isFromClient }];
@@ -77,15 +83,19 @@ function appliedRange(writes: readonly TraceEvent[], term: number): [after: numb
   return [first?.before.lastIndex ?? 0, last?.fact.kind === "apply" ? last.fact.index : 0];
 }
 
-export function carries(message: Message, index: number): boolean {
+export function carriesEntry(message: Message, index: number): boolean {
   return (
     message.type === "AppendEntries" && message.prevLogIndex < index && index <= message.lastIndex
   );
 }
 
 /** The events of each node that concern one write. */
-export function lanesOf(records: readonly NodeRecord[], { index, term, leaderId }: Write): Lanes {
-  // A recording asks four times a second, and nearly all retained events precede the entry.
+export function eventsForWrite(
+  records: readonly NodeRecord[],
+  { index, term, leaderId }: Write,
+): EventsByNode {
+  // Filter first for speed: this runs four times per second of a recording, and nearly all retained
+  // events precede the entry.
   const all = new Map(
     records.map(({ nodeId, writes }) => [
       nodeId,
@@ -94,23 +104,29 @@ export function lanesOf(records: readonly NodeRecord[], { index, term, leaderId 
   );
   const chosen = new Set<TraceEvent | undefined>();
   /** The first such message that arrived, or else the first that was sent. */
-  const choose = (from: NodeId, to: NodeId, fits: (message: Message) => boolean): void => {
-    const ends = (id: NodeId, kind: Exchanged["kind"], peer: NodeId): TraceEvent<Exchanged>[] =>
+  const choose = (from: NodeId, to: NodeId, matches: (message: Message) => boolean): void => {
+    const messageEvents = (
+      id: NodeId,
+      kind: MessageFact["kind"],
+      peer: NodeId,
+    ): TraceEvent<MessageFact>[] =>
       (all.get(id) ?? [])
-        .filter(isExchange)
-        .filter(({ fact }) => fact.kind === kind && fact.peer === peer && fits(fact.message));
-    const [receipt] = ends(to, "receive", from);
-    const key = receipt === undefined ? undefined : keyOf(receipt);
+        .filter(isMessageEvent)
+        .filter(({ fact }) => fact.kind === kind && fact.peer === peer && matches(fact.message));
+    const [receipt] = messageEvents(to, "receive", from);
+    const key = receipt === undefined ? undefined : messageKey(receipt);
     chosen.add(receipt);
-    chosen.add(ends(from, "send", to).find((send) => key === undefined || keyOf(send) === key));
+    chosen.add(
+      messageEvents(from, "send", to).find((send) => key === undefined || messageKey(send) === key),
+    );
   };
-  const peers = (all.get(leaderId) ?? []).filter(isExchange).map(({ fact }) => fact.peer);
+  const peers = (all.get(leaderId) ?? []).filter(isMessageEvent).map(({ fact }) => fact.peer);
   for (const id of new Set([...all.keys(), ...peers])) {
     const events = all.get(id) ?? [];
     const arrival = events.findIndex(({ fact }) =>
       fact.kind === "propose"
         ? fact.index === index
-        : fact.kind === "receive" && carries(fact.message, index),
+        : fact.kind === "receive" && carriesEntry(fact.message, index),
     );
     // Only a node that is seen to get the entry is followed further.
     const later = arrival < 0 ? [] : events.slice(arrival);
@@ -124,7 +140,7 @@ export function lanesOf(records: readonly NodeRecord[], { index, term, leaderId 
       chosen.add(later[0]);
       continue;
     }
-    choose(leaderId, id, (message) => carries(message, index));
+    choose(leaderId, id, (message) => carriesEntry(message, index));
     choose(
       id,
       leaderId,

@@ -36,12 +36,12 @@ export class ChildCommand {
   readonly ended: Promise<number>;
   readonly #child: ChildProcess;
   readonly #isDetached: boolean;
-  readonly #family: ProcessFamily | null;
+  readonly #tree: ProcessTree | null;
 
   private constructor(child: ChildProcess, { isDetached, marker }: ChildOptions) {
     this.#child = child;
     this.#isDetached = isDetached;
-    this.#family = child.pid === undefined ? null : new ProcessFamily(child.pid, marker ?? null);
+    this.#tree = child.pid === undefined ? null : new ProcessTree(child.pid, marker ?? null);
     this.ended = once(child, "exit").then(([code, signal]) => exitCode(code, signal));
   }
 
@@ -72,10 +72,10 @@ export class ChildCommand {
     const { pid } = this.#child;
     if (pid === undefined) return;
     // List descendants first: once a parent exits, its children can no longer be traced to it.
-    const family = this.#family?.running(this.#hasEnded()) ?? [];
+    const tree = this.#tree?.running(this.#hasEnded()) ?? [];
     if (this.#isDetached) send(-pid, name);
     else if (!this.#hasEnded()) send(pid, name);
-    for (const member of family) {
+    for (const member of tree) {
       const isReached = (this.#isDetached ? member.groupId : member.pid) === pid;
       if (!isReached) send(member.pid, name);
     }
@@ -99,7 +99,7 @@ export class ChildCommand {
 
   #isAnyLeft(): boolean {
     const hasEnded = this.#hasEnded();
-    return (this.#family?.running(hasEnded).length ?? 0) > 0 || !hasEnded;
+    return (this.#tree?.running(hasEnded).length ?? 0) > 0 || !hasEnded;
   }
 }
 
@@ -158,14 +158,15 @@ interface RunningProcess {
  * A command and its descendants. On a terminal they share a process group with this program and the
  * rest of its pipeline, so signalling the group would hit unrelated processes.
  */
-class ProcessFamily {
+class ProcessTree {
   readonly #pid: number;
   readonly #marker: string | null;
-  /** Start times by pid. Once seen, a process stays in the family even after its parent exits. */
+  /** Start times by pid. Once seen, a process stays in the tree even after its parent exits. */
   readonly #seen: Map<number, string> = new Map();
 
   /**
-   * `marker` is a `NAME=value` unique to the family's environment, used to find orphans on Linux.
+   * `marker` is a `NAME=value` unique to these processes' environment, used to find orphans on
+   * Linux.
    */
   constructor(pid: number, marker: string | null) {
     this.#pid = pid;
@@ -178,7 +179,7 @@ class ProcessFamily {
   running(hasEnded: boolean): RunningProcess[] {
     const all = process.platform === "linux" ? listLinux() : listWithPs();
     const ownGroupId = all.find(({ pid }) => pid === process.pid)?.groupId;
-    const family = new Set(
+    const tree = new Set(
       all.filter(
         ({ pid, groupId, startTime }) =>
           (pid === this.#pid && !hasEnded) ||
@@ -189,20 +190,20 @@ class ProcessFamily {
     );
     const children = Map.groupBy(all, ({ parentPid }) => parentPid);
     // Iterating a Set also visits the entries that the loop adds.
-    for (const { pid, startTime } of family) {
+    for (const { pid, startTime } of tree) {
       this.#seen.set(pid, startTime);
-      for (const child of children.get(pid) ?? []) family.add(child);
+      for (const child of children.get(pid) ?? []) tree.add(child);
     }
-    return [...family];
+    return [...tree];
   }
 
   #isMarked(pid: number): boolean {
-    return this.#marker !== null && readOf(pid, "environ").split("\0").includes(this.#marker);
+    return this.#marker !== null && readProcFile(pid, "environ").split("\0").includes(this.#marker);
   }
 }
 
 /** Returns "" if the process has exited or the file is not readable. */
-function readOf(pid: number, file: string): string {
+function readProcFile(pid: number, file: string): string {
   return orElse(() => readFileSync(`/proc/${pid}/${file}`, "utf8"), "");
 }
 
@@ -211,7 +212,7 @@ function listLinux(): RunningProcess[] {
     .map(Number)
     .filter(Number.isInteger);
   return pids.flatMap((pid) => {
-    const text = readOf(pid, "stat");
+    const text = readProcFile(pid, "stat");
     // The program's name may contain spaces and parentheses, so count fields from its end.
     const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
     return ifRunning(pid, fields, fields[19] ?? "");

@@ -2,12 +2,12 @@
 import { type ChildProcess, spawn, type SpawnOptions } from "node:child_process";
 
 /** How a daemon's process ended: its exit code, or the signal that ended it. */
-export type DaemonEnd = number | NodeJS.Signals;
+export type DaemonExit = number | NodeJS.Signals;
 
 interface ChildOptions extends SpawnOptions {
   /** Receives a piped stderr, and the reason why the process could not be started. */
   readonly onError?: (text: string) => void;
-  readonly onEnd?: (end: DaemonEnd, isExpected: boolean) => void;
+  readonly onEnd?: (end: DaemonExit, isExpected: boolean) => void;
 }
 
 /** A daemon that runs as a child of this process, across its restarts. */
@@ -15,9 +15,9 @@ export class ChildDaemon {
   readonly id: string;
   state: "running" | "paused" | "down" = "down";
   /** Resolves once its latest process has exited; with null if there never was one. */
-  protected ended: Promise<DaemonEnd | null> = Promise.resolve(null);
+  protected ended: Promise<DaemonExit | null> = Promise.resolve(null);
   #child: ChildProcess | null = null;
-  #isEndExpected = true;
+  #isExitExpected = true;
 
   constructor(id: string) {
     this.id = id;
@@ -38,7 +38,7 @@ export class ChildDaemon {
     return this.#child.pid;
   }
 
-  /** Returns at once. The process may end by itself, until {@link expectNoEnd}. */
+  /** Returns at once. An exit counts as expected until {@link expectNoExit} is called. */
   spawn(command: readonly string[], { onError, onEnd, ...options }: ChildOptions): ChildProcess {
     const [program = "", ...args] = command;
     const child = spawn(program, args, options);
@@ -46,14 +46,14 @@ export class ChildDaemon {
     child.on("error", (error) => onError?.(error.message));
     this.#child = child;
     this.state = "running";
-    this.allowEnd();
+    this.allowExit();
     this.ended = new Promise((resolve) => {
       child.once("close", (code, signal) => {
         const end = signal ?? code ?? 0;
         this.#child = null;
         this.state = "down";
         resolve(end);
-        onEnd?.(end, this.#isEndExpected);
+        onEnd?.(end, this.#isExitExpected);
       });
     });
     return child;
@@ -78,19 +78,19 @@ export class ChildDaemon {
   }
 
   /** Resolves once the process has exited; with null if it was not running. */
-  async end(signal: NodeJS.Signals = "SIGKILL"): Promise<DaemonEnd | null> {
+  async end(signal: NodeJS.Signals = "SIGKILL"): Promise<DaemonExit | null> {
     if (!this.isRunning) return null;
-    this.allowEnd();
+    this.allowExit();
     this.signal(signal);
     if (signal !== "SIGKILL") this.resume();
     return await this.ended;
   }
 
-  allowEnd(): void {
-    this.#isEndExpected = true;
+  allowExit(): void {
+    this.#isExitExpected = true;
   }
 
-  expectNoEnd(): void {
-    this.#isEndExpected = false;
+  expectNoExit(): void {
+    this.#isExitExpected = false;
   }
 }

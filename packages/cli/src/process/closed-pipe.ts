@@ -3,14 +3,14 @@ import type { Command } from "commander";
 /** What a command does once the reader of its output is gone, as in `quorate … | head`. */
 export type ClosedPipeAction = "exit" | "fail" | "finish";
 
-/** Their output is their whole purpose, and may be long or endless. */
+/** Commands that only print. Their output may be long or endless. */
 const ONLY_PRINT = /^(?:get|ls|history|watch|logs|dash|tour|lab)(?: |$)/u;
-/** With `-` they write a file to standard output, and a part of that file is of no use. */
+/** Commands that write a file to standard output with `-`. A partial file is useless. */
 const WRITE_FILE = /^(?:export|snapshot save|user add|user credentials)$/u;
-/** They keep something up until they are stopped, so they cannot finish. */
+/** Commands that run until they are stopped, so they cannot finish. */
 const UNTIL_STOPPED = /^(?:archive|lock|elect|lease keep-alive)$/u;
 
-/** Any other command finishes without its output, so that its exit code stays true. */
+/** Any other command finishes without its output, so that its exit code still reports the outcome. */
 export function closedPipeActionOf(command: Command): ClosedPipeAction {
   const name = fullNameOf(command);
   if (ONLY_PRINT.test(name) || (name === "elect" && command.opts()["listen"] === true)) {

@@ -12,7 +12,8 @@ export async function runLabProgram<Result>(
   const program = fileURLToPath(import.meta.resolve("#lab"));
   // The bundle wraps `execFile` to load it late, so `promisify` would lose standard error.
   const [error, stdout, stderr] = await new Promise<[ExecFileException | null, string, string]>(
-    (resolve) => execFile(process.execPath, [program, job, ...args], (...ended) => resolve(ended)),
+    (resolve) =>
+      execFile(process.execPath, [program, job, ...args], (...result) => resolve(result)),
   );
   if (error === null) return JSON.parse(stdout) as Result;
   throwIfInterrupted(error.signal);

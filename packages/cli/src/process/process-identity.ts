@@ -60,8 +60,12 @@ export function observeProcess(pid: number, inUtc = true): ProcessObservation | 
   return process.platform === "linux" ? observeLinux(pid) : observeWithPs(pid, inUtc);
 }
 
-/** Machines can share a host name, and containers a boot id. On Linux, a start time begins with that id. */
-export function pidSpace(startTime: string): string {
+/**
+ * Identifies the scope in which pids are unique: the boot id, with which a Linux start time begins,
+ * and the pid namespace. Both are needed, because machines can share a host name, and containers a
+ * boot id.
+ */
+export function pidNamespaceId(startTime: string): string {
   try {
     return `${startTime.split("/")[0]} ${readlinkSync("/proc/self/ns/pid")}`;
   } catch {
@@ -70,7 +74,7 @@ export function pidSpace(startTime: string): string {
 }
 
 /** The identity of a process, as recorded when it started. */
-export interface NotedProcess {
+export interface ProcessIdentity {
   readonly pid: number;
   readonly startTime: string;
 }
@@ -78,10 +82,10 @@ export interface NotedProcess {
 /** The state of a recorded process. `recycled` means that another process now has its pid. */
 export type ProcessState = "running" | "paused" | "gone" | "recycled";
 
-export function stateOfProcess(noted: NotedProcess): ProcessState {
-  const observed = observeProcess(noted.pid, noted.startTime.endsWith(UTC));
+export function stateOfProcess(identity: ProcessIdentity): ProcessState {
+  const observed = observeProcess(identity.pid, identity.startTime.endsWith(UTC));
   if (observed === null) return "gone";
-  if (observed.startTime !== noted.startTime) return "recycled";
+  if (observed.startTime !== identity.startTime) return "recycled";
   return observed.paused ? "paused" : "running";
 }
 
@@ -89,11 +93,11 @@ export function stateOfProcess(noted: NotedProcess): ProcessState {
  * Signals the recorded process. Returns false, without signalling, if it has exited or its pid was
  * reused.
  */
-export function signalProcess(noted: NotedProcess, signal: NodeJS.Signals): boolean {
-  const state = stateOfProcess(noted);
+export function signalProcess(identity: ProcessIdentity, signal: NodeJS.Signals): boolean {
+  const state = stateOfProcess(identity);
   if (state === "gone" || state === "recycled") return false;
   try {
-    return process.kill(noted.pid, signal);
+    return process.kill(identity.pid, signal);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ESRCH") return false;
     throw error;

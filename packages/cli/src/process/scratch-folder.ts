@@ -3,12 +3,15 @@ import * as fs from "node:fs/promises";
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 
-import { observeProcess, pidSpace } from "./process-identity.ts";
+import { observeProcess, pidNamespaceId } from "./process-identity.ts";
 
 /** The files that a restore and the archiver write. Nothing else is ever removed. */
 const OWN_FILE = /^(?:backup|full\.snap(?:\.[\da-f]{8}\.partial)?)$/u;
 const TOUCH_EVERY_MS = 600_000;
-/** Processes of other hosts and containers are invisible, so only the folder's age shows their end. */
+/**
+ * Processes of other hosts and containers are invisible, so their folders count as abandoned only
+ * at this age.
+ */
 const ABANDONED_MS = 86_400_000;
 
 /**
@@ -17,18 +20,18 @@ const ABANDONED_MS = 86_400_000;
  */
 export async function makeScratchFolder(purpose: "archive" | "restore"): Promise<string> {
   const startTime = observeProcess(process.pid)?.startTime ?? "";
-  const hash = createHash("sha256").update(`${hostname()} ${pidSpace(startTime)}`);
-  const ownSpace = hash.digest("hex").slice(0, 16);
+  const hash = createHash("sha256").update(`${hostname()} ${pidNamespaceId(startTime)}`);
+  const ownNamespace = hash.digest("hex").slice(0, 16);
   const prefix = `quorate-${purpose}-scratch`;
   const pattern = new RegExp(`^${prefix}-([\\da-f]{16})-(\\d+)-\\w{6}$`, "u");
   for (const name of await fs.readdir(tmpdir()).catch(() => [])) {
-    const [, space, pid] = pattern.exec(name) ?? [];
-    if (space === undefined) continue;
-    const isVisible = space === ownSpace && startTime !== "";
+    const [, namespace, pid] = pattern.exec(name) ?? [];
+    if (namespace === undefined) continue;
+    const isVisible = namespace === ownNamespace && startTime !== "";
     const hasExited = Number(pid) === process.pid || observeProcess(Number(pid)) === null;
     await removeIfAbandoned(join(tmpdir(), name), isVisible && hasExited).catch(() => undefined);
   }
-  const folder = await fs.mkdtemp(join(tmpdir(), `${prefix}-${ownSpace}-${process.pid}-`));
+  const folder = await fs.mkdtemp(join(tmpdir(), `${prefix}-${ownNamespace}-${process.pid}-`));
   // The timer ends once the caller has removed the folder.
   const timer = setInterval(() => {
     fs.utimes(folder, new Date(), new Date()).catch(() => clearInterval(timer));

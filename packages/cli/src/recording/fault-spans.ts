@@ -40,9 +40,9 @@ export class FaultSpans {
   }
 
   observe(cluster: ClusterState, atMs: number): void {
-    for (const link of cluster.links.values()) this.#noteAbsence(link, atMs);
+    for (const link of cluster.links.values()) this.#trackAbsence(link, atMs);
     for (const kind of FAULT_KINDS) {
-      const fault = faultOf(kind, cluster, this.#absences);
+      const fault = currentFault(kind, cluster, this.#absences);
       if (this.#open.get(kind)?.text === fault?.text) continue;
       const fromMs = this.#end(kind, fault, atMs);
       if (fault !== null) this.#open.set(kind, { ...fault, fromMs });
@@ -50,7 +50,7 @@ export class FaultSpans {
   }
 
   /** A node is down until it replies, although it accepts connections while it starts. */
-  #noteAbsence({ address, verdict, lostAtMs }: NodeLink, atMs: number): void {
+  #trackAbsence({ address, verdict, lostAtMs }: NodeLink, atMs: number): void {
     const known = this.#absences.get(address);
     const kind = verdict === "refused" ? "down" : "no reply";
     if (verdict === "live" || verdict === "turnedAway") {
@@ -81,7 +81,7 @@ export class FaultSpans {
   }
 }
 
-function faultOf(kind: FaultKind, { report }: ClusterState, absences: Absences): Fault | null {
+function currentFault(kind: FaultKind, { report }: ClusterState, absences: Absences): Fault | null {
   const nodes = report.nodes.filter(({ id }) => report.members.some((member) => member.id === id));
   if (kind === "partition") {
     if (report.cuts.length === 0) return null;

@@ -1,28 +1,28 @@
-import { Past, type Moment } from "../dash-state/moments.ts";
+import { RewindBuffer, type ClusterMoment } from "../dash-state/moments.ts";
 import type { Replay } from "../dash/controller/dashboard-options.ts";
 import { RecordedEpisodes } from "../playback/recorded-episodes.ts";
 import { formatDuration } from "../shell/durations.ts";
 import type { Input } from "../input/input-file.ts";
-import { readRecording, type Recorded } from "./recording-file.ts";
-import { refuseBeyond } from "./run-summary.ts";
+import { readRecording, type RecordedState } from "./recording-file.ts";
+import { rejectTimePastEnd } from "./run-summary.ts";
 
 /** About 100 MB in memory. */
 const MOMENTS_MAX = 5000;
 
 /** Loads the moments around `wantedMs` after the start, or the last ones if it is Infinity. */
 export async function loadReplay(chunks: Input, name: string, wantedMs: number): Promise<Replay> {
-  const past = new Past(MOMENTS_MAX);
+  const past = new RewindBuffer(MOMENTS_MAX);
   const episodes = new RecordedEpisodes();
-  let last: Recorded | undefined;
-  let first: Moment | undefined;
+  let last: RecordedState | undefined;
+  let first: ClusterMoment | undefined;
   for await (last of readRecording(chunks, name, episodes)) {
     if (first !== undefined && past.isFull && past.indexAt(first.atMs) <= MOMENTS_MAX / 2) break;
-    past.offer(last);
+    past.addIfChanged(last);
     if (last.atMs - last.startMs >= wantedMs && past.moments.length > 0) first ??= last;
   }
   if (last === undefined) throw new Error("the recording is empty");
-  if (wantedMs < Infinity) refuseBeyond(last, wantedMs);
-  past.keep(last);
+  if (wantedMs < Infinity) rejectTimePastEnd(last, wantedMs);
+  past.add(last);
   const { startMs, clusterName } = last;
   const [from, to] = [past.moments[0] ?? last, last].map(({ atMs }) =>
     formatDuration(atMs - startMs),

@@ -5,8 +5,8 @@ import { type QuorateClient, RequestError } from "@quorate/client/lib";
 
 import type { DashInput } from "../dash-state/store.ts";
 import { nowMs, openStreams } from "../dash-state/stream.ts";
-import { pathOf } from "../input/input-file.ts";
-import { fileFailure, onFile } from "../shell/file-failure.ts";
+import { toFsPath } from "../input/input-file.ts";
+import { fileFailure, withFileErrors } from "../shell/file-failure.ts";
 import { openPrivateFile } from "../shell/private-file.ts";
 import { RECORDING_VERSION } from "./recording-file.ts";
 
@@ -37,14 +37,14 @@ export class Recorder {
   constructor(client: QuorateClient, path: string) {
     this.#client = client;
     this.#path = path;
-    this.#file = onFile(path, "written", () => openPrivateFile(pathOf(path)));
+    this.#file = withFileErrors(path, "written", () => openPrivateFile(toFsPath(path)));
   }
 
   /** Records until `end` aborts. The file is durable on return. */
   async run(clusterName: string, end: AbortSignal): Promise<void> {
     const signal = AbortSignal.any([end, this.#failed.signal]);
     const traces = new Map<string, Promise<void>>();
-    const hear = (input: DashInput): void => {
+    const recordInput = (input: DashInput): void => {
       this.#write(`${JSON.stringify({ kind: "input", atMs: nowMs(), input })}\n`);
       if (input.kind !== "link") return;
       const { report, address } = input;
@@ -58,15 +58,17 @@ export class Recorder {
     this.#write(
       `${JSON.stringify({ kind: "recording", version: RECORDING_VERSION, clusterName, atMs: nowMs() })}\n`,
     );
-    const streams = openStreams(this.#client, hear, true, POLL_MS);
+    const streams = openStreams(this.#client, recordInput, true, POLL_MS);
     while (!signal.aborted) {
       await sleep(POLL_MS);
-      hear({ kind: "clock" });
+      recordInput({ kind: "clock" });
     }
     streams.stop();
     await Promise.all(traces.values());
     this.#failed.signal.throwIfAborted();
-    if (fstatSync(this.#file).isFile()) onFile(this.#path, "written", () => fsyncSync(this.#file));
+    if (fstatSync(this.#file).isFile()) {
+      withFileErrors(this.#path, "written", () => fsyncSync(this.#file));
+    }
   }
 
   [Symbol.dispose](): void {

@@ -2,7 +2,7 @@ import type { WireMessage } from "@quorate/wire";
 import { decodeBody, encodeFrame, FRAME_PREFIX_BYTES, isIdentifier } from "@quorate/wire";
 import { decodeLines, parseShallowJson, visibleText } from "@quorate/wire/text";
 
-import type { Moment } from "../dash-state/moments.ts";
+import type { ClusterMoment } from "../dash-state/moments.ts";
 import { type DashInput, emptyCluster, type LinkReport, reduce } from "../dash-state/store.ts";
 import type { RecordedEpisodes } from "../playback/recorded-episodes.ts";
 import { CommandError } from "../shell/errors.ts";
@@ -13,7 +13,7 @@ export const RECORDING_VERSION = 1;
 const LINE_MAX_UNITS = 16 * 1024 * 1024;
 
 /** The cluster's state after one line of a recording. */
-export interface Recorded extends Moment {
+export interface RecordedState extends ClusterMoment {
   readonly clusterName: string;
   /** When the recording began. */
   readonly startMs: number;
@@ -39,8 +39,8 @@ export async function* readRecording(
   chunks: Input,
   name: string,
   episodes?: RecordedEpisodes,
-): AsyncGenerator<Recorded> {
-  let last: Recorded | null = null;
+): AsyncGenerator<RecordedState> {
+  let last: RecordedState | null = null;
   let damage: CommandError | null = null;
   let number = 0;
   for await (const text of decodeLines(chunks, LINE_MAX_UNITS)) {
@@ -51,10 +51,10 @@ export async function* readRecording(
       last = readHeader(text, name);
     } else if (text.startsWith('{"kind":"trace"')) {
       // The recorder may have been killed in the middle of the last line.
-      if (text.endsWith("}")) episodes?.takeTrace(text);
+      if (text.endsWith("}")) episodes?.addTraceLine(text);
     } else {
       try {
-        last = after(last, parseShallowJson(text) as Line);
+        last = applyLine(last, parseShallowJson(text) as Line);
       } catch (error) {
         const why = [
           error instanceof Error ? error.message : "",
@@ -62,11 +62,11 @@ export async function* readRecording(
         ];
         damage = new CommandError("failed", `line ${number} of ${name} is damaged`, { why });
       }
-      episodes?.takeMoment(last);
+      episodes?.addClusterState(last);
       yield last;
     }
   }
-  if ((last?.cluster.timeline.stints.length ?? 0) === 0) {
+  if ((last?.cluster.timeline.rolePeriods.length ?? 0) === 0) {
     throw new CommandError("failed", `${name} contains no data from any node`, {
       try: [RECORD_COMMAND],
     });
@@ -75,7 +75,7 @@ export async function* readRecording(
 
 const RECORD_COMMAND = "quorate record -o run.jsonl";
 
-function readHeader(text: string, name: string): Recorded {
+function readHeader(text: string, name: string): RecordedState {
   let why = "it does not start with a recording header";
   try {
     const { kind, version, clusterName, atMs } = parseShallowJson(text) as Line;
@@ -101,7 +101,7 @@ function readHeader(text: string, name: string): Recorded {
   });
 }
 
-function after(last: Recorded, { kind, atMs, input: unchecked }: Line): Recorded {
+function applyLine(last: RecordedState, { kind, atMs, input: unchecked }: Line): RecordedState {
   if (kind !== "input") return last;
   if (!Number.isFinite(atMs) || atMs < last.atMs) {
     throw new Error("its timestamp is invalid or out of order");
@@ -133,11 +133,20 @@ function checkedReport(report: LinkReport): LinkReport {
   const requestId = 1;
   switch (report.kind) {
     case "state":
-      return { ...report, ...decoded({ type: "StreamState", requestId, status: report.status }) };
+      return {
+        ...report,
+        ...validateByRoundTrip({ type: "StreamState", requestId, status: report.status }),
+      };
     case "delta":
-      return { ...report, ...decoded({ type: "StreamDelta", requestId, changed: report.changed }) };
+      return {
+        ...report,
+        ...validateByRoundTrip({ type: "StreamDelta", requestId, changed: report.changed }),
+      };
     case "events":
-      return { ...report, ...decoded({ type: "StreamEvents", requestId, events: report.events }) };
+      return {
+        ...report,
+        ...validateByRoundTrip({ type: "StreamEvents", requestId, events: report.events }),
+      };
     case "ended":
       return { ...report, problem: { ...report.problem, text: visibleText(report.problem.text) } };
     default:
@@ -145,6 +154,6 @@ function checkedReport(report: LinkReport): LinkReport {
   }
 }
 
-function decoded<M extends WireMessage>(message: M): M {
+function validateByRoundTrip<M extends WireMessage>(message: M): M {
   return decodeBody(encodeFrame(message).subarray(FRAME_PREFIX_BYTES)) as M;
 }

@@ -1,5 +1,5 @@
 import { escapeMarkup } from "../dash/picture/svg.ts";
-import type { Stint } from "../dash-state/timeline.ts";
+import type { RolePeriod } from "../dash-state/timeline.ts";
 import { FAULT_KINDS } from "./fault-spans.ts";
 import type { RunSummary, Sample } from "./run-summary.ts";
 
@@ -55,28 +55,28 @@ interface Bar {
 export function timelineChart(run: RunSummary): string {
   const kinds = FAULT_KINDS.filter((kind) => run.faults.some((fault) => fault.kind === kind));
   const faults = kinds.flatMap((kind, row) => {
-    const place = { y: row * CHART.faultRow, height: CHART.faultRow - 3 };
+    const position = { y: row * CHART.faultRow, height: CHART.faultRow - 3 };
     const bars = run.faults
       .filter((fault) => fault.kind === kind)
-      .map((fault) => bar(run, { ...fault, ...place, kind: "fault", labels: [fault.label] }));
-    return [`<text y="${place.y + 13}">${kind}</text>`, ...bars];
+      .map((fault) => bar(run, { ...fault, ...position, kind: "fault", labels: [fault.label] }));
+    return [`<text y="${position.y + 13}">${kind}</text>`, ...bars];
   });
   const top = kinds.length === 0 ? 0 : kinds.length * CHART.faultRow + CHART.gap;
-  const nodes = [...Map.groupBy(run.stints, ({ id }) => id)].toSorted(([a], [b]) =>
+  const nodes = [...Map.groupBy(run.rolePeriods, ({ id }) => id)].toSorted(([a], [b]) =>
     a.localeCompare(b, "en", { numeric: true }),
   );
-  const roles = nodes.flatMap(([id, stints], row) => {
-    const place = { y: top + row * CHART.row, height: CHART.row - 4 };
-    const bars = stints.map((stint, at) => {
-      const toMs = stints[at + 1]?.atMs ?? run.last.atMs;
-      return bar(run, { ...place, ...wordsFor(stint), fromMs: stint.atMs, toMs });
+  const roles = nodes.flatMap(([id, periods], row) => {
+    const position = { y: top + row * CHART.row, height: CHART.row - 4 };
+    const bars = periods.map((period, at) => {
+      const toMs = periods[at + 1]?.atMs ?? run.last.atMs;
+      return bar(run, { ...position, ...roleLabels(period), fromMs: period.atMs, toMs });
     });
-    return [`<text y="${place.y + 15}">${escapeMarkup(id)}</text>`, ...bars];
+    return [`<text y="${position.y + 15}">${escapeMarkup(id)}</text>`, ...bars];
   });
   return chart(run, top + nodes.length * CHART.row, [...faults, ...roles]);
 }
 
-function wordsFor({ role, term }: Stint): Pick<Bar, "kind" | "text" | "labels"> {
+function roleLabels({ role, term }: RolePeriod): Pick<Bar, "kind" | "text" | "labels"> {
   if (term === null) {
     const text = role === "down" ? role : "no reply";
     return { kind: "down or not replying", text, labels: [text] };
@@ -91,10 +91,10 @@ function bar(run: RunSummary, { fromMs, toMs, y, height, kind, text, labels }: B
   const x = xOf(run, fromMs);
   const width = Math.max(1, xOf(run, toMs) - x);
   const label = labels.find(({ length }) => CHARACTER_WIDTH * length + 4 < width);
-  const ink = kind === "down or not replying" ? "#fff" : "#000";
+  const textColour = kind === "down or not replying" ? "#fff" : "#000";
   const rectangle = `<rect x="${x}" y="${y}" width="${width}" height="${height}" fill="${TIMELINE_COLOURS[kind]}" stroke="#fff" stroke-width="${width > 2 ? 0.5 : 0}"><title>${escapeMarkup(text)}</title></rect>`;
   if (label === undefined) return rectangle;
-  return `${rectangle}<text x="${x + 4}" y="${y + height / 2 + 4}" fill="${ink}">${escapeMarkup(label)}</text>`;
+  return `${rectangle}<text x="${x + 4}" y="${y + height / 2 + 4}" fill="${textColour}">${escapeMarkup(label)}</text>`;
 }
 
 /** Faults are shaded. Missing samples leave a gap in the line. */

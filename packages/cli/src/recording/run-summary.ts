@@ -1,12 +1,12 @@
 import type { NodeId, Term } from "@quorate/wire";
 
-import type { Moment } from "../dash-state/moments.ts";
-import type { Stint } from "../dash-state/timeline.ts";
+import type { ClusterMoment } from "../dash-state/moments.ts";
+import type { RolePeriod } from "../dash-state/timeline.ts";
 import { formatDuration } from "../shell/durations.ts";
 import { CommandError } from "../shell/errors.ts";
 import { leaderStatus } from "../cluster/health/node-health.ts";
 import { type FaultSpan, FaultSpans } from "./fault-spans.ts";
-import type { Recorded } from "./recording-file.ts";
+import type { RecordedState } from "./recording-file.ts";
 
 export interface Sample {
   readonly atMs: number;
@@ -17,8 +17,8 @@ export interface Sample {
 
 /** The data that a report shows. */
 export interface RunSummary {
-  readonly last: Recorded;
-  readonly stints: readonly Stint[];
+  readonly last: RecordedState;
+  readonly rolePeriods: readonly RolePeriod[];
   readonly faults: readonly FaultSpan[];
   /** By term, whatever order they were reported in. */
   readonly elections: readonly {
@@ -28,7 +28,7 @@ export interface RunSummary {
     readonly text: string;
   }[];
   readonly samples: readonly Sample[];
-  readonly moments: readonly Moment[];
+  readonly moments: readonly ClusterMoment[];
 }
 
 /**
@@ -37,33 +37,34 @@ export interface RunSummary {
 const AFTER_ELECTION_MS = 1000;
 const MOMENTS_MAX = 6;
 /** About a day of samples. A page with more would be unusable. */
-const MARKS_MAX = 200_000;
+const DATA_POINTS_MAX = 200_000;
 
 /** `chosenMs` are the times, relative to the start, at which to draw the logs. */
 export async function summarize(
-  recording: AsyncIterable<Recorded>,
+  recording: AsyncIterable<RecordedState>,
   chosenMs: readonly number[],
 ): Promise<RunSummary> {
-  const stints = new Map<Stint, Stint>();
+  const rolePeriods = new Map<RolePeriod, RolePeriod>();
   const elections: RunSummary["elections"][number][] = [];
   const faults = new FaultSpans();
   const samples: Sample[] = [];
-  const moments: Moment[] = [];
+  const moments: ClusterMoment[] = [];
   const dueMs = chosenMs.toSorted((a, b) => a - b);
-  let last: Recorded | null = null;
+  let last: RecordedState | null = null;
   for await (const now of recording) {
     const before = (last ?? now).cluster;
     const { timeline, report } = now.cluster;
     const sinceMs = now.atMs - now.startMs;
-    if (timeline.stints !== before.timeline.stints) {
-      for (const stint of timeline.stints) {
-        if (!stints.has(stint)) stints.set(stint, backdated(stint, now));
+    if (timeline.rolePeriods !== before.timeline.rolePeriods) {
+      for (const period of timeline.rolePeriods) {
+        if (!rolePeriods.has(period)) rolePeriods.set(period, backdated(period, now));
       }
     }
-    if (now.cluster.samples !== before.samples) samples.push(sampleOf(now));
+    if (now.cluster.samples !== before.samples) samples.push(toSample(now));
     if (report !== before.report) faults.observe(now.cluster, now.atMs);
     elections.push(...electionsIn(now));
-    const isNewLeader = timeline.reigns !== before.timeline.reigns && report.leader !== null;
+    const isNewLeader =
+      timeline.leaderPeriods !== before.timeline.leaderPeriods && report.leader !== null;
     if (chosenMs.length === 0 && isNewLeader && moments.length + dueMs.length < MOMENTS_MAX) {
       dueMs.push(sinceMs + AFTER_ELECTION_MS);
     }
@@ -71,13 +72,13 @@ export async function summarize(
       dueMs.shift();
       moments.push(now);
     }
-    refuseTooMany(stints.size + samples.length + faults.count);
+    rejectTooLong(rolePeriods.size + samples.length + faults.count);
     last = now;
   }
-  return finished(
+  return finishSummary(
     last,
     {
-      stints: [...stints.values()],
+      rolePeriods: [...rolePeriods.values()],
       faults: faults.until(last?.atMs ?? 0),
       elections: inTermOrder(elections),
       samples,
@@ -88,11 +89,15 @@ export async function summarize(
 }
 
 /** A node stopped replying when it was last heard from, not when its silence was noticed. */
-function backdated(stint: Stint, { cluster }: Recorded): Stint {
-  const lostAtMs = [...cluster.links.values()].find(({ nodeId }) => nodeId === stint.id)?.lostAtMs;
-  const previous = cluster.timeline.stints.findLast((one) => one.id === stint.id && one !== stint);
+function backdated(period: RolePeriod, { cluster }: RecordedState): RolePeriod {
+  const lostAtMs = [...cluster.links.values()].find(({ nodeId }) => nodeId === period.id)?.lostAtMs;
+  const previous = cluster.timeline.rolePeriods.findLast(
+    (one) => one.id === period.id && one !== period,
+  );
   const wasReplying = previous !== undefined && previous.term !== null;
-  return wasReplying && stint.term === null ? { ...stint, atMs: lostAtMs ?? stint.atMs } : stint;
+  return wasReplying && period.term === null
+    ? { ...period, atMs: lostAtMs ?? period.atMs }
+    : period;
 }
 
 /** An election cannot have happened later than one of a higher term. */
@@ -108,14 +113,18 @@ function inTermOrder(elections: RunSummary["elections"]): RunSummary["elections"
 }
 
 function isDue(
-  { atMs, startMs, cluster }: Recorded,
+  { atMs, startMs, cluster }: RecordedState,
   [firstMs = Infinity]: readonly number[],
 ): boolean {
-  return atMs - startMs >= firstMs && cluster.timeline.stints.length > 0 && cluster.undecided === 0;
+  return (
+    atMs - startMs >= firstMs &&
+    cluster.timeline.rolePeriods.length > 0 &&
+    cluster.connectingVoters === 0
+  );
 }
 
-function refuseTooMany(marks: number): void {
-  if (marks <= MARKS_MAX) return;
+function rejectTooLong(dataPoints: number): void {
+  if (dataPoints <= DATA_POINTS_MAX) return;
   throw new CommandError("failed", "the recording is too long for one page", {
     why: [
       "a report covers about a day at most; the first lines of a recording are a valid recording, so you can truncate a copy",
@@ -123,19 +132,19 @@ function refuseTooMany(marks: number): void {
   });
 }
 
-function finished(
-  last: Recorded | null,
-  found: Omit<RunSummary, "last">,
+function finishSummary(
+  last: RecordedState | null,
+  partial: Omit<RunSummary, "last">,
   chosenMs: readonly number[],
 ): RunSummary {
   if (last === null) throw new CommandError("failed", "the recording is empty");
-  refuseBeyond(last, Math.max(0, ...chosenMs));
-  const hasAll = chosenMs.length > 0 && found.moments.length === chosenMs.length;
-  return { ...found, last, moments: hasAll ? found.moments : [...found.moments, last] };
+  rejectTimePastEnd(last, Math.max(0, ...chosenMs));
+  const hasAll = chosenMs.length > 0 && partial.moments.length === chosenMs.length;
+  return { ...partial, last, moments: hasAll ? partial.moments : [...partial.moments, last] };
 }
 
 /** @throws CommandError `usage` if `--at` is later than the last line of the recording. */
-export function refuseBeyond({ atMs, startMs }: Recorded, wantedMs: number): void {
+export function rejectTimePastEnd({ atMs, startMs }: RecordedState, wantedMs: number): void {
   if (wantedMs <= atMs - startMs) return;
   throw new CommandError(
     "usage",
@@ -143,7 +152,7 @@ export function refuseBeyond({ atMs, startMs }: Recorded, wantedMs: number): voi
   );
 }
 
-function sampleOf({ atMs, cluster }: Recorded): Sample {
+function toSample({ atMs, cluster }: RecordedState): Sample {
   const { commitP50Ms = null, commitP99Ms = null } = leaderStatus(cluster.report) ?? {};
   return {
     atMs,
@@ -153,7 +162,7 @@ function sampleOf({ atMs, cluster }: Recorded): Sample {
   };
 }
 
-function electionsIn({ input, atMs, startMs, cluster }: Recorded): RunSummary["elections"] {
+function electionsIn({ input, atMs, startMs, cluster }: RecordedState): RunSummary["elections"] {
   if (input.kind !== "link" || input.report.kind !== "events") return [];
   const { events, arePast } = input.report;
   const id = cluster.links.get(input.address)?.nodeId ?? input.address;

@@ -5,7 +5,7 @@ import {
   type Lane,
   offsetText,
   roleText,
-  sequenceOf,
+  buildSequence,
   type SequenceStep,
 } from "../dash/slow-motion/sequence.ts";
 import { wrapWords } from "../dash/text/sentences.ts";
@@ -30,7 +30,7 @@ const SIZE = {
 const LANES_WIDTH = { min: 400, max: 600, each: 104 } as const;
 
 /** From the Okabe-Ito palette, darkened where it is used for text. */
-const VERDICT_COLOURS = {
+const ARROW_COLOURS = {
   request: "#33404f",
   granted: "#007a59",
   refused: "#c24e00",
@@ -87,7 +87,7 @@ function laneX({ pitch }: Layout, lane: number): number {
 }
 
 function sequenceSvg(episode: Episode): string {
-  const { lanes, steps } = sequenceOf(episode);
+  const { lanes, steps } = buildSequence(episode);
   const width = Math.max(
     LANES_WIDTH.min,
     Math.min(LANES_WIDTH.max, lanes.length * LANES_WIDTH.each),
@@ -120,7 +120,7 @@ function laneMarkup(
   const title = `<text x="${x}" y="20" text-anchor="middle" font-size="14" font-weight="bold">${escaped(shortName)}</text>`;
   const missing = isTraced
     ? ""
-    : `<text x="${x}" y="42" text-anchor="middle" fill="${VERDICT_COLOURS.lost}">${absence}</text>`;
+    : `<text x="${x}" y="42" text-anchor="middle" fill="${ARROW_COLOURS.lost}">${absence}</text>`;
   return lifeline + title + (first === null ? missing : badge(x, 26, first, layout.pitch - 2));
 }
 
@@ -176,7 +176,7 @@ function stepMarkup(
 function arrowMarkup(layout: Layout, arrow: Arrow, y: number): string {
   const [from, to] = [laneX(layout, arrow.from), laneX(layout, arrow.to)];
   const direction = Math.sign(to - from);
-  const colour = VERDICT_COLOURS[arrow.verdict];
+  const colour = ARROW_COLOURS[arrow.verdict];
   const short = to - 16 * direction;
   const line =
     arrow.verdict === "lost"

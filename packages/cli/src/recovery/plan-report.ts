@@ -12,11 +12,11 @@ function applyCommand({ id, lost }: RecoveryPlan): string {
 export function printPlan(printer: Printer, assessment: Assessment): void {
   const { plan, survivors, source, lost, ignored } = assessment;
   const { clusterId, log } = source;
-  const [risks, next] = [risksOf(assessment), printer.hints.in(applyCommand(plan))];
+  const [risks, next] = [describeRisks(assessment), printer.hints.rewrite(applyCommand(plan))];
   const voters = new Set([...log.voters, ...log.votersOutgoing]);
-  const left = voters.size - lost.filter(({ isVoter }) => isVoter).length;
+  const reachable = voters.size - lost.filter(({ isVoter }) => isVoter).length;
   const line = (text = ""): void => printer.line(text);
-  line(`${clusterId} has no quorum: ${left} of ${voters.size} voters can be reached.`);
+  line(`${clusterId} has no quorum: ${reachable} of ${voters.size} voters can be reached.`);
   line();
   printSurvivors(printer, assessment);
   line();
@@ -28,7 +28,7 @@ export function printPlan(printer: Printer, assessment: Assessment): void {
   line("What may be lost:");
   for (const risk of risks) line(`  - ${risk}`);
   line();
-  for (const text of warningOf(assessment)) line(printer.paint("warning", text));
+  for (const text of warningLines(assessment)) line(printer.paint("warning", text));
   line();
   const isBegun = survivors.some(({ phase }) => phase !== "member");
   line(
@@ -53,7 +53,7 @@ export function printPlan(printer: Printer, assessment: Assessment): void {
     ignored,
     uncommittedEntries: log.lastLogIndex - log.commitIndex,
     mayBeLost: risks,
-    warning: warningOf(assessment).join(" "),
+    warning: warningLines(assessment).join(" "),
     next,
   });
 }
@@ -88,7 +88,7 @@ function describePlan({ plan, source: { log } }: Assessment): string {
   return `found a new lineage on ${names}, from the log of ${log.id} up to index ${log.lastLogIndex}.${kept}`;
 }
 
-function risksOf({ survivors, source, plan }: Assessment): string[] {
+function describeRisks({ survivors, source, plan }: Assessment): string[] {
   const lost = plan.lost.length === 0 ? "other nodes" : plan.lost.join(", ");
   const divergent = survivors
     .filter(({ divergentEntries }) => divergentEntries > 0)
@@ -109,7 +109,7 @@ function risksOf({ survivors, source, plan }: Assessment): string[] {
   ];
 }
 
-function warningOf({ plan }: Assessment): string[] {
+function warningLines({ plan }: Assessment): string[] {
   if (plan.lost.length === 0) return ["Clients of the old lineage must move to the new one."];
   const who = `${plan.lost.join(", ")} ${plan.lost.length === 1 ? "is" : "are"}`;
   return [

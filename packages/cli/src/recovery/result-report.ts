@@ -5,7 +5,7 @@ import { jsonCount } from "../output/json.ts";
 import type { Printer } from "../output/printer.ts";
 import { pastedSteps } from "../shell/pasted-steps.ts";
 
-interface Circumstances {
+interface ResultOptions {
   readonly isLocal: boolean;
   /** The file that `--save` has written, or null. */
   readonly savedTo: string | null;
@@ -15,7 +15,7 @@ interface Circumstances {
 export function printResult(
   printer: Printer,
   { plan, leader, copy }: RecoveryResult,
-  { isLocal, savedTo }: Circumstances,
+  { isLocal, savedTo }: ResultOptions,
 ): void {
   const { clusterId, nodeId, revision, keyCount } = leader;
   const members = leader.members.map(({ id }) => id);
@@ -41,8 +41,10 @@ export function printResult(
   const missing = plan.lost.filter(
     (id) => !members.some((member) => nameOfMember(member) === nameOfMember(id)),
   );
-  const isShort = members.length < plan.survivors.length + plan.lost.length;
-  const next = (isShort ? nextSteps(missing, isLocal) : []).map((step) => printer.hints.in(step));
+  const lacksMembers = members.length < plan.survivors.length + plan.lost.length;
+  const next = (lacksMembers ? nextSteps(missing, isLocal) : []).map((step) =>
+    printer.hints.rewrite(step),
+  );
   if (next.length > 0) printer.line(`Next, replace ${missing.join(", ")}:`);
   for (const step of isLocal ? pastedSteps(next) : next) printer.line(`  ${step}`);
   printer.document("RecoveryResult", {

@@ -1,4 +1,7 @@
-/* Runs a job on an archive in the helper program, which has the store, and reads the target for it. */
+/*
+ * Runs an archive job in a helper process, which contains the store's code, and serves that
+ * process's reads of the archive.
+ */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, statSync } from "node:fs";
@@ -8,7 +11,7 @@ import { fileURLToPath } from "node:url";
 import type { ArchiveCall, ArchiveJob, ArchiveReply } from "@quorate/wire/backup";
 import { formatBytes } from "@quorate/wire/text";
 
-import { isTargetUrl, openTarget, refuseMistypedAddress } from "../archive/open-target.ts";
+import { isTargetUrl, openTarget, rejectMistypedAddress } from "../archive/open-target.ts";
 import { type ArchiveTarget, isTargetFailure, TargetError } from "../archive/target.ts";
 import type { CommandContext } from "../input/context.ts";
 import { withHome } from "../input/input-file.ts";
@@ -17,12 +20,12 @@ import { throwIfInterrupted } from "../process/interrupts.ts";
 import { CommandError } from "../shell/errors.ts";
 
 /** The absolute location of an archive, or null if `path` names a file or nothing. */
-export function archiveAt(path: string): string | null {
+export function resolveArchive(path: string): string | null {
   if (isTargetUrl(path)) return path.replace(/(?<=[^/])\/+$/u, "");
   const local = withHome(path);
   const exists = existsSync(local);
   if (path === "-" || (exists && !statSync(local).isDirectory())) return null;
-  refuseMistypedAddress(path);
+  rejectMistypedAddress(path);
   return exists ? resolve(local) : null;
 }
 
@@ -70,7 +73,7 @@ export async function runArchiveJob<Result>(
 
 class Reader {
   readBytes = 0;
-  /** The first one. It matters only if the helper needed that object. */
+  /** The first read error. It matters only if the helper needed that object. */
   failure: Error | null = null;
   readonly #target: ArchiveTarget;
   readonly #openParent: () => Promise<ArchiveTarget>;
@@ -93,9 +96,10 @@ class Reader {
       // The credentials may cover only the path that the user has named.
       const isAbsent =
         isTargetFailure(error, "missing") || (isOutside && isTargetFailure(error, "denied"));
-      // A bucket that does not reply says nothing about the object, but a local disk does.
-      const isLasting = isTargetFailure(error, "denied") || !isTargetUrl(this.#target.location);
-      if (!isAbsent && isLasting && method !== "list" && error instanceof TargetError) {
+      // An unreachable bucket does not mean that the object is damaged, but a read error on a local
+      // disk does.
+      const isPermanent = isTargetFailure(error, "denied") || !isTargetUrl(this.#target.location);
+      if (!isAbsent && isPermanent && method !== "list" && error instanceof TargetError) {
         const damage = `it cannot be read: ${error.why[0] ?? error.message}`;
         return { id, value: null, hasFailed: false, damage };
       }

@@ -38,13 +38,13 @@ export function endFlags({ revision, timeMs }: ArchivePoint): string[] {
   ];
 }
 
-export function noArchive(location: string): CommandError {
+export function noArchiveError(location: string): CommandError {
   return new CommandError("notFound", `there is no archive in ${location}`, {
     try: ["name the directory or bucket that the archiver writes to, or a backup file"],
   });
 }
 
-function noSingleState(from: string, revisions: readonly number[]): CommandError {
+function clockWentBackError(from: string, revisions: readonly number[]): CommandError {
   return new CommandError(
     "failed",
     "a leader's clock went back across that time, so nothing was restored",
@@ -65,11 +65,11 @@ function noSingleState(from: string, revisions: readonly number[]): CommandError
   );
 }
 
-export function refusedRestore(location: string, refusal: ArchiveRefusal): CommandError {
+export function restoreRefusedError(location: string, refusal: ArchiveRefusal): CommandError {
   const from = (folder: string): string => `--from ${quoteForShell(pathIn(location, folder))}`;
   const status = `quorate snapshot status ${quoteForShell(location)}   (shows what can be restored)`;
   if (refusal.kind === "clockWentBack") {
-    return noSingleState(from(refusal.folder), refusal.revisions);
+    return clockWentBackError(from(refusal.folder), refusal.revisions);
   }
   if (refusal.kind === "broken") {
     const { problems, newest, afterGap } = refusal;
@@ -101,7 +101,7 @@ export function refusedRestore(location: string, refusal: ArchiveRefusal): Comma
       ],
     });
   }
-  if (refusal.histories.length === 0) return noArchive(location);
+  if (refusal.histories.length === 0) return noArchiveError(location);
   const choices = refusal.histories.map(
     ({ folder, span }) =>
       `${from(folder)}   (${span === null ? "no full backup" : spanText(span)})`,

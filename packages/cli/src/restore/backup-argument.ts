@@ -7,11 +7,11 @@ import { BackupError } from "@quorate/wire/backup";
 import { openBackup, type OpenedBackup } from "@quorate/wire/founding";
 import { ProgressLine } from "../output/progress-line.ts";
 import type { CommandContext } from "../input/context.ts";
-import type { PastPointFlags } from "../input/past-point.ts";
+import type { PointInTimeFlags } from "../input/point-in-time.ts";
 import { makeScratchFolder } from "../process/scratch-folder.ts";
 import { CommandError } from "../shell/errors.ts";
-import { archiveAt, runArchiveJob } from "./archive-job.ts";
-import { refusedRestore, timeText } from "./archive-wording.ts";
+import { resolveArchive, runArchiveJob } from "./archive-job.ts";
+import { restoreRefusedError, timeText } from "./archive-wording.ts";
 
 /** What `--from -` stands for. */
 export const STDIN_PATH = "/dev/stdin";
@@ -34,9 +34,9 @@ export interface BackupArgument extends OpenedBackup {
  */
 export async function openBackupArgument(
   context: CommandContext,
-  { from, to, toRev }: PastPointFlags & { readonly from?: string },
+  { from, to, toRev }: PointInTimeFlags & { readonly from?: string },
 ): Promise<BackupArgument | null> {
-  const location = from === undefined ? null : archiveAt(from);
+  const location = from === undefined ? null : resolveArchive(from);
   if (location !== null) {
     return openArchive(context, location, { revision: toRev, timeMs: to?.getTime() });
   }
@@ -65,7 +65,7 @@ function openArchive(
       goal,
       path,
     });
-    if (archive.kind !== "restored") throw refusedRestore(location, archive);
+    if (archive.kind !== "restored") throw restoreRefusedError(location, archive);
     const { revision, timeMs } = goal;
     // "10m ago" would name another state the next time.
     const timeFlag = timeMs === undefined ? "" : ` --to ${timeText(timeMs)}`;
@@ -78,16 +78,16 @@ function openArchive(
 
 async function openFile(context: CommandContext, path: string): Promise<OpenedBackup> {
   using line = new ProgressLine(context.stderr, context.options.quiet);
-  let share = 0;
-  line.show(() => `  verifying the backup: ${Math.floor(100 * share)} %`);
+  let fraction = 0;
+  line.show(() => `  verifying the backup: ${Math.floor(100 * fraction)} %`);
   try {
-    return await openBackup(path, { onProgress: (bytes, total) => (share = bytes / total) });
+    return await openBackup(path, { onProgress: (bytes, total) => (fraction = bytes / total) });
   } catch (error) {
     throw unreadableBackup(path, error);
   }
 }
 
-/** Standard input must be kept, because every node needs it. */
+/** Copies standard input to a file, because it is uploaded to every node. */
 function openPipedBackup(context: CommandContext): Promise<OpenedBackup> {
   return withTemporaryFile("standard input", async (path) => {
     await pipeline(context.stdin, createWriteStream(path, { mode: 0o600 }));
@@ -95,7 +95,7 @@ function openPipedBackup(context: CommandContext): Promise<OpenedBackup> {
   });
 }
 
-/** The file loses its name once `open` has returned. */
+/** The file is unlinked once `open` has returned. Open descriptors stay valid. */
 async function withTemporaryFile<T>(what: string, open: (path: string) => Promise<T>): Promise<T> {
   let folder: string | null = null;
   const remove = (): void => {

@@ -2,7 +2,7 @@ import { InitError } from "@quorate/wire/founding";
 import { spareBasePort } from "../local-cluster/all-clusters.ts";
 import { addressOf } from "../local-cluster/folders/cluster-file.ts";
 import type { LocalCluster } from "../local-cluster/local-cluster.ts";
-import { foundedCount } from "../local-cluster/folders/node-data.ts";
+import { countInitializedNodes } from "../local-cluster/folders/node-data.ts";
 import type { JsonValue } from "../output/json.ts";
 import type { CommandContext } from "../input/context.ts";
 import { CommandError } from "../shell/errors.ts";
@@ -10,7 +10,7 @@ import { quoteForShell } from "../shell/shell-word.ts";
 import { type BackupArgument, STDIN_PATH, unreadableBackup } from "./backup-argument.ts";
 import { printRestore, restoreFields } from "./restore-report.ts";
 import { runRestore } from "./run-restore.ts";
-import { paced } from "../connection/connection-settings.ts";
+import { scaleIfSlow } from "../connection/connection-settings.ts";
 
 const STALL_TIMEOUT_MS = 30_000;
 
@@ -24,7 +24,7 @@ export function checkHasApp({ header, path }: BackupArgument, app: string | unde
 }
 
 /** @throws CommandError `failed` if a new cluster without a key would refuse the backup. */
-export function checkSecureEnough({ header, path }: BackupArgument, isSecure: boolean): void {
+export function checkTlsRequirement({ header, path }: BackupArgument, isSecure: boolean): void {
   if (header.requiresTls !== true || isSecure) return;
   throw new CommandError("failed", `${path} is from a cluster that requires TLS`, {
     why: ["nothing was deleted or restored"],
@@ -33,11 +33,11 @@ export function checkSecureEnough({ header, path }: BackupArgument, isSecure: bo
 }
 
 /** @throws CommandError `localConflict` unless `up` may go on with this existing cluster. */
-export function checkRestoreFits(cluster: LocalCluster, backup: BackupArgument | null): void {
+export function checkRestoreAllowed(cluster: LocalCluster, backup: BackupArgument | null): void {
   const { name, file } = cluster;
   const fresh = `quorate up --name ${name} --fresh${file.secure === true ? " --secure" : ""}`;
   // Once one node has founded the cluster, the others follow by themselves.
-  if (file.restoreFrom !== undefined && backup === null && foundedCount(file) === 0) {
+  if (file.restoreFrom !== undefined && backup === null && countInitializedNodes(file) === 0) {
     throw new CommandError("localConflict", `the restore of cluster "${name}" has not finished`, {
       why: ["nothing was started"],
       try: [
@@ -65,7 +65,7 @@ function freshFlags({ file }: LocalCluster, { path }: BackupArgument): string {
 }
 
 /** A restore that failed because of the backup, so that repeating it cannot help. */
-export class HopelessRestore extends CommandError {}
+export class UnusableBackupError extends CommandError {}
 
 /** Restores the backup on the running nodes of a local cluster. Returns the fields for the JSON result. */
 export async function restoreLocally(
@@ -78,15 +78,15 @@ export async function restoreLocally(
   const { clusterId, nodes } = cluster.file;
   const job = { backup, clusterId, endpoints: nodes.map(addressOf), signal };
   try {
-    const result = await runRestore(context, { ...job, timeoutMs: paced(STALL_TIMEOUT_MS) });
-    cluster.noteRestored();
+    const result = await runRestore(context, { ...job, timeoutMs: scaleIfSlow(STALL_TIMEOUT_MS) });
+    cluster.recordRestored();
     printer.line(`${printer.paint("good", "✓")} Restored ${backup.path}`);
     printRestore(printer, backup, result);
     return restoreFields(backup, result);
   } catch (error) {
     if (!(error instanceof InitError)) throw unreadableBackup(backup.path, error);
     const parts = { why: error.why, cause: error };
-    if (error.code === "unusable") throw new HopelessRestore("failed", error.message, parts);
+    if (error.code === "unusable") throw new UnusableBackupError("failed", error.message, parts);
     const hasData = error.code === "hasData" || error.code === "hasHistory";
     const again = `repeat this command${hasData ? ` with ${freshFlags(cluster, backup)}` : ""}`;
     throw new CommandError("failed", error.message, { ...parts, try: [again, "quorate logs"] });

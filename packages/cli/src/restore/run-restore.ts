@@ -35,7 +35,7 @@ export async function runRestore(context: CommandContext, job: RestoreJob): Prom
   });
 }
 
-/** The slowest node decides. */
+/** Describes the progress of the slowest node. */
 export function describeProgress(nodes: readonly UploadProgress[], sizeBytes: number): string {
   if (nodes.length === 0) return "reserving the nodes";
   const unfinished = nodes.filter(({ stateHash }) => stateHash === null);

@@ -19,10 +19,10 @@ export interface Invocation {
  * What the user types to run this program again from the same shell: `quorate` if it is on the
  * PATH, `npx quorate` if it is installed in a project, or else the script's path.
  */
-export function commandPrefixOf(invocation: Invocation): string {
+export function detectCommandPrefix(invocation: Invocation): string {
   const { environment, workingDirectory, script } = invocation;
   if (environment["npm_command"] === "exec") return `npx ${PROGRAM}`;
-  if (searchPathOf(environment).some((folder) => leadsTo(join(folder, PROGRAM), script))) {
+  if (searchPathOf(environment).some((folder) => runsScript(join(folder, PROGRAM), script))) {
     return PROGRAM;
   }
   return belongsToProject(workingDirectory, script) ? `npx ${PROGRAM}` : quoteForShell(script);
@@ -39,7 +39,7 @@ function searchPathOf(environment: Environment): string[] {
  * Whether `path` runs `script`. Package managers install either a symlink or a shell shim; any
  * executable with our name that is not a symlink is assumed to be such a shim.
  */
-function leadsTo(path: string, script: string): boolean {
+function runsScript(path: string, script: string): boolean {
   try {
     accessSync(path, constants.X_OK);
     return !lstatSync(path).isSymbolicLink() || realpathSync(path) === realpathSync(script);

@@ -2,7 +2,7 @@ import { QuorateError } from "@quorate/wire";
 
 import type { ExitReason } from "./exit-codes.ts";
 
-interface ErrorParts {
+interface ErrorDetails {
   /** Facts that explain the error, most important first. At most three are shown. */
   readonly why?: readonly string[];
   /** Commands that may fix it. Write placeholders in capitals, and a note as `COMMAND   (NOTE)`. */
@@ -17,12 +17,12 @@ export class CommandError extends QuorateError {
   readonly why: readonly string[];
   readonly remedies: readonly string[];
 
-  constructor(code: ExitReason, what: string, parts: ErrorParts = {}) {
-    super(what, { cause: parts.cause });
+  constructor(code: ExitReason, what: string, details: ErrorDetails = {}) {
+    super(what, { cause: details.cause });
     this.code = code;
-    this.why = (parts.why ?? []).slice(0, 3);
+    this.why = (details.why ?? []).slice(0, 3);
     // Callers combine remedies from several sources, which may suggest the same command.
-    this.remedies = [...new Set(parts.try)];
+    this.remedies = [...new Set(details.try)];
   }
 }
 

@@ -14,7 +14,7 @@ export function systemCode(error: unknown): string | null {
 /**
  * Whether the error means that the path does not exist, including when a parent is not a folder.
  */
-export function isAbsence(error: unknown): boolean {
+export function isPathMissing(error: unknown): boolean {
   return ["ENOENT", "ENOTDIR"].includes(systemCode(error) ?? "");
 }
 
@@ -37,7 +37,7 @@ function explain(path: string, code: string): Explanation | null {
     case "ELOOP":
       return { why: "the path contains a symlink loop", try: inspect };
     case "ENOTDIR":
-      return { why: `${nearestOwned(path)?.path ?? path} is a file, not a folder`, try: [] };
+      return { why: `${findNearestOwner(path)?.path ?? path} is a file, not a folder`, try: [] };
     case "ENOENT":
       return {
         why: "check that its disk is mounted, and that no symlink in the path is broken",
@@ -63,7 +63,7 @@ function explain(path: string, code: string): Explanation | null {
 /** The usual cause is a cluster that was once started with sudo. */
 function explainPermissions(path: string): Explanation {
   const user = process.geteuid?.() ?? null;
-  const owned = nearestOwned(path);
+  const owned = findNearestOwner(path);
   const inspect = [`ls -ld ${quoteForShell(owned?.path ?? path)}`];
   if (user === null || owned === null || owned.owner === user) {
     return { why: "this user does not have permission", try: inspect };
@@ -81,11 +81,11 @@ function explainPermissions(path: string): Explanation {
 function maySuggestChown(path: string, user: number): boolean {
   if (/\/quorate(?:\/|$)/u.test(path)) return true;
   const homedir = passwdHome();
-  return path.startsWith(`${homedir}/`) && nearestOwned(homedir)?.owner === user;
+  return path.startsWith(`${homedir}/`) && findNearestOwner(homedir)?.owner === user;
 }
 
 /** The nearest accessible path among `path` and its ancestors, with its owner. */
-function nearestOwned(path: string): { readonly path: string; readonly owner: number } | null {
+function findNearestOwner(path: string): { readonly path: string; readonly owner: number } | null {
   for (let at = path; ; at = dirname(at)) {
     try {
       return { path: at, owner: statSync(at).uid };
@@ -120,7 +120,7 @@ export function fileFailure(path: string, doing: string, error: unknown): unknow
 }
 
 /** Runs `work`, converting its errors with {@link fileFailure}. */
-export function onFile<Result>(path: string, doing: string, work: () => Result): Result {
+export function withFileErrors<Result>(path: string, doing: string, work: () => Result): Result {
   try {
     return work();
   } catch (error) {
@@ -128,8 +128,8 @@ export function onFile<Result>(path: string, doing: string, work: () => Result):
   }
 }
 
-/** Like {@link onFile}, but returns null if the path does not exist. */
-export function onFileIfThere<Result>(
+/** Like {@link withFileErrors}, but returns null if the path does not exist. */
+export function withFileErrorsOrNull<Result>(
   path: string,
   doing: string,
   work: () => Result,
@@ -137,7 +137,7 @@ export function onFileIfThere<Result>(
   try {
     return work();
   } catch (error) {
-    if (isAbsence(error)) return null;
+    if (isPathMissing(error)) return null;
     throw fileFailure(path, doing, error);
   }
 }

@@ -34,17 +34,17 @@ export class Hints {
   }
 
   /** Makes later hints target these endpoints. */
-  aboutEndpoints(endpoints: readonly string[]): void {
+  setEndpoints(endpoints: readonly string[]): void {
     this.#endpoints = endpoints;
   }
 
   /** Makes later hints use the same credentials. Environment variables carry over by themselves. */
-  aboutAccess(flags: readonly string[]): void {
+  setAccessFlags(flags: readonly string[]): void {
     this.#access = flags.map((word) => `${quoteForShell(word)} `).join("");
   }
 
   /** Makes later hints target this local cluster. */
-  aboutCluster(name: string): void {
+  setCluster(name: string): void {
     this.#clusterName = name;
   }
 
@@ -52,26 +52,26 @@ export class Hints {
    * Rewrites every `quorate …` in `text`. Pass only this program's own messages, never stored keys
    * or values.
    */
-  in(text: string): string {
+  rewrite(text: string): string {
     return text.replaceAll(COMMAND, (found, rest: string) => {
       const name = /^[\w-]+/u.exec(rest)?.[0] ?? "";
-      return this.#isCommand(name) ? `${this.#commandPrefix} ${this.#selectionFor(rest)}` : found;
+      return this.#isCommand(name) ? `${this.#commandPrefix} ${this.#flagsFor(rest)}` : found;
     });
   }
 
-  /** Like {@link in}, for help text, whose examples select no cluster. */
-  inHelp(text: string): string {
+  /** Like {@link rewrite}, for help text, whose examples select no cluster. */
+  rewriteHelp(text: string): string {
     return text.replaceAll(/(?<![\w./-])quorate (?=[a-z<[-])/gu, `${this.#commandPrefix} `);
   }
 
-  #selectionFor(words: string): string {
+  #flagsFor(words: string): string {
     const command = words.replaceAll(LITERALS, "");
     if (WITHOUT_CLUSTER.test(command) || /\s--(?:name|endpoints)\b/u.test(command)) return "";
     const hasOwn = LOCAL_ONLY.test(command) || /\s--(?:config|credentials|user)\b/u.test(command);
-    return `${this.#placeFor(command)}${hasOwn ? "" : this.#access}`;
+    return `${this.#targetFlagFor(command)}${hasOwn ? "" : this.#access}`;
   }
 
-  #placeFor(command: string): string {
+  #targetFlagFor(command: string): string {
     if (this.#endpoints !== null && !LOCAL_ONLY.test(command)) {
       return `--endpoints ${quoteForShell(this.#endpoints.join(","))} `;
     }

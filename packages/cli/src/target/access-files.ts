@@ -24,12 +24,12 @@ interface Access {
   >;
 }
 
-type Origin = Pick<FileOption, "path" | "source">;
+type CredentialsSource = Pick<FileOption, "path" | "source">;
 
 /** A pipe can be read only once, but a command may resolve its target several times. */
-const readBefore = new WeakMap<Origin, Credentials>();
+const credentialsCache = new WeakMap<CredentialsSource, Credentials>();
 
-function usage<T>(source: string, read: () => T): T {
+function withUsageError<T>(source: string, read: () => T): T {
   try {
     return read();
   } catch (error) {
@@ -41,18 +41,19 @@ function usage<T>(source: string, read: () => T): T {
   }
 }
 
-function credentialsIn(file: Origin): Credentials {
-  const read = readBefore.get(file) ?? usage(file.source, () => readCredentials(file.path));
-  readBefore.set(file, read);
+function loadCredentials(file: CredentialsSource): Credentials {
+  const read =
+    credentialsCache.get(file) ?? withUsageError(file.source, () => readCredentials(file.path));
+  credentialsCache.set(file, read);
   return read;
 }
 
 /** The absolute path, if the file can be read again when it is replaced. */
-function lastingPathOf({ path }: Origin): string | null {
+function rereadablePath({ path }: CredentialsSource): string | null {
   return !isContents(path) && statSync(withHome(path)).isFile() ? resolve(withHome(path)) : null;
 }
 
-function knownOf(cluster: LocalCluster | null, config: DaemonConfig | null): Access["known"] {
+function targetDetails(cluster: LocalCluster | null, config: DaemonConfig | null): Access["known"] {
   const clusterKey = config?.clusterKey ?? cluster?.keyPath ?? null;
   const clusterId = cluster?.file.clusterId ?? config?.clusterId ?? null;
   return {
@@ -62,7 +63,7 @@ function knownOf(cluster: LocalCluster | null, config: DaemonConfig | null): Acc
   };
 }
 
-function originAt(path: string | null | undefined, source: string): Origin | null {
+function toSource(path: string | null | undefined, source: string): CredentialsSource | null {
   return typeof path === "string" ? { path, source } : null;
 }
 
@@ -79,24 +80,24 @@ export class AccessFiles {
   endpoints(from: "flags" | "variables"): Pick<Target, "endpoints" | "rule"> | null {
     const { config, credentials } = this.#context.options;
     for (const file of [config, credentials]) {
-      if (file?.isFlagged !== (from === "flags")) continue;
-      const { endpoints } = file === config ? this.#read(file) : credentialsIn(file);
+      if (file?.isFromFlag !== (from === "flags")) continue;
+      const { endpoints } = file === config ? this.#read(file) : loadCredentials(file);
       if (endpoints.length > 0) return { endpoints, rule: `from ${file.source}` };
     }
     return null;
   }
 
-  /** @param cluster the target, if it is a local cluster. @throws CommandError `usage`. */
+  /** @param cluster the target, if it is a local cluster. @throws CommandError `withUsageError`. */
   accessTo(cluster: LocalCluster | null): Access {
     const config = this.#configFor(cluster);
-    const origin = this.#originFor(cluster, config);
-    const about = knownOf(cluster, config);
-    if (origin === null) return { settings: this.#withLogin(false), known: about };
-    const read = credentialsIn(origin);
-    const path = lastingPathOf(origin);
+    const origin = this.#chooseCredentials(cluster, config);
+    const details = targetDetails(cluster, config);
+    if (origin === null) return { settings: this.#withLogin(false), known: details };
+    const read = loadCredentials(origin);
+    const path = rereadablePath(origin);
     const known = {
       ...(read.clusterId === null ? {} : { clusterId: read.clusterId }),
-      ...about,
+      ...details,
       ...(path !== null && isClusterKey(read) ? { clusterKey: path } : {}),
       credentialsRule: `from ${origin.source}`,
     };
@@ -107,39 +108,45 @@ export class AccessFiles {
     return (this.#config ??= readDaemonConfig(file, this.#context.environment));
   }
 
-  /** QUORATE_CONFIG is about another cluster if the command line names one. */
+  /** QUORATE_CONFIG is ignored if the command line names another cluster. */
   #configFor(cluster: LocalCluster | null): DaemonConfig | null {
     const { config, credentials } = this.#context.options;
     if (config === null) return null;
-    if (config.isFlagged) return this.#read(config);
+    if (config.isFromFlag) return this.#read(config);
     if (cluster !== null) return null;
     const read = this.#read(config);
-    const named = credentials?.isFlagged === true ? credentialsIn(credentials).clusterId : null;
+    const named = credentials?.isFromFlag === true ? loadCredentials(credentials).clusterId : null;
     return named === null || named === (read.clusterId ?? named) ? read : null;
   }
 
   /** Flags come before variables, and credentials before a configuration's key. */
-  #originFor(cluster: LocalCluster | null, config: DaemonConfig | null): Origin | null {
+  #chooseCredentials(
+    cluster: LocalCluster | null,
+    config: DaemonConfig | null,
+  ): CredentialsSource | null {
     const { credentials, config: configFile } = this.#context.options;
-    if (credentials?.isFlagged === true) return credentials;
-    const { source = "", isFlagged = false } = configFile ?? {};
-    const key = originAt(config?.clusterKey, `the cluster-key of ${source}`);
-    if (isFlagged && key !== null) return key;
+    if (credentials?.isFromFlag === true) return credentials;
+    const { source = "", isFromFlag = false } = configFile ?? {};
+    const key = toSource(config?.clusterKey, `the cluster-key of ${source}`);
+    if (isFromFlag && key !== null) return key;
     return (
-      this.#variableFor(cluster, config) ??
-      originAt(cluster?.keyPath, "the local cluster's key") ??
+      this.#credentialsFromEnvironment(cluster, config) ??
+      toSource(cluster?.keyPath, "the local cluster's key") ??
       key ??
-      originAt(config?.tlsCa, `the tls-ca of ${source}`)
+      toSource(config?.tlsCa, `the tls-ca of ${source}`)
     );
   }
 
   /** QUORATE_CREDENTIALS, unless a flag names another cluster. */
-  #variableFor(cluster: LocalCluster | null, config: DaemonConfig | null): Origin | null {
-    const { credentials, clusterNameFlagged, config: configFile } = this.#context.options;
-    const { clusterId } = knownOf(cluster, config);
-    const isNamed = clusterNameFlagged || configFile?.isFlagged === true;
+  #credentialsFromEnvironment(
+    cluster: LocalCluster | null,
+    config: DaemonConfig | null,
+  ): CredentialsSource | null {
+    const { credentials, isClusterNameFromFlag, config: configFile } = this.#context.options;
+    const { clusterId } = targetDetails(cluster, config);
+    const isNamed = isClusterNameFromFlag || configFile?.isFromFlag === true;
     if (credentials === null || clusterId === undefined || !isNamed) return credentials;
-    return (credentialsIn(credentials).clusterId ?? clusterId) === clusterId ? credentials : null;
+    return (loadCredentials(credentials).clusterId ?? clusterId) === clusterId ? credentials : null;
   }
 
   #withLogin(credentials: ConnectionSettings["credentials"]): ConnectionSettings {
@@ -152,7 +159,7 @@ export class AccessFiles {
       });
     }
     const settings = { credentials, user: options.user, password: password() };
-    usage("--user", () => dialerFor(settings));
+    withUsageError("--user", () => dialerFor(settings));
     return settings;
   }
 }
@@ -174,7 +181,7 @@ const FILE_PROBLEMS: Readonly<Record<string, string>> = {
   EISDIR: "it is a directory; name the file in it, such as quorate.json",
 };
 
-function unusable({ source, path }: FileOption, problem: string, remedy?: string): CommandError {
+function configError({ source, path }: FileOption, problem: string, remedy?: string): CommandError {
   return new CommandError("usage", `${source}: ${path}: ${problem}`, {
     try: [remedy ?? "the file that the nodes get as quorated --config"],
   });
@@ -186,10 +193,14 @@ function readSettings(file: FileOption): Readonly<Record<string, unknown>> {
     text = decodeFile(readFileSync(withHome(file.path))) ?? "";
   } catch (error) {
     const { code = "" } = error as NodeJS.ErrnoException;
-    throw unusable(file, FILE_PROBLEMS[code] ?? `it cannot be read (${code})`);
+    throw configError(file, FILE_PROBLEMS[code] ?? `it cannot be read (${code})`);
   }
   if (/-----BEGIN |"quorate-credentials"/u.test(text)) {
-    throw unusable(file, "it holds credentials, not a configuration", `--credentials ${file.path}`);
+    throw configError(
+      file,
+      "it holds credentials, not a configuration",
+      `--credentials ${file.path}`,
+    );
   }
   try {
     const settings = parseLenientJson(text);
@@ -197,30 +208,30 @@ function readSettings(file: FileOption): Readonly<Record<string, unknown>> {
   } catch {
     // The parser's message quotes the file, which may be a wrong and secret one.
   }
-  throw unusable(file, "it does not contain a JSON object");
+  throw configError(file, "it does not contain a JSON object");
 }
 
 function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-function addressIn(file: FileOption, key: string, value: unknown): string {
+function parseConfigAddress(file: FileOption, key: string, value: unknown): string {
   const address = typeof value === "string" ? parseAddress(value.trim()) : null;
-  if (address === null) throw unusable(file, `${key} has an address that is not host:port`);
+  if (address === null) throw configError(file, `${key} has an address that is not host:port`);
   return formatAddress(address);
 }
 
 /** Parses `n1=host:port,n2=host:port`, or an object that maps names to addresses. */
-function membersIn(file: FileOption, value: unknown): ConfiguredMember[] {
+function parseMembers(file: FileOption, value: unknown): ConfiguredMember[] {
   const parts = typeof value === "string" ? value.split(/[,\r\n]/u) : [value];
   const pairs = isObject(value)
     ? Object.entries(value)
     : parts.map((part) => String(part).trim().split("=")).filter(([name]) => name !== "");
   const members = pairs.map(([name = "", address]) => {
     if (!isIdentifier(name.trim())) {
-      throw unusable(file, "initial-cluster is not a list of members");
+      throw configError(file, "initial-cluster is not a list of members");
     }
-    return { name: name.trim(), address: addressIn(file, "initial-cluster", address) };
+    return { name: name.trim(), address: parseConfigAddress(file, "initial-cluster", address) };
   });
   return members.toSorted((left, right) => (left.name < right.name ? -1 : 1));
 }
@@ -229,7 +240,7 @@ function membersIn(file: FileOption, value: unknown): ConfiguredMember[] {
  * Reads the file of `--config`. As in the daemon, QUORATED_ variables override it, so that a command
  * in a node's container sees what the node sees.
  *
- * @throws CommandError `usage`.
+ * @throws CommandError `withUsageError`.
  */
 function readDaemonConfig(file: FileOption, environment: Environment): DaemonConfig {
   const settings = readSettings(file);
@@ -238,14 +249,17 @@ function readDaemonConfig(file: FileOption, environment: Environment): DaemonCon
   const text = (key: string): string | null => {
     const value = variable(key) ?? settings[key] ?? null;
     if (value === null || typeof value === "string") return value?.trim() ?? null;
-    throw unusable(file, `${key} is not text`);
+    throw configError(file, `${key} is not text`);
   };
   const path = (key: string): string | null => {
     const value = text(key);
     const base = variable(key) === null ? dirname(withHome(file.path)) : ".";
     return value === null ? null : resolve(base, withHome(value));
   };
-  const members = membersIn(file, variable("initial-cluster") ?? settings["initial-cluster"] ?? "");
+  const members = parseMembers(
+    file,
+    variable("initial-cluster") ?? settings["initial-cluster"] ?? "",
+  );
   const own = members.length > 0 ? null : (text("advertise") ?? text("listen"));
   return {
     clusterId: text("cluster-id"),
@@ -256,7 +270,7 @@ function readDaemonConfig(file: FileOption, environment: Environment): DaemonCon
     endpoints:
       own === null
         ? members.map(({ address }) => address)
-        : [addressIn(file, "advertise or listen", own)],
+        : [parseConfigAddress(file, "advertise or listen", own)],
     clusterKey: path("cluster-key"),
     tlsCa: path("tls-ca"),
   };

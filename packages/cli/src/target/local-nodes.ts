@@ -4,7 +4,7 @@ import type { NodeId, Role } from "@quorate/wire";
 import { Option } from "commander";
 
 import type { ClusterReport } from "../cluster/health/report-types.ts";
-import { CatchUp } from "../cluster/health/cluster-progress.ts";
+import { CatchUpTracker } from "../cluster/health/cluster-progress.ts";
 import type { ClusterMonitor } from "../cluster/observation/cluster-monitor.ts";
 import type { Target } from "../cluster/target.ts";
 import { durationArgument } from "../input/command-line.ts";
@@ -132,11 +132,11 @@ export async function reportCatchUp(
 ): Promise<ClusterReport> {
   const began = performance.now();
   const { printer, options } = context;
-  const catchUp = new CatchUp();
+  const catchUp = new CatchUpTracker();
   const replacedIn = ({ nodes }: ClusterReport): NodeId[] =>
     nodes.filter(({ id, health }) => health === "replaced" && ids.includes(id)).map(({ id }) => id);
   const check = (report: ClusterReport): ClusterReport | null =>
-    replacedIn(report).length > 0 || (catchUp.isDone(report, ids) && monitor.hasHeardAll())
+    replacedIn(report).length > 0 || (catchUp.isDone(report, ids) && monitor.hasObservedAll())
       ? report
       : null;
   const limits = { stallMs: options.timeoutMs, totalMs: null };

@@ -20,7 +20,7 @@ interface Selection {
   readonly pick: (count: number) => number;
 }
 
-const WORDS = ["leader", "follower", "random", "all"] as const;
+const KEYWORDS = ["leader", "follower", "random", "all"] as const;
 
 /** Whether any selector depends on the nodes' roles. */
 export function needsRoles(selectors: readonly string[]): boolean {
@@ -52,14 +52,16 @@ function chooseOne(selector: string, selection: Selection, chosen: readonly Node
   ) {
     throw noFollower();
   }
-  const able = selection.nodes.filter((node) => selection.states.includes(node.state));
-  const free = able.filter(({ id }) => !chosen.includes(id) && !selection.selectors.includes(id));
+  const eligible = selection.nodes.filter((node) => selection.states.includes(node.state));
+  const free = eligible.filter(
+    ({ id }) => !chosen.includes(id) && !selection.selectors.includes(id),
+  );
   switch (selector) {
     case "all":
-      return able.map((node) => node.id);
+      return eligible.map((node) => node.id);
     case "leader":
     case "follower":
-      return firstOf(free, selector, selection.states);
+      return firstWithRole(free, selector, selection.states);
     case "random":
       return [orNotFound(free[selection.pick(free.length)], `no node is ${selection.states[0]}`)];
     default:
@@ -67,7 +69,7 @@ function chooseOne(selector: string, selection: Selection, chosen: readonly Node
   }
 }
 
-function firstOf(
+function firstWithRole(
   nodes: readonly SelectableNode[],
   role: Role,
   states: Selection["states"],
@@ -93,7 +95,7 @@ export function noFollower(): CommandError {
 function unknownNode(selector: string, nodes: readonly SelectableNode[]): CommandError {
   const ids = nodes.map((node) => node.id);
   return new CommandError("notFound", `there is no node "${selector}"`, {
-    why: [`name a node (${ids.join(", ")}) or a selector (${WORDS.join(", ")})`],
+    why: [`name a node (${ids.join(", ")}) or a selector (${KEYWORDS.join(", ")})`],
     try: ["quorate ps"],
   });
 }

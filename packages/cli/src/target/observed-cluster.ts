@@ -5,7 +5,7 @@ import type { QuorateClient } from "@quorate/client/lib";
 import { connect } from "../connection/connect.ts";
 import type { ClusterReport, NodeReport } from "../cluster/health/report-types.ts";
 import {
-  addressOf,
+  routeToNode,
   balancerOf,
   connectToObserved,
 } from "../cluster/observation/balanced-endpoint.ts";
@@ -15,15 +15,15 @@ import type { CommandContext } from "../input/context.ts";
 import { CommandError } from "../shell/errors.ts";
 import type { ExitReason } from "../shell/exit-codes.ts";
 import type { CutOutcome, LinkCut, NodeAddress } from "../cluster/health/link-cuts.ts";
-import { askEach, rulesAt } from "../cluster/health/link-cuts.ts";
+import { requestEach, rulesAt } from "../cluster/health/link-cuts.ts";
 import { noFollower } from "./node-selector.ts";
 import { observeCluster } from "../cluster/observation/observe.ts";
 import type { Target } from "../cluster/target.ts";
 import { resolveTarget } from "./resolve-target.ts";
-import { noNodeAnswers } from "./unreachable.ts";
+import { noReplyError } from "./unreachable.ts";
 
 const REQUEST_TIMEOUT_MS = 1_000;
-const MEMBER_WORDS = ["leader", "follower", "random"];
+const SELECTOR_KEYWORDS = ["leader", "follower", "random"];
 
 /** The target cluster, with its members and their current state. */
 export interface ObservedCluster {
@@ -38,12 +38,15 @@ export async function observeTarget(
   target: Target = resolveTarget(context),
 ): Promise<ObservedCluster> {
   const report = await observeCluster(target, context.options.timeoutMs);
-  if (report.members.length === 0) throw noNodeAnswers(target, report);
+  if (report.members.length === 0) throw noReplyError(target, report);
   const members = report.nodes.filter((node) => node.health !== "retired");
   return { context, target, report, nodes: members.map(({ id, address }) => ({ id, address })) };
 }
 
-/** Like {@link observeTarget}, for a command that would take faults that are hidden from it for none. */
+/**
+ * Like {@link observeTarget}, but fails if the user may not see injected faults, because the
+ * command would conclude that there are none.
+ */
 export async function observeForFaults(context: CommandContext): Promise<ObservedCluster> {
   const observed = await observeTarget(context);
   const statuses = observed.report.nodes.flatMap((node) => statusOf(node) ?? []);
@@ -89,9 +92,9 @@ function idOfName(name: string, ids: readonly NodeId[]): NodeId | undefined {
 }
 
 function pickMember(name: string, free: readonly NodeReport[], ids: readonly NodeId[]): NodeId {
-  if (!MEMBER_WORDS.includes(name)) {
+  if (!SELECTOR_KEYWORDS.includes(name)) {
     throw new CommandError("notFound", `there is no node "${name}"`, {
-      why: [`nodes: ${ids.join(", ")}; or ${MEMBER_WORDS.join(", ")}`],
+      why: [`nodes: ${ids.join(", ")}; or ${SELECTOR_KEYWORDS.join(", ")}`],
       try: ["quorate status"],
     });
   }
@@ -114,7 +117,7 @@ export async function resolveMember(
   name: string,
   isEligible: (node: NodeReport) => boolean = () => true,
 ): Promise<NodeId> {
-  if (!MEMBER_WORDS.includes(name)) {
+  if (!SELECTOR_KEYWORDS.includes(name)) {
     const target = resolveTarget(context);
     // The nodes of a local cluster never join by themselves.
     if (target.cluster !== null) return name;
@@ -132,7 +135,7 @@ export async function resolveMember(
 }
 
 /** A client with a short timeout, for requests that a single node handles immediately. */
-export async function clientOf(
+export async function createNodeClient(
   { context, target, report }: Omit<ObservedCluster, "nodes">,
   timeoutMaxMs: number = REQUEST_TIMEOUT_MS,
 ): Promise<QuorateClient> {
@@ -157,20 +160,20 @@ export function reportsOf(
 }
 
 /** Sends a request to each of these nodes, using a temporary client. */
-export async function askNodes(
+export async function sendToNodes(
   observed: ObservedCluster,
   nodes: readonly NodeAddress[],
-  ask: (client: QuorateClient, node: NodeAddress) => Promise<unknown>,
+  send: (client: QuorateClient, node: NodeAddress) => Promise<unknown>,
 ): Promise<CutOutcome[]> {
-  await using client = await clientOf(observed);
+  await using client = await createNodeClient(observed);
   const reports = reportsOf(observed, nodes);
   const direct = reports.filter((node) => balancerOf(node) === null);
-  const outcomes = await askEach(direct, (node) => ask(client, node));
+  const outcomes = await requestEach(direct, (node) => send(client, node));
   // One at a time, because the client has one connection to a balancer.
   for (const node of reports.filter((report) => !direct.includes(report))) {
-    const connectAndAsk = async (): Promise<unknown> =>
-      ask(client, { id: node.id, address: await addressOf(client, node) });
-    outcomes.push(...(await askEach([node], connectAndAsk)));
+    const connectAndSend = async (): Promise<unknown> =>
+      send(client, { id: node.id, address: await routeToNode(client, node) });
+    outcomes.push(...(await requestEach([node], connectAndSend)));
   }
   return outcomes;
 }
@@ -182,7 +185,7 @@ export function sendCuts(
   cuts: readonly LinkCut[],
   ttlMs: number,
 ): Promise<CutOutcome[]> {
-  return askNodes(observed, nodes, (client, { id, address }) =>
+  return sendToNodes(observed, nodes, (client, { id, address }) =>
     client.setFaults(address, rulesAt(id, cuts), ttlMs),
   );
 }
@@ -194,14 +197,17 @@ export function reachable({ nodes, report }: ObservedCluster): NodeAddress[] {
 }
 
 /** @throws CommandError `denied` if every node that replied has denied the request. */
-export function refuseDenied({ target }: ObservedCluster, outcomes: readonly CutOutcome[]): void {
+export function throwIfAllDenied(
+  { target }: ObservedCluster,
+  outcomes: readonly CutOutcome[],
+): void {
   const errors = outcomes.flatMap(({ error }) => error ?? []);
   const [denied] = errors.flatMap((error) => explainDenial(error, target) ?? []);
-  if (denied !== undefined && failureOf(outcomes) === "notApplied") throw denied;
+  if (denied !== undefined && exitReasonForOutcomes(outcomes) === "notApplied") throw denied;
 }
 
 /** The exit reason when some nodes did not confirm. */
-export function failureOf(outcomes: readonly CutOutcome[]): ExitReason {
+export function exitReasonForOutcomes(outcomes: readonly CutOutcome[]): ExitReason {
   if (outcomes.some(({ error }) => error?.outcome === "unknown")) return "outcomeUnknown";
   return outcomes.some(({ error }) => error === null) ? "failed" : "notApplied";
 }

@@ -139,7 +139,7 @@ function hasForeignNode(error: RequestError): boolean {
 }
 
 /** The `why:` lines for an unreachable cluster, one per endpoint. */
-function attemptFacts(error: RequestError): string[] {
+function describeAttempts(error: RequestError): string[] {
   const facts = new Map<string, string>();
   for (const attempt of error.attempts) {
     const { endpoint, error: cause } = attempt;
@@ -149,7 +149,7 @@ function attemptFacts(error: RequestError): string[] {
   return [...facts.values()];
 }
 
-function whatHappened(reason: ExitReason, failed: FailedRequest, report: ClusterReport): string {
+function failureMessage(reason: ExitReason, failed: FailedRequest, report: ClusterReport): string {
   const waited = `waited ${formatDuration(failed.tookMs)}`;
   const { up, size, quorum } = report;
   switch (reason) {
@@ -189,7 +189,7 @@ export async function explainFailure(failed: FailedRequest): Promise<CommandErro
   const missing = describeMissing(report.nodes);
   const isUnreachable = reason === "unreachable";
   const showsAttempts = target.cluster === null || hasForeignNode(error);
-  const attempts = error.code === "unreachable" && showsAttempts ? attemptFacts(error) : [];
+  const attempts = error.code === "unreachable" && showsAttempts ? describeAttempts(error) : [];
   const facts = [
     // `missing` and `attempts` both describe each endpoint, so only one of them is shown.
     ...(missing === null || attempts.length > 0 ? [] : [missing]),
@@ -206,7 +206,7 @@ export async function explainFailure(failed: FailedRequest): Promise<CommandErro
     ...(isUnreachable ? firstSteps(target) : []),
   ];
   const waits = reason === "notApplied" ? ["quorate status --wait healthy"] : ["quorate status"];
-  return new CommandError(reason, whatHappened(reason, failed, report), {
+  return new CommandError(reason, failureMessage(reason, failed, report), {
     why: facts,
     try: [...repairs, ...waits],
     cause: error,

@@ -6,16 +6,16 @@ import type { CommandContext } from "../input/context.ts";
 import { resolveTarget } from "./resolve-target.ts";
 
 /** Sends a request to the selected cluster. On failure, queries the nodes to explain the error. */
-export function requestKeys<T>(
+export function sendRequest<T>(
   context: CommandContext,
   request: { readonly isWrite: boolean },
   send: (client: QuorateClient) => Promise<T>,
 ): Promise<T> {
-  return requestFrom(context, resolveTarget(context), request, send);
+  return sendRequestTo(context, resolveTarget(context), request, send);
 }
 
-/** Like {@link requestKeys}, for a target that is already resolved. */
-export async function requestFrom<T>(
+/** Like {@link sendRequest}, for a target that is already resolved. */
+export async function sendRequestTo<T>(
   context: CommandContext,
   target: Target,
   request: { readonly isWrite: boolean },
@@ -26,7 +26,8 @@ export async function requestFrom<T>(
     endpoints: [...target.endpoints],
     // Another cluster may be using the ports of a stopped local one.
     ...(target.cluster === null ? {} : { clusterId: target.cluster.file.clusterId }),
-    // Only a node can tell whether other clusters are slow, and the client's own default follows that.
+    // For a cluster that is not local, keep the client's default timeout, which adapts if a node
+    // reports that it runs with `--slow`.
     ...(givenTimeoutMs === null && target.cluster === null
       ? {}
       : { timeoutMs: context.options.timeoutMs }),

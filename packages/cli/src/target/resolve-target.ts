@@ -7,7 +7,7 @@ import { openAllClusters } from "../local-cluster/all-clusters.ts";
 import { addressOf } from "../local-cluster/folders/cluster-file.ts";
 import { LocalCluster } from "../local-cluster/local-cluster.ts";
 import { listClusterNames } from "../local-cluster/folders/state-directory.ts";
-import { connectWith, noteSlow } from "../connection/connection-settings.ts";
+import { connectWith, markClusterSlow } from "../connection/connection-settings.ts";
 import { AccessFiles } from "./access-files.ts";
 import { DEFAULT_RULE } from "./unreachable.ts";
 
@@ -37,9 +37,9 @@ export function parseEndpoints(text: string, source: string): string[] {
  * default name.
  */
 export function nameInHints(context: CommandContext, name: string): void {
-  const isObvious = name === CLUSTER_NAME_DEFAULT;
+  const isDefault = name === CLUSTER_NAME_DEFAULT;
   const others = listClusterNames(context.stateRoot).filter((known) => known !== name);
-  if (!isObvious || others.length > 0) context.printer.hints.aboutCluster(name);
+  if (!isDefault || others.length > 0) context.printer.hints.setCluster(name);
 }
 
 function isRunning(cluster: LocalCluster): boolean {
@@ -74,7 +74,7 @@ export function findClusterFolder(context: CommandContext): LocalCluster | null 
   if (clusterName !== null) return openNamed(context, clusterName);
   const { clusters, unreadable } = openAllClusters(context.stateRoot);
   // Prefer an original to a backup copy.
-  const originals = clusters.filter((cluster) => cluster.place.kind !== "copy");
+  const originals = clusters.filter((cluster) => cluster.location.kind !== "copy");
   const known = originals.length > 0 ? originals : clusters;
   const running = known.filter(isRunning);
   const candidates = running.length > 0 ? running : known;
@@ -98,14 +98,14 @@ export function findClusterFolder(context: CommandContext): LocalCluster | null 
  */
 function findLocalCluster(context: CommandContext): LocalCluster | null {
   const cluster = findClusterFolder(context);
-  cluster?.refuseCopy();
+  cluster?.rejectCopy();
   if (cluster !== null) connectAsOwner(cluster);
   return cluster;
 }
 
 /** Whoever controls a local cluster's processes is its admin, whatever credentials are given. */
 export function connectAsOwner({ keyPath, file }: LocalCluster): void {
-  if (file.slow === true) noteSlow();
+  if (file.slow === true) markClusterSlow();
   connectWith({ credentials: keyPath ?? false });
 }
 
@@ -121,10 +121,10 @@ export function requireLocalCluster(context: CommandContext): LocalCluster {
 
 function localTarget(cluster: LocalCluster): Target {
   const running = cluster.nodes().filter((node) => node.state === "running");
-  const asked = running.length > 0 ? running.map(({ address }) => address) : null;
+  const runningAddresses = running.length > 0 ? running.map(({ address }) => address) : null;
   return {
     // Down or paused nodes cannot reply, so querying them would only waste time.
-    endpoints: asked ?? cluster.file.nodes.map((node) => addressOf(node)),
+    endpoints: runningAddresses ?? cluster.file.nodes.map((node) => addressOf(node)),
     rule: `the local cluster "${cluster.name}"`,
     cluster,
   };
@@ -148,9 +148,9 @@ export function resolveTarget(context: CommandContext): Target {
 }
 
 function chooseTarget(context: CommandContext, files: AccessFiles): Target {
-  const { endpoints, clusterNameFlagged } = context.options;
+  const { endpoints, isClusterNameFromFlag } = context.options;
   if (endpoints !== null) return { endpoints, rule: "from --endpoints", cluster: null };
-  const named = clusterNameFlagged
+  const named = isClusterNameFromFlag
     ? null
     : (files.endpoints("flags") ?? endpointsInEnvironment(context) ?? files.endpoints("variables"));
   if (named !== null) return { ...named, cluster: null };

@@ -13,7 +13,7 @@ export function firstSteps({ rule }: Target): string[] {
 }
 
 /** The error if no node answers and at least one denies the command. Otherwise null. */
-function deniedBy(target: Target, { nodes, health }: ClusterReport): CommandError | null {
+function denialError(target: Target, { nodes, health }: ClusterReport): CommandError | null {
   const [denial] = nodes.flatMap(({ answer }) =>
     answer.kind === "unreachable" ? (answer.denial ?? []) : [],
   );
@@ -21,8 +21,8 @@ function deniedBy(target: Target, { nodes, health }: ClusterReport): CommandErro
 }
 
 /** @throws CommandError `denied` if no node answers and at least one denies the command. */
-export function refuseIfDenied(target: Target, report: ClusterReport): void {
-  const denied = deniedBy(target, report);
+export function throwIfDenied(target: Target, report: ClusterReport): void {
+  const denied = denialError(target, report);
   if (denied !== null) throw denied;
 }
 
@@ -31,9 +31,9 @@ export function hasDenied({ answer }: NodeReport): boolean {
 }
 
 /** The error for a command that needs a reply from at least one node. */
-export function noNodeAnswers(target: Target, report: ClusterReport): CommandError {
+export function noReplyError(target: Target, report: ClusterReport): CommandError {
   const { nodes } = report;
-  const denied = deniedBy(target, report);
+  const denied = denialError(target, report);
   if (denied !== null) return denied;
   const blank = nodes.flatMap(({ waiting }) => (waiting === undefined ? [] : [waiting]));
   if (blank.length > 0) {

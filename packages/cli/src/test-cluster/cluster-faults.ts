@@ -34,7 +34,7 @@ export class ClusterFaults {
         ),
       );
       const statuses = replies.flat();
-      const leader = statuses.find((status) => this.#leads(status, statuses));
+      const leader = statuses.find((status) => this.#isActiveLeader(status, statuses));
       if (leader !== undefined) return leader.nodeId;
       if (performance.now() >= deadlineMs) {
         throw new Error(`no leader after ${timeoutMs} ms. ${this.#remedies()}`);
@@ -108,8 +108,14 @@ export class ClusterFaults {
     return this.#daemons.filter(({ state }) => state === "running");
   }
 
-  /** A deposed leader claims its role for a moment, and so do the followers that it has lost. */
-  #leads({ nodeId, role, currentTerm, members }: NodeStatus, all: readonly NodeStatus[]): boolean {
+  /**
+   * Whether a connected majority follows this leader. A deposed leader still claims its role for a
+   * moment, and followers that are cut off still name it.
+   */
+  #isActiveLeader(
+    { nodeId, role, currentTerm, members }: NodeStatus,
+    all: readonly NodeStatus[],
+  ): boolean {
     const voters = members.filter(({ voter }) => voter).map(({ id }) => id);
     const following = all.filter(
       (other) =>

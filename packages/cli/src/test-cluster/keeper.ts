@@ -24,16 +24,16 @@ import { QuorateClient, type SecurityOptions } from "@quorate/client/lib";
 import { ClusterFaults } from "./cluster-faults.ts";
 import { START_TIMEOUT_MS, TestDaemon } from "./test-daemon.ts";
 
-const test = new Socket({ fd: 3, allowHalfOpen: true });
-const send = (reply: KeeperReply): void => void test.write(`${JSON.stringify(reply)}\n`);
+const testSocket = new Socket({ fd: 3, allowHalfOpen: true });
+const send = (reply: KeeperReply): void => void testSocket.write(`${JSON.stringify(reply)}\n`);
 for (const signal of ["SIGTERM", "SIGINT", "SIGHUP"]) process.on(signal, cleanUp);
 const folder = mkdtempSync(join(tmpdir(), "quorate-cluster-"));
 let faults: ClusterFaults;
 let queue: Promise<unknown> = Promise.resolve();
 
 send({ folder });
-test.on("error", cleanUp);
-createInterface({ input: test })
+testSocket.on("error", cleanUp);
+createInterface({ input: testSocket })
   .on("error", cleanUp)
   .on("close", cleanUp)
   .on("line", (line) => {
@@ -84,7 +84,7 @@ async function start(plan: ClusterPlan): Promise<KeptCluster> {
     const own = etcdAddress === null ? settings : { ...settings, "etcd-listen": etcdAddress };
     return new TestDaemon(id, address, join(folder, id), own);
   });
-  const security = securityOf(settings);
+  const security = securityOptions(settings);
   const endpoints = nodes.map(({ address }) => address);
   const client = new QuorateClient({ endpoints, timeoutMs: START_TIMEOUT_MS, ...security });
   await Promise.all(daemons.map((daemon) => daemon.start(client)));
@@ -108,7 +108,7 @@ async function createKey(clusterId: string): Promise<string> {
   return path;
 }
 
-function securityOf({
+function securityOptions({
   "cluster-key": key,
   "tls-ca": ca,
 }: Record<string, unknown>): KeptCluster["security"] {

@@ -14,11 +14,11 @@ type Settings = Readonly<Record<string, unknown>>;
 /** One node of a test's cluster, across its restarts. */
 export class TestDaemon extends ChildDaemon {
   static readonly #all: TestDaemon[] = [];
-  static #isOver = false;
+  static #isStopped = false;
 
   /** Kills every daemon of this process, and lets none start again. */
   static async killAll(): Promise<void> {
-    TestDaemon.#isOver = true;
+    TestDaemon.#isStopped = true;
     await Promise.all(TestDaemon.#all.map((daemon) => daemon.end("SIGKILL")));
   }
 
@@ -39,7 +39,7 @@ export class TestDaemon extends ChildDaemon {
 
   /** Resolves once the node replies to `client`. */
   async start(client: QuorateClient): Promise<void> {
-    if (TestDaemon.#isOver) throw new Error("the cluster has been stopped");
+    if (TestDaemon.#isStopped) throw new Error("the cluster has been stopped");
     this.#launch();
     const deadlineMs = performance.now() + START_TIMEOUT_MS;
     for (;;) {
@@ -52,7 +52,7 @@ export class TestDaemon extends ChildDaemon {
       }
       await sleep(POLL_MS);
     }
-    this.expectNoEnd();
+    this.expectNoExit();
   }
 
   /** Sends SIGTERM, and SIGKILL if that takes too long. */

@@ -19,8 +19,11 @@ const QUOTED: Readonly<Record<string, RegExp>> = {
 const ESCAPES: Readonly<Record<string, string>> = { n: "\n", r: "\r", '"': '"', "\\": "\\" };
 const LISTED_LINES_MAX = 5;
 
-/** What a reader might not expect, which is reported with the lines where it occurs. */
-const SURPRISES = {
+/**
+ * Warnings about behaviour that a user might not expect. Each is reported with the lines where it
+ * occurs.
+ */
+const WARNINGS = {
   variable: "variables such as ${NAME} are not expanded",
   backslash: String.raw`\\ in double quotes is one backslash, while single quotes keep both`,
   repeated: "a name is set again, and its last value counts",
@@ -34,9 +37,9 @@ export function decodeEnv(lines: readonly string[]): DecodedKeys {
 class EnvReader {
   readonly #lines: readonly string[];
   readonly #keys: Map<string, NumberedKey> = new Map();
-  readonly #surprises: Map<keyof typeof SURPRISES, number[]> = new Map();
+  readonly #warnings: Map<keyof typeof WARNINGS, number[]> = new Map();
   /** The number of lines that have been read. */
-  #read = 0;
+  #linesRead = 0;
 
   constructor(lines: readonly string[]) {
     this.#lines = lines;
@@ -45,24 +48,24 @@ class EnvReader {
   read(): DecodedKeys {
     for (let text = this.#next(); text !== null; text = this.#next()) {
       if (BLANK_OR_COMMENT.test(text)) continue;
-      const line = this.#read;
+      const line = this.#linesRead;
       try {
         this.#assign(text, line);
       } catch (error) {
         throw error instanceof InvalidLineError ? invalidAt(`line ${line}`, error) : error;
       }
     }
-    const notes = [...this.#surprises].map(([surprise, lines]) => {
+    const notes = [...this.#warnings].map(([warning, lines]) => {
       const more = lines.length > LISTED_LINES_MAX ? ", …" : "";
       const listed = lines.slice(0, LISTED_LINES_MAX).join(", ") + more;
-      return `${lines.length === 1 ? "line" : "lines"} ${listed}: ${SURPRISES[surprise]}`;
+      return `${lines.length === 1 ? "line" : "lines"} ${listed}: ${WARNINGS[warning]}`;
     });
     return { keys: [...this.#keys.values()], notes };
   }
 
   #next(): string | null {
-    this.#read += 1;
-    return this.#lines[this.#read - 1] ?? null;
+    this.#linesRead += 1;
+    return this.#lines[this.#linesRead - 1] ?? null;
   }
 
   #assign(text: string, line: number): void {
@@ -73,12 +76,12 @@ class EnvReader {
     const quote = rest.trimStart().charAt(0);
     const pattern = QUOTED[quote];
     let value = pattern === undefined ? unquoted(rest) : this.#quoted(rest.trimStart(), pattern);
-    if (quote !== "'" && /\$[{(]|(?<!\w)\$[A-Z_]{2}/u.test(value)) this.#note("variable", line);
+    if (quote !== "'" && /\$[{(]|(?<!\w)\$[A-Z_]{2}/u.test(value)) this.#warn("variable", line);
     if (quote === '"') {
-      if (value.includes("\\\\")) this.#note("backslash", line);
+      if (value.includes("\\\\")) this.#warn("backslash", line);
       value = value.replaceAll(/\\(.)/gu, (escape, letter: string) => ESCAPES[letter] ?? escape);
     }
-    if (this.#keys.has(name)) this.#note("repeated", line);
+    if (this.#keys.has(name)) this.#warn("repeated", line);
     this.#keys.set(name, { ...checkedKey(Buffer.from(name), Buffer.from(value), false), line });
   }
 
@@ -91,16 +94,16 @@ class EnvReader {
       parts.push(inside ?? text);
       if (inside === null) continue;
       if (BLANK_OR_COMMENT.test(text.slice(inside.length + 1))) return parts.join("\n");
-      const where = parts.length > 1 ? ` in line ${this.#read}` : "";
+      const where = parts.length > 1 ? ` in line ${this.#linesRead}` : "";
       throw new InvalidLineError(`has a value with text after its closing ${quote}${where}`);
     }
     throw new InvalidLineError(`has a value without its closing ${quote}`);
   }
 
-  #note(surprise: keyof typeof SURPRISES, line: number): void {
-    const lines = this.#surprises.get(surprise) ?? [];
+  #warn(warning: keyof typeof WARNINGS, line: number): void {
+    const lines = this.#warnings.get(warning) ?? [];
     lines.push(line);
-    this.#surprises.set(surprise, lines);
+    this.#warnings.set(warning, lines);
   }
 }
 

@@ -13,8 +13,8 @@ import { dirname, isAbsolute } from "node:path";
 import { textOfBytes } from "@quorate/wire/text";
 
 import { CommandError } from "../shell/errors.ts";
-import { pathOf } from "../input/input-file.ts";
-import { fileFailure, isAbsence } from "../shell/file-failure.ts";
+import { toFsPath } from "../input/input-file.ts";
+import { fileFailure, isPathMissing } from "../shell/file-failure.ts";
 import { makePrivate, PRIVATE_MODE } from "../shell/private-file.ts";
 import { type ExportLine, InvalidLineError, parseLine } from "./record-line.ts";
 
@@ -49,12 +49,12 @@ export class ExportFile implements ExportSink {
 
   /** @throws CommandError. */
   static async create(name: string): Promise<ExportFile> {
-    const file = await onExport(name, () => targetOf(name));
-    return onExport(file, async () => {
-      const partial = (await isRegularOrAbsent(file)) ? partialOf(file) : null;
+    const file = await withExportErrors(name, () => followSymlinks(name));
+    return withExportErrors(file, async () => {
+      const partial = (await isRegularOrAbsent(file)) ? partialPath(file) : null;
       // A new file, because others may have opened what an earlier run left.
-      if (partial !== null) await rm(pathOf(partial), { force: true });
-      const handle = await open(pathOf(partial ?? file), "w", PRIVATE_MODE);
+      if (partial !== null) await rm(toFsPath(partial), { force: true });
+      const handle = await open(toFsPath(partial ?? file), "w", PRIVATE_MODE);
       if (partial !== null) makePrivate(handle.fd, true);
       return new ExportFile(file, { handle, partial }, null);
     });
@@ -62,20 +62,20 @@ export class ExportFile implements ExportSink {
 
   /** Reopens an interrupted export. @throws CommandError `notFound` if there is none. */
   static async resume(name: string): Promise<ExportFile> {
-    const file = await onExport(name, () => targetOf(name));
-    const partial = partialOf(file);
-    return onExport(file, async () => {
+    const file = await withExportErrors(name, () => followSymlinks(name));
+    const partial = partialPath(file);
+    return withExportErrors(file, async () => {
       // An export that was redirected from standard output has no `.part` name.
-      const isNamed = !(await exists(partial));
-      if (isNamed && !(await exists(file))) throw nothingToResume(file);
-      const handle = await open(pathOf(isNamed ? file : partial), "a+");
+      const hasFinalName = !(await exists(partial));
+      if (hasFinalName && !(await exists(file))) throw nothingToResume(file);
+      const handle = await open(toFsPath(hasFinalName ? file : partial), "a+");
       try {
         const existing = await readPartialExport(file, handle);
-        if (isNamed && existing.isComplete) {
+        if (hasFinalName && existing.isComplete) {
           return new ExportFile(file, { handle, partial: null }, existing);
         }
         makePrivate(handle.fd, false);
-        if (isNamed) await rename(pathOf(file), pathOf(partial));
+        if (hasFinalName) await rename(toFsPath(file), toFsPath(partial));
         await handle.truncate(existing.sizeBytes);
         return new ExportFile(file, { handle, partial }, existing);
       } catch (error) {
@@ -91,21 +91,21 @@ export class ExportFile implements ExportSink {
   }
 
   async write(text: string): Promise<void> {
-    await onExport(this.#file, () => this.#handle.appendFile(text));
+    await withExportErrors(this.#file, () => this.#handle.appendFile(text));
   }
 
   /** Syncs the file and gives it its final name. */
   async complete(): Promise<void> {
-    await onExport(this.#file, async () => {
+    await withExportErrors(this.#file, async () => {
       if (this.#partial === null) return;
       await this.#handle.sync();
-      await rename(pathOf(this.#partial), pathOf(this.#file));
+      await rename(toFsPath(this.#partial), toFsPath(this.#file));
     });
   }
 
   /** Removes the temporary file, for an export that wrote no keys. */
   async discard(): Promise<void> {
-    if (this.#partial !== null) await rm(pathOf(this.#partial), { force: true });
+    if (this.#partial !== null) await rm(toFsPath(this.#partial), { force: true });
   }
 
   async close(): Promise<void> {
@@ -113,16 +113,16 @@ export class ExportFile implements ExportSink {
   }
 }
 
-function partialOf(file: string): string {
+function partialPath(file: string): string {
   return `${file}.part`;
 }
 
 /** Follows symbolic links to a file, because renaming would replace the link itself. */
-async function targetOf(file: string): Promise<string> {
-  const path = pathOf(file);
+async function followSymlinks(file: string): Promise<string> {
+  const path = toFsPath(file);
   const own = await lstat(path).catch(() => null);
   if (own?.isSymbolicLink() !== true || !(await isRegularOrAbsent(file))) return file;
-  const folder = textOfBytes(await realpath(pathOf(dirname(file)), "buffer"));
+  const folder = textOfBytes(await realpath(toFsPath(dirname(file)), "buffer"));
   // The shell may have opened the file behind it for appending.
   if (/^\/proc\/.*\/fd$/u.test(folder)) {
     throw new CommandError("usage", `${file} is an open descriptor, whose file would be replaced`, {
@@ -131,27 +131,27 @@ async function targetOf(file: string): Promise<string> {
   }
   // One link at a time: the target of an interrupted export may have only its temporary name.
   const next = textOfBytes(await readlink(path, "buffer"));
-  return targetOf(isAbsolute(next) ? next : `${folder}/${next}`);
+  return followSymlinks(isAbsolute(next) ? next : `${folder}/${next}`);
 }
 
 /** Whether the path is a regular file or does not exist yet. */
 async function isRegularOrAbsent(file: string): Promise<boolean> {
   try {
-    const found = await stat(pathOf(file));
+    const found = await stat(toFsPath(file));
     if (found.isDirectory()) throw new CommandError("usage", `${file} is a folder, not a file`);
     return found.isFile();
   } catch (error) {
-    if (isAbsence(error)) return true;
+    if (isPathMissing(error)) return true;
     throw error;
   }
 }
 
 async function exists(file: string): Promise<boolean> {
   try {
-    await stat(pathOf(file));
+    await stat(toFsPath(file));
     return true;
   } catch (error) {
-    if (isAbsence(error)) return false;
+    if (isPathMissing(error)) return false;
     throw error;
   }
 }
@@ -162,11 +162,16 @@ function nothingToResume(file: string): CommandError {
   });
 }
 
-async function onExport<Result>(file: string, work: () => Promise<Result>): Promise<Result> {
+async function withExportErrors<Result>(
+  file: string,
+  work: () => Promise<Result>,
+): Promise<Result> {
   try {
     return await work();
   } catch (error) {
-    if (isAbsence(error)) throw new CommandError("notFound", `there is no folder ${dirname(file)}`);
+    if (isPathMissing(error)) {
+      throw new CommandError("notFound", `there is no folder ${dirname(file)}`);
+    }
     throw fileFailure(file, "written", error);
   }
 }

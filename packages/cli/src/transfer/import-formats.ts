@@ -23,16 +23,16 @@ export interface DecodedKeys {
 /** The error for input that may be in one of several formats, with a command for each. */
 export function ambiguousInput(
   message: string,
-  readings: Readonly<Partial<Record<ImportFormat, string>>>,
+  interpretations: Readonly<Partial<Record<ImportFormat, string>>>,
 ): CommandError {
   return new CommandError("usage", message, {
-    try: Object.entries(readings).map(
+    try: Object.entries(interpretations).map(
       ([format, effect]) => `quorate import FILE --format ${format}   (${effect})`,
     ),
   });
 }
 
 /** `1 key`, `2 keys`. */
-export function counted(count: number, noun: string): string {
+export function formatCount(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }

@@ -3,10 +3,10 @@ import { addAbortSignal, Readable } from "node:stream";
 
 import { KEY_MAX_BYTES } from "@quorate/wire";
 
-import { bytesOfKey, type KeyFlags, startsWith } from "../keys/key-argument.ts";
+import { parseKeyOrEmpty, type KeyFlags, startsWith } from "../keys/key-argument.ts";
 import type { CommandContext } from "../input/context.ts";
 import { CommandError } from "../shell/errors.ts";
-import { openInput, pathOf } from "../input/input-file.ts";
+import { openInput, toFsPath } from "../input/input-file.ts";
 import { IMPORT_FORMATS, type ImportFormat } from "./import-formats.ts";
 import { type ImportSource, openSource, type SourceOptions } from "./import-source.ts";
 import type { NumberedKey } from "./read-keys.ts";
@@ -43,8 +43,8 @@ export class ImportInput {
     this.#file = file;
     this.#flags = flags;
     this.#signal = signal;
-    this.#prefix = bytesOfKey(flags.prefix, flags);
-    this.#into = bytesOfKey(flags.into, flags);
+    this.#prefix = parseKeyOrEmpty(flags.prefix, flags);
+    this.#into = parseKeyOrEmpty(flags.into, flags);
     this.nextLine = flags.fromLine;
   }
 
@@ -138,5 +138,5 @@ export class ImportInput {
 
 /** Whether it is a regular file, which can be read twice. */
 function isRegularFile(file: string): boolean {
-  return file !== "-" && (statSync(pathOf(file), { throwIfNoEntry: false })?.isFile() ?? false);
+  return file !== "-" && (statSync(toFsPath(file), { throwIfNoEntry: false })?.isFile() ?? false);
 }

@@ -3,8 +3,13 @@ import { textOfBytes, visibleText } from "@quorate/wire/text";
 
 import { jsonBytes, type JsonValue } from "../output/json.ts";
 import type { Printer } from "../output/printer.ts";
-import { counted } from "./import-formats.ts";
-import { BATCH_BYTES, BATCH_KEYS, type KeyWriterOptions, type Outcome } from "./key-writer.ts";
+import { formatCount } from "./import-formats.ts";
+import {
+  BATCH_BYTES,
+  BATCH_KEYS,
+  type KeyWriterOptions,
+  type ImportOutcome,
+} from "./key-writer.ts";
 import { findPending } from "./pending-puts.ts";
 import type { NumberedKey } from "./read-keys.ts";
 
@@ -19,7 +24,7 @@ export async function printPlan(
   client: QuorateClient,
   input: AsyncIterable<NumberedKey>,
   options: KeyWriterOptions,
-): Promise<Outcome> {
+): Promise<ImportOutcome> {
   const counts = { create: 0, change: 0, leave: 0 };
   const keys: JsonValue[] = [];
   for await (const { key, action } of planImport(client, input, options)) {
@@ -28,7 +33,7 @@ export async function printPlan(
     if (keys.length < PLAN_KEYS_MAX) keys.push({ key: jsonBytes(key), action });
   }
   const { create, change, leave } = counts;
-  const summary = `would create ${counted(create, "key")}, change ${change} and leave ${leave}`;
+  const summary = `would create ${formatCount(create, "key")}, change ${change} and leave ${leave}`;
   const more = create + change + leave > keys.length;
   const fields = { created: create, changed: change, unchanged: leave, keys, more };
   return { summary: `${summary}; nothing was written (--dry-run)`, kind: "ImportPlan", fields };

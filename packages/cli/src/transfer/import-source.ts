@@ -10,7 +10,7 @@ import {
   decodeEtcd,
   decodePlainJson,
   decodeRecords,
-  formatOfJson,
+  detectJsonFormat,
   isObject,
 } from "./json-formats.ts";
 import { emptyFile, type NumberedKey, readKeys, wrongEncoding } from "./read-keys.ts";
@@ -19,10 +19,13 @@ import { LINE_MAX_CHARACTERS } from "./record-line.ts";
 /** The limit on input that is decoded as a whole, which takes several times its size in memory. */
 const DOCUMENT_MAX_BYTES: number = 128 * 1024 * 1024;
 
-/** What people write in JSON by hand, outside its strings. An unterminated string is scanned once. */
-const STRING_OR_HABIT =
+/**
+ * Matches a JSON string, or a common mistake in hand-written JSON outside one. An unterminated
+ * string is scanned only once.
+ */
+const STRING_OR_MISTAKE =
   /"[^"\\]*(?:\\.[^"\\]*)*"?|(?<comma>,(?=\s*[\]}]))|(?<comment>\/[/*]|#)|(?<quote>')/gu;
-const HABITS: Readonly<Record<string, string>> = {
+const MISTAKES: Readonly<Record<string, string>> = {
   comma: "a comma after the last entry",
   comment: "a comment",
   quote: "single quotes",
@@ -66,7 +69,10 @@ export async function openSource(input: Input, options: SourceOptions): Promise<
   return { kind: "document", ...decodeDocument(await readLines(all), options) };
 }
 
-/** Whether JSON lines begin like this. A faulty record counts, so that its fault is named. */
+/**
+ * Whether this could be the first line of JSON lines. An invalid record counts, so that its error
+ * is reported.
+ */
 function isExportLine(line: string): boolean {
   try {
     const fields: unknown = parseShallowJson(line);
@@ -100,7 +106,7 @@ async function peek(input: Input): Promise<{ firstLine: string | null; all: Inpu
   }
   let firstLine: string | null = null;
   try {
-    for await (const line of decodeLines(limited(recording), LINE_MAX_CHARACTERS)) {
+    for await (const line of decodeLines(withSizeLimit(recording), LINE_MAX_CHARACTERS)) {
       if (line.trim() === "") continue;
       firstLine = line.trim();
       break;
@@ -109,12 +115,12 @@ async function peek(input: Input): Promise<{ firstLine: string | null; all: Inpu
     // Reading it as a document reports a wrong encoding, and accepts a longer line.
     if (!(error instanceof EncodingError)) throw error;
   }
-  refuseBinaryFile(seen);
+  rejectBinaryFile(seen);
   return { firstLine, all: all() };
 }
 
 /** Names such a file, because the advice for text in a wrong encoding would mislead. */
-function refuseBinaryFile(chunks: readonly (Uint8Array | string)[]): void {
+function rejectBinaryFile(chunks: readonly (Uint8Array | string)[]): void {
   const start = Buffer.concat(
     chunks.filter((chunk) => typeof chunk !== "string"),
     FILE_KIND_BYTES,
@@ -125,7 +131,7 @@ function refuseBinaryFile(chunks: readonly (Uint8Array | string)[]): void {
   throw new CommandError("usage", `the input is ${what}`, { try: [remedy] });
 }
 
-async function* limited(input: Input): Input {
+async function* withSizeLimit(input: Input): Input {
   let bytes = 0;
   for await (const chunk of input) {
     bytes += chunk.length;
@@ -143,7 +149,7 @@ async function* limited(input: Input): Input {
 async function readLines(input: Input): Promise<string[]> {
   const lines: string[] = [];
   try {
-    for await (const line of decodeLines(limited(input))) lines.push(line);
+    for await (const line of decodeLines(withSizeLimit(input))) lines.push(line);
     return lines;
   } catch (error) {
     throw error instanceof EncodingError ? wrongEncoding(error) : error;
@@ -168,7 +174,7 @@ function decodeDocument(
   }
   const text = lines.join("\n");
   const document = parseJson(text);
-  const format = options.format ?? formatOfJson(document);
+  const format = options.format ?? detectJsonFormat(document);
   if (format === "etcd") return { format, ...decodeEtcd(document, options.format === format) };
   if (format === "consul") return { format, ...decodeConsul(document) };
   if (format === "quorate") return { format, ...decodeRecords(document) };
@@ -185,16 +191,16 @@ function parseJson(text: string): unknown {
   }
 }
 
-/** Node's message often has no line, and never names the habit behind the mistake. */
+/** Node's message often has no line number, and never names the kind of mistake. */
 function likelyCause(text: string, { message }: SyntaxError): string[] {
   if (message.includes("after JSON")) {
     return ['only records such as {"key":"a","value":"1"} may follow each other, one per line'];
   }
-  for (const { groups = {}, index } of text.matchAll(STRING_OR_HABIT)) {
-    const habit = Object.keys(HABITS).find((name) => groups[name] !== undefined);
-    if (habit === undefined) continue;
+  for (const { groups = {}, index } of text.matchAll(STRING_OR_MISTAKE)) {
+    const mistake = Object.keys(MISTAKES).find((name) => groups[name] !== undefined);
+    if (mistake === undefined) continue;
     const line = text.slice(0, index).split("\n").length;
-    return [`line ${line} has ${HABITS[habit]}, which JSON does not allow`];
+    return [`line ${line} has ${MISTAKES[mistake]}, which JSON does not allow`];
   }
   return [];
 }

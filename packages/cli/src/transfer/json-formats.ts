@@ -1,14 +1,19 @@
 /* Decodes plain JSON, and the documents that etcd, Consul and `quorate get -o json` write. */
 import { CommandError } from "../shell/errors.ts";
-import { ambiguousInput, counted, type DecodedKeys, type ImportFormat } from "./import-formats.ts";
+import {
+  ambiguousInput,
+  formatCount,
+  type DecodedKeys,
+  type ImportFormat,
+} from "./import-formats.ts";
 import { invalidAt, type NumberedKey } from "./read-keys.ts";
 import {
-  base64Of,
+  decodeBase64Field,
   checkedKey,
   InvalidLineError,
   type KeyLine,
-  keyOf,
-  utf8Of,
+  decodeRecord,
+  decodeTextField,
 } from "./record-line.ts";
 
 /** A string, a punctuation mark, or a number or keyword. */
@@ -27,13 +32,13 @@ export function isObject(value: unknown): value is Fields {
  *
  * @throws CommandError `usage` if two formats would store different keys or values.
  */
-export function formatOfJson(document: unknown): ImportFormat {
-  if (Array.isArray(document)) return formatOfList(document);
+export function detectJsonFormat(document: unknown): ImportFormat {
+  if (Array.isArray(document)) return detectListFormat(document);
   if (!isObject(document)) return "json";
   const { header, apiVersion, kvs } = document;
   if (isObject(header) && ("revision" in header || "cluster_id" in header)) return "etcd";
   if (apiVersion === "quorate/v1") return "quorate";
-  if (Array.isArray(kvs) && kvs.some(isRecord)) return formatOfList(kvs);
+  if (Array.isArray(kvs) && kvs.some(isRecord)) return detectListFormat(kvs);
   if (!isRecord(document)) return "json";
   throw ambiguousInput('the input is one object with the fields "key" and "value"', {
     quorate: "it is one key",
@@ -45,7 +50,7 @@ function isRecord(value: unknown): boolean {
   return isObject(value) && "key" in value && "value" in value;
 }
 
-function formatOfList(list: readonly unknown[]): ImportFormat {
+function detectListFormat(list: readonly unknown[]): ImportFormat {
   const allHave = (...names: string[]): boolean =>
     list.every((entry) => isObject(entry) && names.some((name) => name in entry));
   if (allHave("flags", "Flags")) return "consul";
@@ -86,7 +91,7 @@ function partialNotes(document: unknown): string[] {
 export function decodeRecords(document: unknown): DecodedKeys {
   const isOne = isObject(document) && !("kvs" in document) && !("kind" in document);
   return {
-    keys: decodeEntries(isOne ? [document] : document, keyOf),
+    keys: decodeEntries(isOne ? [document] : document, decodeRecord),
     notes: partialNotes(document),
   };
 }
@@ -100,14 +105,20 @@ export function decodeRecords(document: unknown): DecodedKeys {
 export function decodeEtcd(document: unknown, isForced: boolean): DecodedKeys {
   if (isObject(document)) {
     const other = Object.keys(document).find((name) => !ETCD_FIELDS.includes(name));
-    if (other !== undefined) throw notFromGet(`it has the field ${JSON.stringify(other)}`);
+    if (other !== undefined) throw notEtcdKeysError(`it has the field ${JSON.stringify(other)}`);
     if ((document["kvs"] ?? null) === null) {
-      if (Number(document["count"] ?? 0) > 0) throw notFromGet("it has only the number of keys");
+      if (Number(document["count"] ?? 0) > 0) {
+        throw notEtcdKeysError("it has only the number of keys");
+      }
       return { keys: [], notes: ["the input has no keys: etcdctl found none"] };
     }
   }
   const keys = decodeEntries(document, ({ key, value, lease }) =>
-    checkedKey(base64Of("key", key), base64Of("value", value ?? ""), Number(lease ?? 0) !== 0),
+    checkedKey(
+      decodeBase64Field("key", key),
+      decodeBase64Field("value", value ?? ""),
+      Number(lease ?? 0) !== 0,
+    ),
   );
   if (!isForced && keys.length > 0 && keys.every(({ value }) => value.length === 0)) {
     throw ambiguousInput("no key has a value: was the input written with --keys-only?", {
@@ -117,7 +128,7 @@ export function decodeEtcd(document: unknown, isForced: boolean): DecodedKeys {
   return { keys, notes: partialNotes(document) };
 }
 
-function notFromGet(why: string): CommandError {
+function notEtcdKeysError(why: string): CommandError {
   return new CommandError("usage", `the input is not a list of etcd's keys: ${why}`, {
     try: ["etcdctl get '' --prefix -w json > FILE"],
   });
@@ -132,9 +143,13 @@ export function decodeConsul(document: unknown): DecodedKeys {
     if (!fields.has("value")) throw new InvalidLineError('has no "value"');
     if (![0, "0"].includes((fields.get("flags") ?? 0) as number)) flagged += 1;
     scopes.add(JSON.stringify([fields.get("partition"), fields.get("namespace")]));
-    const value = base64Of("value", fields.get("value") ?? "");
+    const value = decodeBase64Field("value", fields.get("value") ?? "");
     // A session holds its key as a lease does.
-    return checkedKey(utf8Of("key", fields.get("key")), value, Boolean(fields.get("session")));
+    return checkedKey(
+      decodeTextField("key", fields.get("key")),
+      value,
+      Boolean(fields.get("session")),
+    );
   });
   if (scopes.size > 1) {
     throw new CommandError("usage", "the keys are from several of Consul's namespaces", {
@@ -144,7 +159,7 @@ export function decodeConsul(document: unknown): DecodedKeys {
   }
   const folders = keys.filter(({ key, value }) => value.length === 0 && key.at(-1) === 0x2f).length;
   const notes = [
-    flagged > 0 ? [`Consul's flags are not imported: ${counted(flagged, "key")} had some`] : [],
+    flagged > 0 ? [`Consul's flags are not imported: ${formatCount(flagged, "key")} had some`] : [],
     folders > 0 ? [`folders become keys with an empty value: the input has ${folders}`] : [],
   ];
   return { keys, notes: notes.flat() };
@@ -189,7 +204,7 @@ export function decodePlainJson(text: string, flatten: boolean): DecodedKeys {
   }
   const advice = "add --flatten for one key per field";
   const notes =
-    nested > 0 ? [`stored as JSON: ${counted(nested, "nested object")}; ${advice}`] : [];
+    nested > 0 ? [`stored as JSON: ${formatCount(nested, "nested object")}; ${advice}`] : [];
   return { keys: [...keys.values()], notes };
 }
 
@@ -209,7 +224,7 @@ function valueText(first: string, next: () => string): string {
 function add(keys: Map<string, NumberedKey>, name: string, value: string): void {
   try {
     if (keys.has(name)) throw new InvalidLineError("occurs twice: remove one of its values");
-    const key = checkedKey(utf8Of("key", name), utf8Of("value", value), false);
+    const key = checkedKey(decodeTextField("key", name), decodeTextField("value", value), false);
     keys.set(name, { ...key, line: keys.size + 1 });
   } catch (error) {
     if (!(error instanceof InvalidLineError)) throw error;

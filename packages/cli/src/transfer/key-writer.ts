@@ -17,7 +17,7 @@ interface Batch {
 }
 
 /** The result of an import or of its dry run: in words, and as a JSON document. */
-export interface Outcome {
+export interface ImportOutcome {
   readonly summary: string;
   readonly kind: string;
   readonly fields: Readonly<Record<string, JsonValue>>;
@@ -56,7 +56,7 @@ export class KeyWriter {
     this.#ifAbsent = ifAbsent;
   }
 
-  get outcome(): Outcome {
+  get outcome(): ImportOutcome {
     const [written, unchanged] = [this.#written, this.#unchanged];
     const others = unchanged === 0 ? "" : `; ${unchanged} already existed`;
     const summary = `imported ${written} keys${others}`;
@@ -117,7 +117,7 @@ export class KeyWriter {
 
   async #put(batch: Batch): Promise<void> {
     try {
-      await this.#writeLiving(batch.keys);
+      await this.#writeUnexpired(batch.keys);
       this.#inFlight.delete(batch);
       for (const { key } of batch.keys) this.#busyKeys.delete(key.toString("latin1"));
     } catch (error) {
@@ -126,7 +126,7 @@ export class KeyWriter {
   }
 
   /** One lease that has ended fails the whole transaction, so it is repeated without those keys. */
-  async #writeLiving(keys: readonly NumberedKey[]): Promise<void> {
+  async #writeUnexpired(keys: readonly NumberedKey[]): Promise<void> {
     try {
       const written = await this.#write(keys);
       this.#written += written;
@@ -139,9 +139,9 @@ export class KeyWriter {
         if ((ttlMs ?? 0) <= 0) ended.add(lease);
       }
       if (ended.size === 0) throw error;
-      const living = keys.filter(({ lease }) => !ended.has(lease));
-      this.expired += keys.length - living.length;
-      await this.#writeLiving(living);
+      const unexpired = keys.filter(({ lease }) => !ended.has(lease));
+      this.expired += keys.length - unexpired.length;
+      await this.#writeUnexpired(unexpired);
     }
   }
 

@@ -46,7 +46,7 @@ export async function findPending(
 class BatchDiff {
   readonly #ifAbsent: boolean;
   readonly #unseen: Map<string, NumberedKey>;
-  readonly #others: PendingPut[] = [];
+  readonly #changed: PendingPut[] = [];
 
   constructor(keys: readonly NumberedKey[], ifAbsent: boolean) {
     this.#ifAbsent = ifAbsent;
@@ -60,7 +60,7 @@ class BatchDiff {
 
   /** The keys to write. Valid once every key of the batch has been looked up. */
   get missing(): PendingPut[] {
-    return [...this.#others, ...this.unseen.map((key) => ({ key, modRevision: 0 }))];
+    return [...this.#changed, ...this.unseen.map((key) => ({ key, modRevision: 0 }))];
   }
 
   add({ key: storedKey, value, lease, modRevision }: StoredRecord): void {
@@ -70,6 +70,6 @@ class BatchDiff {
     this.#unseen.delete(name);
     // With another lease the key would expire at the wrong time, even if its value matches.
     const isSame = lease === (key.lease ?? null) && Buffer.compare(value, key.value) === 0;
-    if (!isSame && !this.#ifAbsent) this.#others.push({ key, modRevision });
+    if (!isSame && !this.#ifAbsent) this.#changed.push({ key, modRevision });
   }
 }

@@ -20,20 +20,20 @@ export interface NumberedKey extends KeyLine {
  */
 export async function* readKeys(input: Input): AsyncGenerator<NumberedKey> {
   const reader = new LineReader();
-  let fault: InvalidLineError | null = null;
+  let lineError: InvalidLineError | null = null;
   let line = 0;
   let last = "";
   try {
     for await (const untrimmed of decodeLines(input, LINE_MAX_CHARACTERS)) {
       // The error is deferred by one line: an invalid last line may just mean a truncated file.
-      if (fault !== null) throw invalidAt(`line ${line}`, fault);
+      if (lineError !== null) throw invalidAt(`line ${line}`, lineError);
       line += 1;
       // This also strips byte-order marks, which appear mid-file in concatenated files.
       const text = untrimmed.trim();
       if (text === "") continue;
       last = text;
       const read = reader.read(text);
-      if (read instanceof InvalidLineError) fault = read;
+      if (read instanceof InvalidLineError) lineError = read;
       else if (read.kind === "key") yield { ...read, line };
     }
   } catch (error) {
@@ -41,19 +41,19 @@ export async function* readKeys(input: Input): AsyncGenerator<NumberedKey> {
   }
   if (last === "") throw emptyFile();
   // A truncated line lacks its closing brace.
-  if (fault !== null && (!reader.isOpen || last.endsWith("}"))) {
-    throw invalidAt(`line ${line}`, fault);
+  if (lineError !== null && (!reader.isOpen || last.endsWith("}"))) {
+    throw invalidAt(`line ${line}`, lineError);
   }
   if (reader.isOpen) throw truncated(line, reader.count);
 }
 
-/** @param place where the fault is, such as `line 3`. */
-export function invalidAt(place: string, fault: InvalidLineError): CommandError {
+/** @param place where the error is, such as `line 3`. */
+export function invalidAt(place: string, lineError: InvalidLineError): CommandError {
   // A message either continues the sentence ("is not valid JSON"), or starts with a field's name.
-  const separator = fault.message.startsWith('"') ? ": " : " ";
-  return new CommandError("usage", `${place}${separator}${fault.message}`, {
-    try: fault.remedies,
-    cause: fault,
+  const separator = lineError.message.startsWith('"') ? ": " : " ";
+  return new CommandError("usage", `${place}${separator}${lineError.message}`, {
+    try: lineError.remedies,
+    cause: lineError,
   });
 }
 
@@ -88,7 +88,7 @@ class LineReader {
   read(text: string): ExportLine | InvalidLineError {
     try {
       const line = parseLine(text);
-      return this.#faultOf(line) ?? line;
+      return this.#checkPosition(line) ?? line;
     } catch (error) {
       if (error instanceof InvalidLineError) return error;
       throw error;
@@ -96,7 +96,7 @@ class LineReader {
   }
 
   /** Checks that the line is valid at this position. Returns null if it is. */
-  #faultOf(line: ExportLine): InvalidLineError | null {
+  #checkPosition(line: ExportLine): InvalidLineError | null {
     const wasOpen = this.isOpen;
     switch (line.kind) {
       case "key":

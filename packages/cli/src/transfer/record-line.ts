@@ -46,8 +46,8 @@ const IGNORED: ReadonlySet<string> = new Set([
 
 /** Fields that show a record of etcd or Consul, whose value is base64 although it is a string. */
 const BASE64_FIELDS: ReadonlySet<string> = new Set(["flags", "create_revision", "mod_revision"]);
-const AS_IT_WAS_WRITTEN = "import the file as etcdctl or consul wrote it, without jq";
-const AS_OBJECT = "quorate import FILE --format json   (if each field is a key)";
+const ORIGINAL_FILE_HINT = "import the file as etcdctl or consul wrote it, without jq";
+const JSON_FORMAT_HINT = "quorate import FILE --format json   (if each field is a key)";
 
 /** The longest valid line: every byte escaped as `\u0000`, plus the field names. */
 export const LINE_MAX_CHARACTERS: number = 6 * (KEY_MAX_BYTES + VALUE_MAX_BYTES) + 4096;
@@ -79,18 +79,18 @@ export function endLine(count: number): string {
 
 /** @throws InvalidLineError. */
 export function parseLine(line: string): ExportLine {
-  const fields = fieldsOf(line);
+  const fields = parseFields(line);
   switch (fields["kind"]) {
     case undefined:
-      return keyOf(fields);
+      return decodeRecord(fields);
     case HEAD:
       return {
         kind: "head",
-        revision: countOf("revision", fields["revision"]),
-        prefix: bytesOf("prefix", fields["prefix"]),
+        revision: parseCount("revision", fields["revision"]),
+        prefix: decodeBytesField("prefix", fields["prefix"]),
       };
     case END:
-      return { kind: "end", count: countOf("count", fields["count"]) };
+      return { kind: "end", count: parseCount("count", fields["count"]) };
     default:
       throw new InvalidLineError(
         `"kind" is ${JSON.stringify(fields["kind"])}, not "${HEAD}" or "${END}"`,
@@ -98,7 +98,7 @@ export function parseLine(line: string): ExportLine {
   }
 }
 
-function fieldsOf(line: string): Readonly<Record<string, unknown>> {
+function parseFields(line: string): Readonly<Record<string, unknown>> {
   let value: unknown;
   try {
     value = parseShallowJson(line);
@@ -121,18 +121,22 @@ function notJson(line: string): InvalidLineError {
 }
 
 /** Decodes a record. @throws InvalidLineError. */
-export function keyOf(fields: Readonly<Record<string, unknown>>): KeyLine {
+export function decodeRecord(fields: Readonly<Record<string, unknown>>): KeyLine {
   const { key: keyField, value: valueField, lease = null, ...others } = fields;
   const unknown = Object.keys(others).find((name) => !IGNORED.has(name));
   if (unknown !== undefined) {
     throw new InvalidLineError(`has an unknown field ${JSON.stringify(unknown)}`, [
-      BASE64_FIELDS.has(unknown) ? AS_IT_WAS_WRITTEN : AS_OBJECT,
+      BASE64_FIELDS.has(unknown) ? ORIGINAL_FILE_HINT : JSON_FORMAT_HINT,
     ]);
   }
   if (lease !== null && typeof lease !== "string") {
     throw new InvalidLineError('"lease" must be a string');
   }
-  return checkedKey(bytesOf("key", keyField), bytesOf("value", valueField), lease !== null);
+  return checkedKey(
+    decodeBytesField("key", keyField),
+    decodeBytesField("value", valueField),
+    lease !== null,
+  );
 }
 
 /** @throws InvalidLineError unless the store accepts a key and a value of these sizes. */
@@ -148,11 +152,11 @@ function tooLong(name: string, { length }: Uint8Array, max: number): InvalidLine
 }
 
 /** The inverse of `jsonBytes`: decodes a string or a `{"base64": …}` object. */
-function bytesOf(name: string, field: unknown): Buffer {
-  if (typeof field === "string" || field === undefined) return utf8Of(name, field);
+function decodeBytesField(name: string, field: unknown): Buffer {
+  if (typeof field === "string" || field === undefined) return decodeTextField(name, field);
   if (typeof field === "object" && field !== null && "base64" in field) {
     const { base64, ...others } = field;
-    return base64Of(name, Object.keys(others).length === 0 ? base64 : null);
+    return decodeBase64Field(name, Object.keys(others).length === 0 ? base64 : null);
   }
   const given = JSON.stringify(field).slice(0, 40);
   throw new InvalidLineError(
@@ -161,7 +165,7 @@ function bytesOf(name: string, field: unknown): Buffer {
 }
 
 /** The bytes of the field `name`, which is text. @throws InvalidLineError. */
-export function utf8Of(name: string, field: unknown): Buffer {
+export function decodeTextField(name: string, field: unknown): Buffer {
   if (field === undefined) throw new InvalidLineError(`has no "${name}"`);
   if (typeof field !== "string") throw new InvalidLineError(`"${name}" is not a string`);
   if (field.isWellFormed()) return Buffer.from(field, "utf8");
@@ -169,7 +173,7 @@ export function utf8Of(name: string, field: unknown): Buffer {
 }
 
 /** The bytes of the field `name`, which is base64. @throws InvalidLineError. */
-export function base64Of(name: string, field: unknown): Buffer {
+export function decodeBase64Field(name: string, field: unknown): Buffer {
   if (field === undefined) throw new InvalidLineError(`has no "${name}"`);
   const bytes = typeof field === "string" ? Buffer.from(field, "base64") : null;
   // Node skips invalid base64 characters, so check that the bytes encode back to the input.
@@ -178,7 +182,7 @@ export function base64Of(name: string, field: unknown): Buffer {
 }
 
 /** Accepts a number or a decimal string, since large counts are written as strings. */
-function countOf(name: string, field: unknown): number {
+function parseCount(name: string, field: unknown): number {
   const count = typeof field === "string" && /^\d+$/u.test(field) ? Number(field) : field;
   if (typeof count === "number" && Number.isSafeInteger(count) && count >= 0) return count;
   throw new InvalidLineError(`"${name}" is not a whole number`);

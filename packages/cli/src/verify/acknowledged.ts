@@ -20,7 +20,7 @@ export interface Loss {
 
 /**
  * Remembers the newest acknowledged write of each key, and compares it with the store at the end.
- * This check uses only revisions, and is independent of the search for an order.
+ * This check uses only revisions, and is independent of the linearizability check.
  */
 export class Acknowledged {
   readonly #keys = new Map<string, KeyLedger>();
@@ -34,7 +34,7 @@ export class Acknowledged {
   /** Records that a write of `value` (null for a delete) was acknowledged at `revision`. */
   acknowledged(key: string, value: string | null, revision: number): void {
     this.#writes += 1;
-    const ledger = this.#of(key);
+    const ledger = this.#ledgerFor(key);
     if (revision <= ledger.revision) return;
     ledger.revision = revision;
     ledger.value = value;
@@ -42,7 +42,7 @@ export class Acknowledged {
 
   /** Records a write of `value` (null for a delete) that may take effect at any time, or never. */
   unknown(key: string, value: string | null): void {
-    const ledger = this.#of(key);
+    const ledger = this.#ledgerFor(key);
     if (value === null) ledger.hasUnknownDelete = true;
     else ledger.unknownValues.add(value);
   }
@@ -51,40 +51,42 @@ export class Acknowledged {
   lossAt(key: string, found: KeyValue | null): Loss | null {
     const ledger = this.#keys.get(key);
     if (ledger === undefined) return null;
-    const explanation = lossOf(ledger, found);
+    const explanation = explainLoss(ledger, found);
     return explanation === null ? null : { key, explanation };
   }
 
-  #of(key: string): KeyLedger {
+  #ledgerFor(key: string): KeyLedger {
     const known = this.#keys.get(key);
     if (known !== undefined) return known;
-    const made = {
+    const created = {
       revision: 0,
       value: null,
       unknownValues: new Set<string>(),
       hasUnknownDelete: false,
     };
-    this.#keys.set(key, made);
-    return made;
+    this.#keys.set(key, created);
+    return created;
   }
 }
 
-function lossOf(ledger: KeyLedger, found: KeyValue | null): string | null {
+function explainLoss(ledger: KeyLedger, found: KeyValue | null): string | null {
   const { revision, value, unknownValues, hasUnknownDelete } = ledger;
   if (found === null) {
     if (value === null || hasUnknownDelete) return null;
     return `"${value}" was acknowledged at revision ${revision}, but the key is gone`;
   }
   const text = Buffer.from(found.value).toString("utf8");
-  const is = `the key has "${text}" from revision ${found.modRevision}`;
+  const actual = `the key has "${text}" from revision ${found.modRevision}`;
   if (found.modRevision < revision) {
     const what = value === null ? "a delete" : `"${value}"`;
-    return `${what} was acknowledged at revision ${revision}, but ${is}`;
+    return `${what} was acknowledged at revision ${revision}, but ${actual}`;
   }
   if (found.modRevision === revision) {
-    return text === value ? null : `revision ${revision} wrote "${value ?? "nothing"}", but ${is}`;
+    return text === value
+      ? null
+      : `revision ${revision} wrote "${value ?? "nothing"}", but ${actual}`;
   }
   return unknownValues.has(text)
     ? null
-    : `${is}, which matches no acknowledged or indeterminate write`;
+    : `${actual}, which matches no acknowledged or indeterminate write`;
 }

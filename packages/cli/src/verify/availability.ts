@@ -12,10 +12,10 @@ export class Availability {
   acknowledged(callMs: number, returnMs: number): void {
     this.#longestGapMs = Math.max(this.#longestGapMs, returnMs - this.#lastMs);
     this.#lastMs = Math.max(this.#lastMs, returnMs);
-    for (const one of this.#waiting) {
-      if (one.sinceMs > callMs) continue;
-      this.#waiting.delete(one);
-      one.resolve(returnMs - one.sinceMs);
+    for (const waiter of this.#waiting) {
+      if (waiter.sinceMs > callMs) continue;
+      this.#waiting.delete(waiter);
+      waiter.resolve(returnMs - waiter.sinceMs);
     }
   }
 
@@ -24,9 +24,9 @@ export class Availability {
    */
   nextFrom(sinceMs: number): { readonly served: Promise<number>; cancel(): void } {
     const { promise, resolve } = Promise.withResolvers<number>();
-    const one = { sinceMs, resolve };
-    this.#waiting.add(one);
-    return { served: promise, cancel: () => this.#waiting.delete(one) };
+    const waiter = { sinceMs, resolve };
+    this.#waiting.add(waiter);
+    return { served: promise, cancel: () => this.#waiting.delete(waiter) };
   }
 
   /** The longest time without an acknowledged write, from the start to `untilMs`. */

@@ -2,18 +2,18 @@ import { SeededRandom } from "@quorate/wire/random";
 
 /** The random source of a verify run: a {@link SeededRandom} that also draws fractions. */
 export class Dice {
-  readonly #origin: string;
+  readonly #seed: string;
   readonly #random: SeededRandom;
 
-  /** The same `origin` (a seed and a purpose) gives the same sequence. */
-  constructor(origin: string) {
-    this.#origin = origin;
-    this.#random = new SeededRandom(origin);
+  /** The same `seed` (the run's seed and a purpose) gives the same sequence. */
+  constructor(seed: string) {
+    this.#seed = seed;
+    this.#random = new SeededRandom(seed);
   }
 
   /** A source for `purpose`, independent of how many numbers this one has produced. */
   fork(purpose: string): Dice {
-    return new Dice(`${this.#origin}/${purpose}`);
+    return new Dice(`${this.#seed}/${purpose}`);
   }
 
   /** A number in [0, 1). */

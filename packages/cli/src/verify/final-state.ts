@@ -87,7 +87,7 @@ export async function compareNodes(options: CompareOptions): Promise<Comparison>
   const deadline = performance.now() + options.timeoutMs;
   const seen = new StatesByIndex();
   for (;;) {
-    const statuses = await Promise.all(options.nodes.map((node) => askStatus(options, node)));
+    const statuses = await Promise.all(options.nodes.map((node) => fetchStatus(options, node)));
     const answers = statuses.filter((status) => status !== null);
     for (const status of answers) {
       const explanation = seen.add(status);
@@ -100,7 +100,7 @@ export async function compareNodes(options: CompareOptions): Promise<Comparison>
       return { kind: "equal", lastApplied, revision };
     }
     if (performance.now() > deadline || options.signal?.aborted === true) {
-      return { kind: "unsettled", explanation: describeUneven(options, statuses) };
+      return { kind: "unsettled", explanation: describeAppliedIndexes(options, statuses) };
     }
     await sleep(COMPARE_INTERVAL_MS);
   }
@@ -122,7 +122,7 @@ class StatesByIndex {
   }
 }
 
-async function askStatus(
+async function fetchStatus(
   { client }: CompareOptions,
   { address }: { readonly address: string },
 ): Promise<NodeStatus | null> {
@@ -134,7 +134,7 @@ async function askStatus(
   }
 }
 
-function describeUneven(
+function describeAppliedIndexes(
   { nodes }: CompareOptions,
   statuses: readonly (NodeStatus | null)[],
 ): string {

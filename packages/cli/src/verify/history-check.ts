@@ -111,7 +111,7 @@ function oncePerSecond(): (progress: () => FileCheckProgress) => void {
   };
 }
 
-async function* counted(lines: AsyncIterable<string>): AsyncGenerator<string> {
+async function* withProgress(lines: AsyncIterable<string>): AsyncGenerator<string> {
   const postThrottled = oncePerSecond();
   let count = 0;
   for await (const line of lines) {
@@ -131,7 +131,7 @@ async function runCheckJob({
   const input = path === null ? process.stdin : createReadStream(path);
   const postThrottled = oncePerSecond();
   try {
-    const history = await parseHistory(counted(decodeLines(input)));
+    const history = await parseHistory(withProgress(decodeLines(input)));
     post({ kind: "read", operations: history.operations.length });
     const verdict = checkHistory(history, {
       budgetMs,

@@ -5,7 +5,7 @@ import type { Availability } from "./availability.ts";
 import type { Dice } from "./dice.ts";
 import type { FaultContext, FaultEvent, FaultKind, FaultTarget } from "./faults/fault-kind.ts";
 import { Rotation } from "./faults/rotation.ts";
-import { paced } from "../connection/connection-settings.ts";
+import { scaleIfSlow } from "../connection/connection-settings.ts";
 
 /** One attempted fault and its outcome. Times are in ms. */
 export interface FaultRecord {
@@ -18,7 +18,7 @@ export interface FaultRecord {
   /** From the fault until a write called after it was acknowledged; null if none was. */
   servedAfterMs: number | null;
   /** From healing until all nodes followed one leader and had caught up; null on timeout. */
-  levelAfterMs: number | null;
+  caughtUpAfterMs: number | null;
 }
 
 export interface NemesisOptions {
@@ -43,7 +43,7 @@ const QUIET_MS = { min: 200, max: 1_200 };
 const SHORTEST_ROUND_MS = 200;
 
 /** The probability of injecting a second fault during the first. */
-const OVERLAP_PART = 0.3;
+const OVERLAP_PROBABILITY = 0.3;
 
 function highestCommit({ nodes }: ClusterReport): number {
   return Math.max(0, ...nodes.map(({ commitIndex }) => commitIndex ?? 0));
@@ -52,8 +52,8 @@ function highestCommit({ nodes }: ClusterReport): number {
 /** Whether all members follow one leader and have committed up to `committed`. */
 function isCaughtUpAt({ health, nodes }: ClusterReport, committed: number): boolean {
   const members = nodes.filter(({ memberRole }) => memberRole !== null);
-  const haveIt = members.every(({ commitIndex }) => (commitIndex ?? 0) >= committed);
-  return health === "healthy" && haveIt;
+  const haveCommitted = members.every(({ commitIndex }) => (commitIndex ?? 0) >= committed);
+  return health === "healthy" && haveCommitted;
 }
 
 /** Injects and heals faults on a schedule determined by the seed. */
@@ -93,10 +93,10 @@ export class Nemesis {
   /** Injects one fault, and sometimes an overlapping second, then heals and waits until the cluster serves again. */
   async #round(durationMs: number, endMs: number, signal: AbortSignal): Promise<void> {
     const { dice, kinds } = this.#options;
-    const longestMs = Math.max(300, durationMs / paced(3 * kinds.length));
+    const longestMs = Math.max(300, durationMs / scaleIfSlow(3 * kinds.length));
     const first = this.#kinds.next(dice);
     const records = [await this.#inject(first, signal)];
-    if (kinds.length > 1 && dice.chance(OVERLAP_PART) && performance.now() < endMs) {
+    if (kinds.length > 1 && dice.chance(OVERLAP_PROBABILITY) && performance.now() < endMs) {
       await this.#hold(first, longestMs / 2, endMs, signal);
       const second = this.#kinds.next(dice);
       if (second === first) this.#kinds.putBack(second);
@@ -123,7 +123,7 @@ export class Nemesis {
       atMs: beganMs - this.#startedMs,
       heldMs: null,
       servedAfterMs: null,
-      levelAfterMs: null,
+      caughtUpAfterMs: null,
     };
     if (event.kind === "missed") {
       next.cancel();
@@ -148,13 +148,13 @@ export class Nemesis {
     const isCaughtUp = await monitor
       .untilOrStalled(
         (report) => (isCaughtUpAt(report, committed) ? true : null),
-        { ...CATCH_UP_LIMITS, stallMs: paced(CATCH_UP_LIMITS.stallMs) },
+        { ...CATCH_UP_LIMITS, stallMs: scaleIfSlow(CATCH_UP_LIMITS.stallMs) },
         signal,
       )
       .then(({ found }) => found, ignoreAbort(signal));
     if (signal.aborted) return;
     for (const record of records) {
-      record.levelAfterMs = isCaughtUp === null ? null : performance.now() - healedMs;
+      record.caughtUpAfterMs = isCaughtUp === null ? null : performance.now() - healedMs;
       if (record.event.kind === "happened") this.#options.onRecord(record, "healed");
     }
   }
@@ -175,7 +175,7 @@ export class Nemesis {
     endMs: number,
     signal: AbortSignal,
   ): Promise<void> {
-    const wantedMs = paced(this.#options.dice.between(min, max));
+    const wantedMs = scaleIfSlow(this.#options.dice.between(min, max));
     const waitMs = Math.min(wantedMs, endMs - performance.now());
     if (waitMs <= 0 || signal.aborted) return;
     await sleep(waitMs, undefined, { signal }).catch(ignoreAbort(signal));

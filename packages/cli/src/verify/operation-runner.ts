@@ -58,7 +58,7 @@ type Write =
 export class OperationRunner {
   readonly #options: OperationRunnerOptions;
   /** How many writes of this client have an unknown outcome. It gets a new name after each. */
-  #retired = 0;
+  #unknownWrites = 0;
   readonly #clock = new OperationClock();
   #values = 0;
 
@@ -82,11 +82,11 @@ export class OperationRunner {
     const { found, appliedIndex } = answer;
     const value = found === null ? null : historyBytes(found.value);
     this.#record({
-      ...this.#ended(times),
+      ...this.#clientAndTimes(times),
       op: { kind: "get", key },
       outcome: "ok",
       result: { value, revision: found?.modRevision ?? 0 },
-      ...indexed(appliedIndex),
+      ...indexField(appliedIndex),
     });
     return { outcome: "ok", found };
   }
@@ -103,7 +103,13 @@ export class OperationRunner {
     acknowledged.acknowledged(key, value, revision);
     this.#options.onAcknowledged(times.callMs, times.returnMs);
     const result = created === undefined ? { revision } : { revision, created };
-    this.#record({ ...this.#ended(times), op, outcome: "ok", result, ...indexed(index) });
+    this.#record({
+      ...this.#clientAndTimes(times),
+      op,
+      outcome: "ok",
+      result,
+      ...indexField(index),
+    });
     return "ok";
   }
 
@@ -119,7 +125,13 @@ export class OperationRunner {
     if (deleted) acknowledged.acknowledged(key, null, revision);
     this.#options.onAcknowledged(times.callMs, times.returnMs);
     const result = { revision, deleted };
-    this.#record({ ...this.#ended(times), op, outcome: "ok", result, ...indexed(index) });
+    this.#record({
+      ...this.#clientAndTimes(times),
+      op,
+      outcome: "ok",
+      result,
+      ...indexField(index),
+    });
     return "ok";
   }
 
@@ -128,7 +140,7 @@ export class OperationRunner {
     if (isDecided) {
       // The store evaluated the condition as false at some point between the call and the return.
       this.#record({
-        ...this.#ended(times),
+        ...this.#clientAndTimes(times),
         op,
         outcome: "ok",
         result: { applied: false },
@@ -136,19 +148,21 @@ export class OperationRunner {
       return "ok";
     }
     if (error.outcome === "notApplied") {
-      this.#record({ ...this.#ended(times), op, outcome: "fail" } as Operation);
+      this.#record({ ...this.#clientAndTimes(times), op, outcome: "fail" } as Operation);
       return "failed";
     }
     this.#options.acknowledged.unknown(op.key, op.kind === "put" ? op.value : null);
-    this.#record({ ...this.#ended(times), op, outcome: "info" } as Operation);
-    this.#retired += 1;
+    this.#record({ ...this.#clientAndTimes(times), op, outcome: "info" } as Operation);
+    this.#unknownWrites += 1;
     return "unknown";
   }
 
   /** The client name and times for a history record. */
-  #ended(times: OperationTimes): { client: string } & RecordedTimes {
+  #clientAndTimes(times: OperationTimes): { client: string } & RecordedTimes {
     const client =
-      this.#retired === 0 ? this.#options.name : `${this.#options.name}~${this.#retired}`;
+      this.#unknownWrites === 0
+        ? this.#options.name
+        : `${this.#options.name}~${this.#unknownWrites}`;
     return { client, ...this.#clock.record(times) };
   }
 
@@ -161,7 +175,7 @@ function condition(ifRevision: number | null): { ifRevision?: number } {
   return ifRevision === null ? {} : { ifRevision };
 }
 
-function indexed(index: number | undefined): { index?: number } {
+function indexField(index: number | undefined): { index?: number } {
   return index === undefined ? {} : { index };
 }
 

@@ -13,15 +13,15 @@ export function faultLine(record: FaultRecord, stage: "tried" | "healed"): strin
   if (stage === "tried") return `${at}  ${event.text} (${event.proof})`;
   const held = formatDuration(record.heldMs ?? 0);
   const caughtUp =
-    record.levelAfterMs === null
+    record.caughtUpAfterMs === null
       ? "did NOT catch up"
-      : `caught up ${formatDuration(record.levelAfterMs)} later`;
+      : `caught up ${formatDuration(record.caughtUpAfterMs)} later`;
   const served = record.servedAfterMs;
   const wrote = served === null ? "no write yet" : `writes resumed after ${formatDuration(served)}`;
   return `${at}  … healed after ${held}: ${wrote}, ${caughtUp}`;
 }
 
-interface KindFigures {
+interface FaultStats {
   readonly kind: string;
   readonly happened: number;
   readonly missed: number;
@@ -35,7 +35,7 @@ function largest(values: readonly (number | null)[]): number | null {
   return known.length === 0 ? null : Math.max(...known);
 }
 
-function figuresByKind(faults: readonly FaultRecord[]): KindFigures[] {
+function statsByKind(faults: readonly FaultRecord[]): FaultStats[] {
   return [...new Set(faults.map(({ kind }) => kind))].toSorted().map((kind) => {
     const records = faults.filter((record) => record.kind === kind);
     const happened = records.filter(({ event }) => event.kind === "happened");
@@ -45,7 +45,7 @@ function figuresByKind(faults: readonly FaultRecord[]): KindFigures[] {
       missed: records.length - happened.length,
       shapes: [...new Set(happened.map(({ event }) => event.shape))].toSorted(),
       servedMaxMs: largest(happened.map(({ servedAfterMs }) => servedAfterMs)),
-      catchUpMaxMs: largest(happened.map(({ levelAfterMs }) => levelAfterMs)),
+      catchUpMaxMs: largest(happened.map(({ caughtUpAfterMs }) => caughtUpAfterMs)),
     };
   });
 }
@@ -59,7 +59,7 @@ export function verifyLines(report: VerifyReport, paint: Painter): string[] {
       `(${perSecond}/s), ${counts.failed} failed, ${counts.unknown} unknown`,
     `writes      ${report.writes} acknowledged on ${report.keys} keys; ` +
       `longest gap ${formatDuration(report.longestGapMs)}`,
-    ...figuresByKind(report.faults).map(kindLine),
+    ...statsByKind(report.faults).map(kindLine),
   ];
   const good = paint("good", "✓");
   if (verdict.kind === "linearizable") {
@@ -80,7 +80,7 @@ export function verifyLines(report: VerifyReport, paint: Painter): string[] {
   return [...lines, ...report.problems.map(({ text }) => `${bad} ${text}`)];
 }
 
-function kindLine({ kind, happened, shapes, servedMaxMs, catchUpMaxMs }: KindFigures): string {
+function kindLine({ kind, happened, shapes, servedMaxMs, catchUpMaxMs }: FaultStats): string {
   const time = (value: number | null): string => (value === null ? "-" : formatDuration(value));
   const names = shapes.length === 0 ? "" : ` (${shapes.join(", ")})`;
   return (
@@ -105,7 +105,7 @@ function faultFields(record: FaultRecord): JsonValue {
     atUs: microseconds(record.atMs),
     heldUs: microseconds(record.heldMs),
     servedAfterUs: microseconds(record.servedAfterMs),
-    levelAfterUs: microseconds(record.levelAfterMs),
+    levelAfterUs: microseconds(record.caughtUpAfterMs),
   };
 }
 

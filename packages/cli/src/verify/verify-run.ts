@@ -11,7 +11,7 @@ import { checkFile } from "./history-check.ts";
 import { HistoryFile } from "./history-file.ts";
 import { type FaultRecord, Nemesis } from "./nemesis.ts";
 import { Workload, type WorkloadCounts } from "./workload.ts";
-import { paced } from "../connection/connection-settings.ts";
+import { scaleIfSlow } from "../connection/connection-settings.ts";
 
 export interface VerifyOptions {
   readonly target: FaultTarget;
@@ -54,7 +54,7 @@ export interface VerifyReport extends Evidence {
 const OPERATION_TIMEOUT_MS = 1_000;
 const READ_BACK_TIMEOUT_MS = 30_000;
 const CLEAN_UP_MS = 10_000;
-const CLEANERS = 16;
+const DELETE_CONCURRENCY = 16;
 
 /**
  * Runs a workload while injecting faults, then heals the cluster, reads every key back, compares
@@ -74,14 +74,14 @@ export async function verifyCluster(options: VerifyOptions): Promise<VerifyRepor
     keys: work.workload.usedKeys,
     acknowledged: work.workload.acknowledged,
     record: (operation) => history.append(operation),
-    timeoutMs: paced(READ_BACK_TIMEOUT_MS),
+    timeoutMs: scaleIfSlow(READ_BACK_TIMEOUT_MS),
     signal,
   });
   const { nodes, client } = target;
   const comparison = await compareNodes({
     client,
     nodes,
-    timeoutMs: paced(READ_BACK_TIMEOUT_MS),
+    timeoutMs: scaleIfSlow(READ_BACK_TIMEOUT_MS),
     signal,
   });
   await history.close();
@@ -100,7 +100,7 @@ export async function verifyCluster(options: VerifyOptions): Promise<VerifyRepor
     workloadMs,
     okPerSecondMin: options.okPerSecondMin,
   };
-  const problems = judge(evidence);
+  const problems = findProblems(evidence);
   const checkMs = performance.now() - checkBeganMs;
   if (problems.length === 0) await removeKeys(client, workload.usedKeys);
   const { writes } = workload.acknowledged;
@@ -108,14 +108,14 @@ export async function verifyCluster(options: VerifyOptions): Promise<VerifyRepor
   return { ...evidence, problems, checkMs, longestGapMs, writes, keys };
 }
 
-interface Work {
+interface WorkloadRun {
   readonly workload: Workload;
   readonly faults: readonly FaultRecord[];
   readonly workloadMs: number;
   readonly longestGapMs: number;
 }
 
-async function workUnderFaults(options: VerifyOptions, history: HistoryFile): Promise<Work> {
+async function workUnderFaults(options: VerifyOptions, history: HistoryFile): Promise<WorkloadRun> {
   const { target, durationMs, seed } = options;
   const beganMs = performance.now();
   const availability = new Availability(beganMs);
@@ -125,7 +125,7 @@ async function workUnderFaults(options: VerifyOptions, history: HistoryFile): Pr
     seed,
     keyPrefix: `verify-${Date.now().toString(36)}/`,
     ratePerSecond: options.ratePerSecond,
-    timeoutMs: paced(OPERATION_TIMEOUT_MS),
+    timeoutMs: scaleIfSlow(OPERATION_TIMEOUT_MS),
     record: (operation) => history.append(operation),
     room: () => history.room(),
     onAcknowledged: (callMs, returnMs) => availability.acknowledged(callMs, returnMs),
@@ -164,7 +164,7 @@ async function waitFor(durationMs: number, signal: AbortSignal): Promise<void> {
 
 /** Deletes the workload's keys, on a best-effort basis. */
 async function removeKeys(client: QuorateClient, keys: readonly string[]): Promise<void> {
-  const deadline = performance.now() + paced(CLEAN_UP_MS);
+  const deadline = performance.now() + scaleIfSlow(CLEAN_UP_MS);
   const left = [...keys];
   const work = async (): Promise<void> => {
     for (let key = left.pop(); key !== undefined; key = left.pop()) {
@@ -174,7 +174,7 @@ async function removeKeys(client: QuorateClient, keys: readonly string[]): Promi
       });
     }
   };
-  await Promise.all(Array.from({ length: CLEANERS }, work));
+  await Promise.all(Array.from({ length: DELETE_CONCURRENCY }, work));
 }
 
 /** Everything that a run observed. */
@@ -219,7 +219,7 @@ interface Problem {
 const LOSSES_SHOWN = 5;
 
 /** Lists all problems with the cluster or with the run itself. The run passes if there are none. */
-export function judge(evidence: Evidence): Problem[] {
+export function findProblems(evidence: Evidence): Problem[] {
   return [
     ...problemsOfHistory(evidence.verdict),
     ...problemsOfState(evidence),
@@ -272,8 +272,8 @@ function problemsOfFaults({ faultsWanted, faults }: Evidence): Problem[] {
     const text = `${kind} never happened: ${why ?? "the run ended first"}`;
     return [{ code: "faultMissing", text }];
   });
-  const stuck = faults.flatMap(({ event, heldMs, levelAfterMs }): Problem[] =>
-    event.kind === "happened" && heldMs !== null && levelAfterMs === null
+  const stuck = faults.flatMap(({ event, heldMs, caughtUpAfterMs }): Problem[] =>
+    event.kind === "happened" && heldMs !== null && caughtUpAfterMs === null
       ? [
           {
             code: "notLevel",

@@ -29,7 +29,7 @@ const USES_PER_GENERATION = 1500;
 export const CHAIN_LENGTH_MAX = 40;
 
 /** The fraction of reads and writes that go to the hot keys. */
-const HOT_PART = 0.6;
+const HOT_FRACTION = 0.6;
 
 export interface WorkloadOptions {
   /**
@@ -103,10 +103,10 @@ export class Workload {
    * Starts the clients. They run until {@link stop}, or until an error other than a failed request.
    */
   start(): void {
-    const dice = new Dice(`workload/${this.#options.seed}`);
+    const random = new Dice(`workload/${this.#options.seed}`);
     const pacer = new Pacer(this.#options.ratePerSecond);
     const workers = Array.from({ length: this.#options.clients }, (_unused, number) =>
-      this.#work(number + 1, dice.fork(`client/${number}`), pacer),
+      this.#work(number + 1, random.fork(`client/${number}`), pacer),
     );
     this.#running = Promise.all(workers);
     // `stop` rethrows the error.
@@ -128,12 +128,12 @@ export class Workload {
     await this.#running;
   }
 
-  async #work(number: number, dice: Dice, pacer: Pacer): Promise<void> {
+  async #work(number: number, random: Dice, pacer: Pacer): Promise<void> {
     const options = this.#options;
     const client =
       options.clientOf?.(number) ??
       connect({
-        endpoints: dice.shuffle(options.endpoints),
+        endpoints: random.shuffle(options.endpoints),
         timeoutMs: options.timeoutMs,
         clientName: `verify-${number}`,
         sessions: number % 2 === 1,
@@ -149,14 +149,14 @@ export class Workload {
     try {
       while (!this.#stopping.signal.aborted) {
         await options.room?.();
-        await pacer.turn();
+        await pacer.waitForTurn();
         if (this.#stopping.signal.aborted) break;
-        const outcomes = await doOneOf({ runner, dice, keys: this.keys, client });
+        const outcomes = await runRandomStep({ runner, dice: random, keys: this.keys, client });
         for (const outcome of outcomes) {
           this.#counts.operations += 1;
           this.#counts[outcome] += 1;
         }
-        if (!outcomes.includes("ok")) await sleep(dice.between(1, FAILURE_PAUSE_MS));
+        if (!outcomes.includes("ok")) await sleep(random.between(1, FAILURE_PAUSE_MS));
       }
     } finally {
       await client.close();
@@ -165,14 +165,14 @@ export class Workload {
 }
 
 /** What a client needs to choose its next operation. */
-interface Choice {
+interface StepContext {
   readonly runner: OperationRunner;
   readonly dice: Dice;
   readonly keys: KeySpace;
   readonly client: WorkloadClient;
 }
 
-type Step = (choice: Choice) => Promise<OperationOutcome[]>;
+type Step = (context: StepContext) => Promise<OperationOutcome[]>;
 
 /** Each kind of step, with its percentage. */
 const MIX: readonly (readonly [number, Step])[] = [
@@ -187,46 +187,48 @@ const MIX: readonly (readonly [number, Step])[] = [
 /**
  * The fraction of reads that are pinned to one node, since followers also serve linearizable reads.
  */
-const PINNED_PART = 0.6;
+const PINNED_FRACTION = 0.6;
 
 /** The fraction of conditional writes that use a stale or invented revision. */
-const WRONG_PART = 0.2;
+const WRONG_REVISION_FRACTION = 0.2;
 
 /** Does the next step, which has one or two operations. Returns the outcome of each. */
-async function doOneOf(choice: Choice): Promise<OperationOutcome[]> {
-  let left = choice.dice.below(100);
+async function runRandomStep(context: StepContext): Promise<OperationOutcome[]> {
+  let left = context.dice.below(100);
   for (const [share, step] of MIX) {
-    if (left < share) return await step(choice);
+    if (left < share) return await step(context);
     left -= share;
   }
   return [];
 }
 
-function getFrom({ runner, dice, client }: Choice, key: string): Promise<ReadResult> {
-  const endpoint = dice.chance(PINNED_PART) ? dice.pick(client.endpoints) : undefined;
+function readKey({ runner, dice, client }: StepContext, key: string): Promise<ReadResult> {
+  const endpoint = dice.chance(PINNED_FRACTION) ? dice.pick(client.endpoints) : undefined;
   return runner.get(key, endpoint === undefined ? {} : { endpoint });
 }
 
-async function read(choice: Choice): Promise<OperationOutcome[]> {
-  const { outcome } = await getFrom(choice, choice.keys.register(choice.dice));
+async function read(context: StepContext): Promise<OperationOutcome[]> {
+  const { outcome } = await readKey(context, context.keys.register(context.dice));
   return [outcome];
 }
 
-async function write({ runner, dice, keys }: Choice): Promise<OperationOutcome[]> {
+async function write({ runner, dice, keys }: StepContext): Promise<OperationOutcome[]> {
   return [await runner.put(keys.register(dice), runner.newValue(), null)];
 }
 
-async function remove({ runner, dice, keys }: Choice): Promise<OperationOutcome[]> {
+async function remove({ runner, dice, keys }: StepContext): Promise<OperationOutcome[]> {
   return [await runner.delete(keys.register(dice), null)];
 }
 
-async function writeOnCondition(choice: Choice): Promise<OperationOutcome[]> {
-  const { runner, dice, keys } = choice;
+async function writeOnCondition(context: StepContext): Promise<OperationOutcome[]> {
+  const { runner, dice, keys } = context;
   const key = keys.register(dice);
-  const { outcome, found } = await getFrom(choice, key);
+  const { outcome, found } = await readKey(context, key);
   if (outcome !== "ok") return [outcome];
   const known = found?.modRevision ?? 0;
-  const revision = dice.chance(WRONG_PART) ? Math.max(0, known - 1 - dice.below(3)) : known;
+  const revision = dice.chance(WRONG_REVISION_FRACTION)
+    ? Math.max(0, known - 1 - dice.below(3))
+    : known;
   const isDelete = dice.chance(0.2);
   const second = isDelete
     ? await runner.delete(key, revision)
@@ -235,10 +237,10 @@ async function writeOnCondition(choice: Choice): Promise<OperationOutcome[]> {
 }
 
 /** Increments a counter. Its value is the count, as in `7:`, followed by a unique suffix. */
-async function increment(choice: Choice): Promise<OperationOutcome[]> {
-  const { runner, dice, keys } = choice;
+async function increment(context: StepContext): Promise<OperationOutcome[]> {
+  const { runner, dice, keys } = context;
   const key = keys.counter(dice);
-  const { outcome, found } = await getFrom(choice, key);
+  const { outcome, found } = await readKey(context, key);
   if (outcome !== "ok") return [outcome];
   const count = found === null ? 0 : Number.parseInt(textOf(found.value), 10);
   const value = runner.newValue(`${count + 1}:`);
@@ -246,10 +248,10 @@ async function increment(choice: Choice): Promise<OperationOutcome[]> {
 }
 
 /** Appends to a list. Each value holds the whole list, so a lost append stays visible. */
-async function append(choice: Choice): Promise<OperationOutcome[]> {
-  const { runner, dice, keys } = choice;
+async function append(context: StepContext): Promise<OperationOutcome[]> {
+  const { runner, dice, keys } = context;
   const key = keys.chain(dice);
-  const { outcome, found } = await getFrom(choice, key);
+  const { outcome, found } = await readKey(context, key);
   if (outcome !== "ok") return [outcome];
   const chain = found === null ? [] : textOf(found.value).split(",");
   if (chain.length >= CHAIN_LENGTH_MAX) {
@@ -275,7 +277,7 @@ class Pacer {
   }
 
   /** Resolves when the next operation may begin. */
-  async turn(): Promise<void> {
+  async waitForTurn(): Promise<void> {
     if (this.#intervalMs === 0) return;
     const now = performance.now();
     this.#nextMs = Math.max(this.#nextMs + this.#intervalMs, now - CATCH_UP_MS);
@@ -299,17 +301,17 @@ export class KeySpace {
     return this.#used;
   }
 
-  register(dice: Dice): string {
-    if (!dice.chance(HOT_PART)) return this.#use(`wide-${dice.below(WIDE_KEYS)}`);
-    return this.#use(`hot-${this.#generation()}-${dice.below(HOT_KEYS)}`);
+  register(random: Dice): string {
+    if (!random.chance(HOT_FRACTION)) return this.#use(`wide-${random.below(WIDE_KEYS)}`);
+    return this.#use(`hot-${this.#generation()}-${random.below(HOT_KEYS)}`);
   }
 
-  counter(dice: Dice): string {
-    return this.#use(`count-${this.#generation()}-${dice.below(COUNTERS)}`);
+  counter(random: Dice): string {
+    return this.#use(`count-${this.#generation()}-${random.below(COUNTERS)}`);
   }
 
-  chain(dice: Dice): string {
-    const number = dice.below(CHAINS);
+  chain(random: Dice): string {
+    const number = random.below(CHAINS);
     return this.#use(`chain-${number}-${this.#chainGenerations[number] ?? 0}`);
   }
 

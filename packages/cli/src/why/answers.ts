@@ -3,10 +3,10 @@ import { decodeEventName, isSlow, pacedMs } from "@quorate/wire";
 
 import { formatDuration } from "../shell/durations.ts";
 import { inCausalOrder } from "../cluster/events/causal-order.ts";
-import { linksOf } from "../cluster/events/event-causes.ts";
+import { causalLinks } from "../cluster/events/event-causes.ts";
 import { isCutOffLeader, leaderStatus, reportedTermAt } from "../cluster/health/node-health.ts";
 import { safeLosses, votingGroups } from "../cluster/health/safe-losses.ts";
-import { type Cause, obstacles, statusesIn } from "../cluster/health/findings.ts";
+import { type Cause, findQuorumRisks, statusesIn } from "../cluster/health/findings.ts";
 import { countElections, electionsIn, announcesLeader } from "./elections.ts";
 import type { ClusterReport } from "../cluster/health/report-types.ts";
 import { describeHealth } from "../cluster/reports/cluster-wording.ts";
@@ -15,7 +15,7 @@ import { describeHealth } from "../cluster/reports/cluster-wording.ts";
 const SLOW_MS = 10;
 /** The same threshold for the p99 of syncs and writes. */
 const SLOW_TAIL_MS = 50;
-/** Of fewer samples, the p99 is the single worst one, such as a sync while the node started. */
+/** With fewer samples, the p99 is just the single worst one, such as a sync during the node's start. */
 const TAIL_SAMPLES_MIN = 100;
 
 /** The nodes' current statuses and recent events. */
@@ -53,15 +53,17 @@ function lastDecisions({ report, events }: Evidence): string[] {
   const statuses = statusesIn(report);
   const decisions = statuses.flatMap(({ nodeId: node, clusterId }) => {
     const all = events.get(node) ?? [];
-    const led = all.findLastIndex(announcesLeader);
-    const decided = all.slice(led + 1).filter(({ kind }) => ELECTION_EVENTS.includes(kind));
+    const lastLeaderAt = all.findLastIndex(announcesLeader);
+    const decided = all
+      .slice(lastLeaderAt + 1)
+      .filter(({ kind }) => ELECTION_EVENTS.includes(kind));
     let atMs = -Infinity;
     return decided
       .filter((event) => decided.findLast(({ text }) => text === event.text) === event)
       .slice(-FACTS_PER_NODE)
       .map((event) => {
         atMs = Math.max(atMs, event.wallMs);
-        const origin = { node, clusterId, ...linksOf(node, event) };
+        const origin = { node, clusterId, ...causalLinks(node, event) };
         return { atMs, origin, text: `${node} ${event.text}` };
       });
   });
@@ -96,7 +98,7 @@ function cutOffText({ nodeId, currentTerm }: NodeStatus): string {
 
 export function whyNoLeader(evidence: Evidence): Answer {
   const { report } = evidence;
-  const causes = obstacles(report);
+  const causes = findQuorumRisks(report);
   const facts = lastDecisions(evidence);
   const leader = leaderIn(evidence);
   if (leader === null) {
@@ -114,13 +116,13 @@ export function whyNoLeader(evidence: Evidence): Answer {
   const divergent = statusesIn(report)
     .filter(({ leaderId }) => leaderId !== id)
     .map(({ nodeId }) => nodeId);
-  const doomed = canWrite(leader)
+  const diskWarning = canWrite(leader)
     ? ""
     : " It cannot write to its disk, and will step down at the next write.";
-  const but = divergent.length === 0 ? "" : ` Not following it: ${divergent.join(", ")}.`;
+  const followerNote = divergent.length === 0 ? "" : ` Not following it: ${divergent.join(", ")}.`;
   return {
     isSo: false,
-    verdict: `There is a leader: ${id}, in term ${term}.${but}${doomed}`,
+    verdict: `There is a leader: ${id}, in term ${term}.${followerNote}${diskWarning}`,
     causes,
     facts,
   };
@@ -130,14 +132,14 @@ export function whyNotCommitted(evidence: Evidence, index: LogIndex): Answer {
   const { report } = evidence;
   const statuses = statusesIn(report);
   const leader = leaderIn(evidence);
-  const causes = obstacles(report);
+  const causes = findQuorumRisks(report);
   const facts = statuses.map(
     ({ nodeId, lastLogIndex, durableIndex, commitIndex }) =>
       `${nodeId} has entries up to ${lastLogIndex}, stored up to ${durableIndex}, committed up to ${commitIndex}`,
   );
-  const witness = statuses.find(({ commitIndex }) => commitIndex >= index);
-  if (witness !== undefined) {
-    const term = reportedTermAt(witness, index);
+  const committedOn = statuses.find(({ commitIndex }) => commitIndex >= index);
+  if (committedOn !== undefined) {
+    const term = reportedTermAt(committedOn, index);
     const divergent = statuses
       .filter((status) => term !== null && (reportedTermAt(status, index) ?? term) !== term)
       .map(({ nodeId }) => nodeId);
@@ -160,7 +162,7 @@ export function whyNotCommitted(evidence: Evidence, index: LogIndex): Answer {
   return {
     isSo: true,
     verdict: countCopies(leader, index, report.quorum),
-    causes: [...causes, ...slowParts(report)],
+    causes: [...causes, ...findSlowCauses(report)],
     facts,
   };
 }
@@ -200,7 +202,7 @@ export function whyReadOnly(evidence: Evidence): Answer {
     };
   }
   const { nodeId, storeBytes = 0, storeMaxBytes = 0 } = leader;
-  const causes = obstacles(report);
+  const causes = findQuorumRisks(report);
   const facts = [
     isCutOffLeader(leader)
       ? cutOffText(leader)
@@ -251,7 +253,7 @@ export function whySlow(evidence: Evidence, nowMs: number): Answer {
     text: `there were ${elections} elections in the last minute, and each one blocks writes`,
     remedy: "quorate doctor",
   };
-  const sent = leader.peers
+  const snapshotCauses = leader.peers
     .filter(({ replication, connected }) => connected && replication === "snapshot")
     .map(({ id }) => ({
       code: "snapshot",
@@ -259,10 +261,10 @@ export function whySlow(evidence: Evidence, nowMs: number): Answer {
       remedy: "wait, and follow its progress: quorate member list",
     }));
   const causes = [
-    ...obstacles(report),
+    ...findQuorumRisks(report),
     ...(elections >= UNSTABLE_ELECTIONS ? [unstable] : []),
-    ...slowParts(report),
-    ...sent,
+    ...findSlowCauses(report),
+    ...snapshotCauses,
   ];
   const { commitP50Ms, commitP99Ms, nodeId } = leader;
   const took =
@@ -284,10 +286,10 @@ export function whySlow(evidence: Evidence, nowMs: number): Answer {
   };
 }
 
-type SlowPart = Cause & { readonly tookMs: number };
+type SlowCause = Cause & { readonly tookMs: number };
 
 /** Slow disks and links, slowest first. Each text gives the figure that is above its threshold. */
-function slowParts(report: ClusterReport): Cause[] {
+function findSlowCauses(report: ClusterReport): Cause[] {
   const leader = leaderStatus(report);
   const areWritesStalled =
     !isSlow(leader ?? {}) &&
@@ -303,7 +305,7 @@ function slowParts(report: ClusterReport): Cause[] {
     .toSorted((a, b) => b.tookMs - a.tookMs);
 }
 
-function slowDisk(status: NodeStatus, areWritesStalled: boolean): SlowPart[] {
+function slowDisk(status: NodeStatus, areWritesStalled: boolean): SlowCause[] {
   const { nodeId, persistP50Ms, persistP99Ms, dataDirectory, aimedFaults = [] } = status;
   const [usualMs, worstMs] = [persistP50Ms ?? 0, persistP99Ms ?? 0];
   const [usual, worst] = [usualMs, worstMs].map(formatDuration);
@@ -321,7 +323,7 @@ function slowDisk(status: NodeStatus, areWritesStalled: boolean): SlowPart[] {
   return [{ tookMs: worstMs, code, text, remedy }];
 }
 
-function slowLinks(status: NodeStatus, voters: readonly NodeId[]): SlowPart[] {
+function slowLinks(status: NodeStatus, voters: readonly NodeId[]): SlowCause[] {
   const { nodeId, role, peers } = status;
   const slowMs = pacedMs(SLOW_MS, isSlow(status));
   return (role === "leader" ? peers : []).flatMap(({ id, roundTripMs, connected }) =>
@@ -350,7 +352,7 @@ export function diagnose(evidence: Evidence, nowMs: number): Answer {
       remedy: "quorate status --wait healthy",
     }));
     const opening =
-      absent.length > 0 ? "The cluster works, but not on all its hosts" : openingOf(slow);
+      absent.length > 0 ? "The cluster works, but not on all its hosts" : headline(slow);
     const verdict = `${opening}: ${state}. ${slow.verdict}`;
     return { ...slow, verdict, causes: [...absent, ...slow.causes] };
   }
@@ -368,9 +370,9 @@ export function diagnose(evidence: Evidence, nowMs: number): Answer {
   };
 }
 
-function openingOf({ isSo, causes }: Answer): string {
+function headline({ isSo, causes }: Answer): string {
   if (!isSo) return "Nothing is wrong";
-  // Past elections do not slow down the writes of now.
+  // Past elections do not slow down current writes.
   return causes.every(({ code }) => code === "elections")
     ? "The cluster works now, after several recent elections"
     : "The cluster works, but slowly";

@@ -12,7 +12,7 @@ export interface NodeTiming extends Omit<Measurement, "wallMs"> {
   readonly clock: { readonly aheadMs: number; readonly errorMs: number } | null;
   readonly elections: readonly Election[];
   /** How far back its events reach. */
-  readonly rememberedMs: number;
+  readonly eventSpanMs: number;
 }
 
 export interface TimingCheck {
@@ -25,9 +25,9 @@ export interface TimingCheck {
 }
 
 /** "Much less than" means one order of magnitude (Raft §5.6). */
-const MUCH = 10;
+const BROADCAST_RATIO_MIN = 10;
 /** For the time between failures, two orders of magnitude. */
-const FAR = 100;
+const MTBF_RATIO_MIN = 100;
 const CLOCKS_APART_MAX_MS = 1000;
 const RECENT_MS = 600_000;
 
@@ -45,18 +45,18 @@ export function checkTiming(nodes: readonly NodeTiming[]): TimingCheck[] {
 
 function worst(
   nodes: readonly NodeTiming[],
-  of: (node: NodeTiming) => number | null,
+  measure: (node: NodeTiming) => number | null,
 ): [NodeId, number] {
-  const figures = nodes.map((node): [NodeId, number] => [node.status.nodeId, of(node) ?? 0]);
+  const figures = nodes.map((node): [NodeId, number] => [node.status.nodeId, measure(node) ?? 0]);
   return figures.reduce((a, b) => (b[1] > a[1] ? b : a));
 }
 
-function raiseTo(timeoutMs: number): string {
+function raiseTimeoutAdvice(timeoutMs: number): string {
   return `start every node with --election-timeout-ms ${100 * Math.ceil(timeoutMs / 100)}`;
 }
 
 /** The advice if a delay of this kind is injected, which no setting should be tuned for. Else null. */
-function healFirst(nodes: readonly NodeTiming[], kind: "disk" | "link"): string | null {
+function injectedDelayAdvice(nodes: readonly NodeTiming[], kind: "disk" | "link"): string | null {
   const isInjected = nodes
     .flatMap(({ status }) => status.aimedFaults ?? [])
     .some((fault) => fault.kind === kind && (fault.kind !== "link" || fault.delayMs > 0));
@@ -64,21 +64,23 @@ function healFirst(nodes: readonly NodeTiming[], kind: "disk" | "link"): string 
 }
 
 function checkBroadcast(nodes: readonly NodeTiming[], timeoutMs: number): TimingCheck {
-  const [diskOf, syncMs] = worst(nodes, (node) => node.syncP50Ms);
-  const [linkOf, tripMs] = worst(nodes, (node) => node.roundTripMs);
+  const [slowDiskNode, syncMs] = worst(nodes, (node) => node.syncP50Ms);
+  const [slowLinkNode, tripMs] = worst(nodes, (node) => node.roundTripMs);
   const broadcastMs = syncMs + tripMs;
-  const holds = MUCH * broadcastMs <= timeoutMs;
+  const holds = BROADCAST_RATIO_MIN * broadcastMs <= timeoutMs;
   const [, delayMs] = worst(nodes, ({ status }) => status.messageDelayMs ?? 0);
   const added = delayMs > 0 ? `; --slow adds ${formatDuration(2 * delayMs)} to the round trip` : "";
-  const part =
-    syncMs > tripMs ? `give ${diskOf} a faster disk` : `give ${linkOf} faster network links`;
+  const remedy =
+    syncMs > tripMs
+      ? `give ${slowDiskNode} a faster disk`
+      : `give ${slowLinkNode} faster network links`;
   return {
     name: "broadcastTime",
     text: `broadcastTime ${formatDuration(broadcastMs)} (a round trip and a sync) ${holds ? "≪" : "is over a tenth of"} electionTimeout ${formatDuration(timeoutMs)}${added}`,
     advice: holds
       ? null
-      : (healFirst(nodes, syncMs > tripMs ? "disk" : "link") ??
-        `${part}, or ${raiseTo(MUCH * broadcastMs)}`),
+      : (injectedDelayAdvice(nodes, syncMs > tripMs ? "disk" : "link") ??
+        `${remedy}, or ${raiseTimeoutAdvice(BROADCAST_RATIO_MIN * broadcastMs)}`),
   };
 }
 
@@ -92,11 +94,11 @@ function checkPauses(nodes: readonly NodeTiming[], timeoutMs: number): TimingChe
     advice:
       2 * pauseMs <= timeoutMs
         ? null
-        : (healFirst(
+        : (injectedDelayAdvice(
             nodes.filter(({ syncMaxMs }) => syncMaxMs === pauseMs),
             "disk",
           ) ??
-          `this risks an election: move other work off that machine, or ${raiseTo(3 * pauseMs)}`),
+          `this risks an election: move other work off that machine, or ${raiseTimeoutAdvice(3 * pauseMs)}`),
   };
 }
 
@@ -105,12 +107,12 @@ function checkPauses(nodes: readonly NodeTiming[], timeoutMs: number): TimingChe
  * observe.
  */
 function checkFailures(nodes: readonly NodeTiming[], timeoutMs: number): TimingCheck {
-  const observedMs = Math.min(RECENT_MS, worst(nodes, ({ rememberedMs }) => rememberedMs)[1]);
+  const observedMs = Math.min(RECENT_MS, worst(nodes, ({ eventSpanMs }) => eventSpanMs)[1]);
   const elections = countElections(
     nodes.flatMap((node) => node.elections),
     observedMs,
   );
-  const holds = elections <= 2 || observedMs / elections >= FAR * timeoutMs;
+  const holds = elections <= 2 || observedMs / elections >= MTBF_RATIO_MIN * timeoutMs;
   return {
     name: "mtbf",
     text: `electionTimeout ${holds ? "≪" : "is close to"} the time between failures: ${elections} ${elections === 1 ? "election" : "elections"} in the last ${formatDuration(observedMs)}`,

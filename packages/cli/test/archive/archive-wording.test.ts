@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { refusedRestore } from "../../src/restore/archive-wording.ts";
+import { restoreRefusedError } from "../../src/restore/archive-wording.ts";
 
 const BEFORE = { revision: 3, timeMs: 3000 };
 const AFTER = { revision: 8, timeMs: 8000 };
 
 test("restoring to a point in an archive gap reports the gap and suggests the points on both sides", () => {
-  const error = refusedRestore("a", {
+  const error = restoreRefusedError("a", {
     kind: "broken",
     problems: [{ name: "c/h/log", what: "never archived", index: 4, isGap: true }],
     newest: { ...BEFORE, folder: "c/h" },
@@ -21,7 +21,7 @@ test("a refused restore warns that the listed time spans may contain gaps", () =
   const lineages = [{ folder: "c/h", span: { from: BEFORE, to: AFTER } }];
   for (const kind of ["ambiguous", "outside"] as const) {
     assert.match(
-      JSON.stringify(refusedRestore("a", { kind, histories: lineages })),
+      JSON.stringify(restoreRefusedError("a", { kind, histories: lineages })),
       /gaps.*snapshot status/u,
     );
   }
@@ -29,11 +29,11 @@ test("a refused restore warns that the listed time spans may contain gaps", () =
 
 test("no restore point is suggested if the archive is missing or is damaged from its start", () => {
   assert.equal(
-    refusedRestore("a", { kind: "outside", histories: [] }).message,
+    restoreRefusedError("a", { kind: "outside", histories: [] }).message,
     "there is no archive in a",
   );
   for (const newest of [null, { folder: "c/h", revision: 0, timeMs: 0 }]) {
-    const { remedies } = refusedRestore("a", { kind: "broken", problems: [], newest });
+    const { remedies } = restoreRefusedError("a", { kind: "broken", problems: [], newest });
     assert.match(remedies.join(), /^quorate snapshot status a /u);
   }
 });

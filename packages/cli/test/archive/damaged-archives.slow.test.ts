@@ -15,7 +15,9 @@ import { SimArchiver } from "./writer/sim-archiver.ts";
 
 type Objects = Map<string, Uint8Array>;
 
-async function archiveOf(seed: number): Promise<{ cluster: StoredCluster; objects: Objects }> {
+async function generateArchive(
+  seed: number,
+): Promise<{ cluster: StoredCluster; objects: Objects }> {
   const world = storedWorld(`damaged archives ${seed}`, 6000);
   const { clock, random, cluster, objects, archivers } = world;
   const work = async (steps: number, usersShare = 0.3): Promise<void> => {
@@ -46,7 +48,7 @@ async function archiveOf(seed: number): Promise<{ cluster: StoredCluster; object
 }
 
 /** Each object is lost or cut short, and so is each run of segments up to the last. */
-function* damagesOf(objects: Objects): Generator<[names: string[], damaged: Objects]> {
+function* damagedCopies(objects: Objects): Generator<[names: string[], damaged: Objects]> {
   const names = new MemoryArchive(objects).names(/(?:head|snap|seg)$/u);
   const segments = names.filter((name) => name.endsWith("seg"));
   for (const lost of [
@@ -76,7 +78,7 @@ async function checkEnd(archive: MemoryArchive, cluster: StoredCluster, { to }: 
 
 for (let seed = 1; seed <= scaled(4, 100); seed++) {
   test(`archive: status reports intact only if every point still restores exactly (seed ${seed})`, async () => {
-    const { cluster, objects } = await archiveOf(seed);
+    const { cluster, objects } = await generateArchive(seed);
     const whole = new MemoryArchive(objects);
     const before = await statusOf(whole);
     assert.ok(before.isIntact, JSON.stringify(before));
@@ -87,7 +89,7 @@ for (let seed = 1; seed <= scaled(4, 100); seed++) {
     );
     const revisions = new Set(fulls.map(({ revision }) => revision));
     for (const { from } of before.spans) revisions.delete(from.revision);
-    for (const [names, damaged] of damagesOf(objects)) {
+    for (const [names, damaged] of damagedCopies(objects)) {
       const archive = new MemoryArchive(damaged);
       const { spans, problems, isIntact } = await statusOf(archive);
       const story = JSON.stringify({ names, spans, problems });

@@ -6,7 +6,7 @@ import { sampled, scaled } from "@quorate/testkit/scale";
 import { restoreArchive } from "../../../node/src/archive/restore-archive.ts";
 import { MemoryArchive } from "../../../node/test/archive/memory-archive.ts";
 import { loadBackup } from "../../../node/test/archive/recording.ts";
-import { refusedRestore } from "../../src/restore/archive-wording.ts";
+import { restoreRefusedError } from "../../src/restore/archive-wording.ts";
 import { type StoredCluster, storedWorld } from "./stored-cluster.ts";
 import { SimArchiver } from "./writer/sim-archiver.ts";
 
@@ -21,9 +21,9 @@ const LEASED_PUT = {
     failure: [],
   },
 } as const;
-const ERRORS_MS = [0, 3000, -3000, 40_000, -40_000, 365 * DAY_MS, -365 * DAY_MS];
+const CLOCK_OFFSETS_MS = [0, 3000, -3000, 40_000, -40_000, 365 * DAY_MS, -365 * DAY_MS];
 
-function scene(seed: string, retentionMs = DAY_MS) {
+function setUp(seed: string, retentionMs = DAY_MS) {
   const world = storedWorld(seed, retentionMs);
   const { clock, archivers } = world;
   const archive = new MemoryArchive(world.objects);
@@ -56,16 +56,18 @@ function expectedAt({ stamps }: StoredCluster, timeMs: number): number | string 
 
 for (let seed = 1; seed <= scaled(sampled(6), 60); seed++) {
   test(`archive: a restore by time matches the store's history despite clock skew and jumps (seed ${seed})`, async () => {
-    const { world, cluster, clock, random, restart, outcomeAt } = scene(`clocks ${seed}`, 4000);
+    const { world, cluster, clock, random, restart, outcomeAt } = setUp(`clocks ${seed}`, 4000);
     // Frequent full backups, of which none expires.
     world.remove = () => undefined;
     cluster.isReleased = seed % 3 === 0;
-    cluster.followerErrorMs = random.pick(ERRORS_MS);
+    cluster.followerErrorMs = random.pick(CLOCK_OFFSETS_MS);
     const beganMs = cluster.wallMs();
     await restart();
     for (let step = 0; step < 30; step++) {
-      if (random.chance(0.2)) cluster.followerErrorMs = random.pick(ERRORS_MS);
-      if (random.chance(0.15) && seed % 2 === 0) cluster.clockErrorMs = random.pick(ERRORS_MS);
+      if (random.chance(0.2)) cluster.followerErrorMs = random.pick(CLOCK_OFFSETS_MS);
+      if (random.chance(0.15) && seed % 2 === 0) {
+        cluster.clockErrorMs = random.pick(CLOCK_OFFSETS_MS);
+      }
       if (random.chance(0.2)) cluster.isLeaderRead = random.chance(0.5);
       if (random.chance(0.1)) await restart();
       if (random.chance(0.4)) cluster.maintain();
@@ -91,7 +93,7 @@ for (let seed = 1; seed <= scaled(sampled(6), 60); seed++) {
 }
 
 test("archive: a restore by time does not use a full backup that includes a later delete", async () => {
-  const { cluster, clock, kill, restart, outcomeAt } = scene("no log");
+  const { cluster, clock, kill, restart, outcomeAt } = setUp("no log");
   cluster.followerErrorMs = -40_000;
   for (const refusal of ["outside", "broken"]) {
     cluster.apply({ kind: "put", key: KEY, value: KEY });
@@ -108,7 +110,7 @@ test("archive: a restore by time does not use a full backup that includes a late
 });
 
 test("archive: a restore by time suggests --to-rev if the clock went back before the first backup", async () => {
-  const { cluster, archive, restart } = scene("before");
+  const { cluster, archive, restart } = setUp("before");
   for (const errorMs of [40_000, 0]) {
     cluster.clockErrorMs = errorMs;
     cluster.write();
@@ -117,12 +119,12 @@ test("archive: a restore by time suggests --to-rev if the clock went back before
   await restart();
   const result = await restoreArchive(archive, { timeMs });
   assert.equal(result.kind, "clockWentBack");
-  assert.match(JSON.stringify(refusedRestore("a", result)), /--to-rev 2 /u);
+  assert.match(JSON.stringify(restoreRefusedError("a", result)), /--to-rev 2 /u);
 });
 
 test("archive: a follower whose clock is ahead does not extend the restorable time range", async () => {
   for (const isReleased of [false, true]) {
-    const { cluster, clock, archive, restart, outcomeAt } = scene("ahead");
+    const { cluster, clock, archive, restart, outcomeAt } = setUp("ahead");
     Object.assign(cluster, { isReleased, isLeaderRead: !isReleased, followerErrorMs: 40_000 });
     await restart();
     cluster.write();
@@ -134,7 +136,7 @@ test("archive: a follower whose clock is ahead does not extend the restorable ti
 });
 
 test("archive: a leader whose clock was briefly ahead does not extend the restorable time range", async () => {
-  const { cluster, clock, restart, outcomeAt } = scene("jump");
+  const { cluster, clock, restart, outcomeAt } = setUp("jump");
   await restart();
   cluster.clockErrorMs = DAY_MS;
   cluster.maintain();
@@ -146,7 +148,7 @@ test("archive: a leader whose clock was briefly ahead does not extend the restor
 });
 
 test("archive: after a clock jump without writes, times past the end or in a gap are still refused", async () => {
-  const { cluster, clock, archive, kill, restart, outcomeAt } = scene("quiet jump");
+  const { cluster, clock, archive, kill, restart, outcomeAt } = setUp("quiet jump");
   await restart();
   cluster.write();
   for (const errorMs of [DAY_MS, 0]) {
@@ -171,7 +173,7 @@ test("archive: after a clock jump without writes, times past the end or in a gap
 
 test("archive: a restore by time warns of missing changes if the clock may have gone back", async () => {
   for (const isBackBeforeEnd of [false, true]) {
-    const { cluster, clock, kill, restart, warningsAt } = scene("unseen");
+    const { cluster, clock, kill, restart, warningsAt } = setUp("unseen");
     await restart();
     cluster.write();
     const writtenMs = cluster.wallMs();
@@ -198,7 +200,7 @@ test("archive: a restore by time warns of missing changes if the clock may have 
 });
 
 test("archive: a restore warns that a backup's leases may be newer, even if its sender's clock is behind", async () => {
-  const { cluster, clock, kill, restart, warningsAt } = scene("slow sender");
+  const { cluster, clock, kill, restart, warningsAt } = setUp("slow sender");
   cluster.followerErrorMs = -40_000;
   // Before the first full backup, and then in a gap.
   for (const leaseId of ["1", "2"]) {
@@ -217,7 +219,7 @@ test("archive: a restore warns that a backup's leases may be newer, even if its 
 });
 
 test("archive: a restore by time skips the log segments of unrelated segment groups", async () => {
-  const { cluster, clock, archive, restart, outcomeAt } = scene("groups");
+  const { cluster, clock, archive, restart, outcomeAt } = setUp("groups");
   for (let step = 0; step < 55; step++) {
     if (step === 0 || step === 40) await restart();
     cluster.write();
@@ -230,7 +232,7 @@ test("archive: a restore by time skips the log segments of unrelated segment gro
 });
 
 test("archive: lease renewals are batched for minutes, but grants, expiries and new users are not delayed", async () => {
-  const { cluster, clock, archive, archivers, restart, outcomeAt } = scene("lease");
+  const { cluster, clock, archive, archivers, restart, outcomeAt } = setUp("lease");
   const assertArchived = async (): Promise<void> => {
     await clock.pass(2000);
     assert.equal((await archive.restore()).header.index, cluster.branch.log.length);
@@ -260,7 +262,7 @@ test("archive: lease renewals are batched for minutes, but grants, expiries and 
 });
 
 test("archive: a lease expiry is archived promptly even if the node reports the revision before the entry", async () => {
-  const { cluster, clock, archive, restart } = scene("partly applied");
+  const { cluster, clock, archive, restart } = setUp("partly applied");
   cluster.apply({ kind: "leaseGrant", leaseId: "1", ttlMs: 5000 });
   await restart();
   cluster.apply(LEASED_PUT);

@@ -15,7 +15,7 @@ import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { openTarget } from "../../src/archive/open-target.ts";
 import { readS3Settings } from "../../src/archive/s3-settings.ts";
 import { S3Target } from "../../src/archive/s3-target.ts";
-import { archiveAt } from "../../src/restore/archive-job.ts";
+import { resolveArchive } from "../../src/restore/archive-job.ts";
 import { collect } from "./target-contract.ts";
 
 const KEYS = { AWS_ACCESS_KEY_ID: "id", AWS_SECRET_ACCESS_KEY: "secret" };
@@ -48,7 +48,7 @@ async function listen(
 }
 
 /** A target whose HTTPS server gives these replies in order, and then repeats the last. */
-async function scripted(
+async function scriptedTarget(
   t: TestContext,
   replies: readonly Reply[],
   {
@@ -121,7 +121,7 @@ test("S3: invalid URLs and environment variables are rejected without printing s
 });
 
 test("S3: the request signature covers the body and the session token", async (t) => {
-  const { target, requests } = await scripted(t, [reply(200)]);
+  const { target, requests } = await scriptedTarget(t, [reply(200)]);
   await target.put("a b", BYTES);
   assert.equal(requests[0]?.url, "/bucket/p/a%20b");
   assert.match(String(requests[0].headers["x-amz-content-sha256"]), /^cd42404d52ad55cc/u);
@@ -146,23 +146,25 @@ test("S3: only NoSuchKey is reported as missing, and only transient failures are
     [cut, "unreachable", 3],
   ] as const;
   for (const [one, failure, attempts] of cases) {
-    const { target, requests } = await scripted(t, [one]);
+    const { target, requests } = await scriptedTarget(t, [one]);
     await assert.rejects(target.get("a"), { failure });
     assert.equal(requests.length, attempts);
   }
 });
 
 test("S3: a request to an unresponsive server times out as unreachable, and can be aborted", async (t) => {
-  const impatient = await scripted(t, [SILENCE], { idleMs: 10 });
+  const impatient = await scriptedTarget(t, [SILENCE], { idleMs: 10 });
   await assert.rejects(impatient.target.get("a"), { failure: "unreachable" });
   const stop = new AbortController();
-  const { target } = await scripted(t, [() => stop.abort(new Error("stopped"))], stop);
+  const { target } = await scriptedTarget(t, [() => stop.abort(new Error("stopped"))], stop);
   await assert.rejects(target.get("a"), /stopped/u);
 });
 
 test("S3: a redirect is not followed, and the error names the bucket's region", async (t) => {
   const headers = { "x-amz-bucket-region": "eu-west-1", location: "/elsewhere" };
-  const { target, requests } = await scripted(t, [refusal(301, "PermanentRedirect", headers)]);
+  const { target, requests } = await scriptedTarget(t, [
+    refusal(301, "PermanentRedirect", headers),
+  ]);
   await assert.rejects(target.get("a"), {
     failure: "denied",
     remedies: ["export AWS_REGION=eu-west-1"],
@@ -172,7 +174,7 @@ test("S3: a redirect is not followed, and the error names the bucket's region", 
 
 test("after a refusal for a skewed clock, requests are signed with the server's time", async (t) => {
   const date = "Sat, 01 Jan 2000 12:00:00 GMT";
-  const { target, requests } = await scripted(t, [
+  const { target, requests } = await scriptedTarget(t, [
     refusal(403, "RequestTimeTooSkewed", { date }),
     reply(200),
   ]);
@@ -183,13 +185,19 @@ test("after a refusal for a skewed clock, requests are signed with the server's 
 test("S3: a conditional create succeeds despite a lost reply or a conflicting concurrent request", async (t) => {
   const exists = refusal(412, "PreconditionFailed");
   const conflict = refusal(409, "ConditionalRequestConflict");
-  const { target } = await scripted(t, [exists, conflict, RESET, exists, reply(200, "value")]);
+  const { target } = await scriptedTarget(t, [
+    exists,
+    conflict,
+    RESET,
+    exists,
+    reply(200, "value"),
+  ]);
   await target.create("a", BYTES);
 });
 
 test("a server without conditional writes is refused before it can overwrite anything", async (t) => {
   for (const one of [reply(200), refusal(501, "NotImplemented")]) {
-    const { target, requests } = await scripted(t, [one]);
+    const { target, requests } = await scriptedTarget(t, [one]);
     await assert.rejects(target.create("a", BYTES), {
       failure: "denied",
       message: /conditional writes/u,
@@ -209,7 +217,7 @@ test("S3: a listing continues after an empty page, retries a truncated page, and
   };
   const last = page(null, "a&amp;&#39;&#x22;");
   const pages = [page("1+/=", "", ".hidden", "b"), page("2"), last.slice(0, 40), last];
-  const { target, requests } = await scripted(
+  const { target, requests } = await scriptedTarget(
     t,
     pages.map((xml) => reply(200, xml)),
   );
@@ -218,7 +226,7 @@ test("S3: a listing continues after an empty page, retries a truncated page, and
     [`a&'"`, "b"],
   );
   assert.match(requests[1]?.url ?? "", /&continuation-token=1%2B%2F%3D$/u);
-  const looping = await scripted(t, [reply(200, page("same"))]);
+  const looping = await scriptedTarget(t, [reply(200, page("same"))]);
   await assert.rejects(collect(looping.target.list("")), /several pages/u);
 });
 
@@ -228,7 +236,7 @@ test("S3: a multipart upload survives an outage, but aborts if its final 200 rep
   const begun =
     "<InitiateMultipartUploadResult><UploadId>u</UploadId></InitiateMultipartUploadResult>";
   const part = reply(200, "", { etag: '"e"' });
-  const { target, requests } = await scripted(t, [
+  const { target, requests } = await scriptedTarget(t, [
     reply(200, begun),
     part,
     ...OUTAGE,
@@ -243,9 +251,11 @@ test("S3: a multipart upload survives an outage, but aborts if its final 200 rep
 });
 
 test("S3: a download for a restore retries through an outage, unless the server has never replied", async (t) => {
-  const { target } = await scripted(t, [...OUTAGE, reply(200, "value")], { failsFast: false });
+  const { target } = await scriptedTarget(t, [...OUTAGE, reply(200, "value")], {
+    failsFast: false,
+  });
   assert.deepEqual(await target.get("a"), BYTES);
-  const misnamed = await scripted(t, [RESET], { failsFast: false });
+  const misnamed = await scriptedTarget(t, [RESET], { failsFast: false });
   await assert.rejects(misnamed.target.get("a"), { failure: "unreachable" });
   assert.equal(misnamed.requests.length, 3);
 });
@@ -256,7 +266,7 @@ test("S3: a slow upload does not time out while it makes progress, and a stalled
   const onBytes = (count: number): unknown => nextTurn().then(() => t.mock.timers.tick(count / 20));
   const stall: Reply = () => t.mock.timers.tick(11_000);
   const replies = [reply(200), stall, reply(200)];
-  const { target, requests } = await scripted(t, replies, { idleMs: 10_000, onBytes });
+  const { target, requests } = await scriptedTarget(t, replies, { idleMs: 10_000, onBytes });
   await target.put("a", Buffer.alloc(18_000_000));
   assert.deepEqual(
     requests.map(({ headers }) => headers["content-length"]),
@@ -278,10 +288,10 @@ test("S3: HTTPS is tunnelled through the proxy, and a proxy's 407 is reported wi
     socket.pipe(onward).pipe(socket);
   });
   const address = `127.0.0.1:${await listen(t, proxy)}`;
-  const allowed = await scripted(t, [reply(200, "value")], { proxy: `id:p%40ss@${address}` });
+  const allowed = await scriptedTarget(t, [reply(200, "value")], { proxy: `id:p%40ss@${address}` });
   await allowed.target.put("a", Buffer.alloc(200_000));
   assert.deepEqual(await allowed.target.get("a"), BYTES);
-  const refused = await scripted(t, [reply(200)], { proxy: `http://id:hidden@${address}` });
+  const refused = await scriptedTarget(t, [reply(200)], { proxy: `http://id:hidden@${address}` });
   const error: unknown = await refused.target.get("a").catch((cause: unknown) => cause);
   assert.match(JSON.stringify(error), /^(?!.*hidden).*the proxy replied 407/u);
 });
@@ -317,7 +327,7 @@ test("a mistyped archive URL is rejected instead of being treated as a directory
   const hosts = ["https:/a.example", "a.example:9000/b", "me@nas:b", "b.s3.amazonaws.com/p"];
   for (const text of [...slips, ...hosts, "s3.a.example/b"]) {
     await assert.rejects(openTarget(text, { environment: {} }), /looks like an address/u, text);
-    assert.throws(() => archiveAt(text), /looks like an address/u, text);
+    assert.throws(() => resolveArchive(text), /looks like an address/u, text);
   }
   for (const text of ["./s3:/b", "/mnt/a:b", "s3/b", "backups//kv", "kv-2026-01-01T12:00:00"]) {
     await openTarget(text, { environment: {} });
@@ -334,12 +344,12 @@ test("a folder whose name looks like a URL is accepted only if it contains an ar
   writeFileSync(`${folder}/prod/origin/full/1.snap`, "");
   for (const text of [folder, `${folder}/prod`, `${folder}/prod/origin`]) {
     await openTarget(text, { environment: {} });
-    assert.equal(archiveAt(text), join(process.cwd(), text));
+    assert.equal(resolveArchive(text), join(process.cwd(), text));
   }
 });
 
 test("S3: an empty object streams no bytes, and a delete ignores NoSuchKey but not AccessDenied", async (t) => {
-  const { target } = await scripted(t, [
+  const { target } = await scriptedTarget(t, [
     reply(416),
     refusal(404, "NoSuchKey"),
     refusal(403, "AccessDenied"),
@@ -356,7 +366,7 @@ test("S3: a multipart upload is aborted if its file shrinks, and a small file ne
     writeFileSync(file, BYTES);
     response.end("<InitiateMultipartUploadResult></InitiateMultipartUploadResult>");
   };
-  const { target, requests } = await scripted(t, [shrink, reply(200)]);
+  const { target, requests } = await scriptedTarget(t, [shrink, reply(200)]);
   await assert.rejects(target.upload("a", file), /local copy of a is incomplete/u);
   await target.upload("a", file);
   assert.deepEqual(
@@ -385,5 +395,5 @@ test("S3: HTTPS_PROXY is rejected on a Node.js version that would ignore it", (t
 });
 
 test("trailing slashes are removed from an S3 archive location", () => {
-  assert.equal(archiveAt("s3://abc/d//"), "s3://abc/d");
+  assert.equal(resolveArchive("s3://abc/d//"), "s3://abc/d");
 });

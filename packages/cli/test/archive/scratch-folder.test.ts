@@ -10,8 +10,8 @@ import { makeScratchFolder } from "../../src/process/scratch-folder.ts";
 
 const TMPDIR = tmpdir();
 /** No system has such a process id. */
-const DEAD = 99_999_999;
-const ELSEWHERE = "0123456789abcdef";
+const DEAD_PID = 99_999_999;
+const OTHER_PID_SPACE = "0123456789abcdef";
 
 /** Enters an empty TMPDIR. Returns the name that a process of this host or another would choose. */
 async function prepare(t: TestContext): Promise<(pid: number, space?: string) => string> {
@@ -24,7 +24,7 @@ async function prepare(t: TestContext): Promise<(pid: number, space?: string) =>
   return (pid, space = ownSpace) => `quorate-restore-scratch-${space}-${pid}-abcdef`;
 }
 
-function plant(name: string, file = "backup"): string {
+function createFolder(name: string, file = "backup"): string {
   const folder = join(tmpdir(), name);
   fs.mkdirSync(folder);
   fs.writeFileSync(join(folder, file), "data");
@@ -33,20 +33,20 @@ function plant(name: string, file = "backup"): string {
 
 test("scratch folder: cleanup removes the folders of dead processes and keeps those of running processes", async (t) => {
   const nameOf = await prepare(t);
-  const running = plant(nameOf(process.ppid));
-  plant(nameOf(DEAD));
-  plant(nameOf(process.pid), "full.snap.0123abcd.partial");
+  const running = createFolder(nameOf(process.ppid));
+  createFolder(nameOf(DEAD_PID));
+  createFolder(nameOf(process.pid), "full.snap.0123abcd.partial");
   const own = await makeScratchFolder("restore");
   assert.deepEqual(new Set(fs.readdirSync(tmpdir())), new Set([basename(running), basename(own)]));
 });
 
 test("scratch folder: cleanup keeps an operator's folders and files, including symlink targets", async (t) => {
   const nameOf = await prepare(t);
-  const dated = plant("quorate-restore-20261230-103027");
-  fs.symlinkSync(dated, join(tmpdir(), nameOf(DEAD)));
-  const files = [join(dated, "backup"), join(plant(nameOf(DEAD + 1), "notes"), "notes")];
+  const dated = createFolder("quorate-restore-20261230-103027");
+  fs.symlinkSync(dated, join(tmpdir(), nameOf(DEAD_PID)));
+  const files = [join(dated, "backup"), join(createFolder(nameOf(DEAD_PID + 1), "notes"), "notes")];
   if (process.geteuid?.() === 0) {
-    const foreign = plant(nameOf(DEAD + 2));
+    const foreign = createFolder(nameOf(DEAD_PID + 2));
     fs.chownSync(foreign, 12_345, 12_345);
     files.push(join(foreign, "backup"));
   }
@@ -57,8 +57,8 @@ test("scratch folder: cleanup keeps an operator's folders and files, including s
 test("scratch folder: cleanup keeps a folder of another host or container while its mtime is recent", async (t) => {
   t.mock.timers.enable({ apis: ["setInterval"] });
   const nameOf = await prepare(t);
-  const live = [DEAD, process.pid].map((pid) => plant(nameOf(pid, ELSEWHERE)));
-  const abandoned = plant(nameOf(1, ELSEWHERE));
+  const live = [DEAD_PID, process.pid].map((pid) => createFolder(nameOf(pid, OTHER_PID_SPACE)));
+  const abandoned = createFolder(nameOf(1, OTHER_PID_SPACE));
   fs.utimesSync(abandoned, 0, 0);
   const own = await makeScratchFolder("restore");
   for (const folder of live) assert.ok(fs.existsSync(join(folder, "backup")), folder);

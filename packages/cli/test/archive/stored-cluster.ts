@@ -7,7 +7,7 @@ import { NEWEST_LEVEL } from "../../../node/src/kv/primitives/features.ts";
 import { KvStateMachine } from "../../../node/src/kv/kv-state-machine.ts";
 import { BackupStream } from "../../../node/src/service/backup/backup-stream.ts";
 import { ModelCluster } from "./writer/model-cluster.ts";
-import type { SimArchiver, Surroundings } from "./writer/sim-archiver.ts";
+import type { SimArchiver, ArchiverEnvironment } from "./writer/sim-archiver.ts";
 import { VirtualClock } from "./writer/virtual-clock.ts";
 
 /** A model cluster with a real store, so that its archive can be replayed. */
@@ -96,5 +96,5 @@ export function storedWorld(seed: string, retentionMs: number) {
     store: (name: string, bytes: Uint8Array): void => void objects.set(name, bytes),
     remove: (name: string): void => void objects.delete(name),
     onChange: () => undefined,
-  } satisfies Surroundings;
+  } satisfies ArchiverEnvironment;
 }

@@ -17,7 +17,7 @@ async function namesIn(target: ArchiveTarget, folder: string): Promise<string[]>
   );
 }
 
-/** Checks what every kind of target promises, on an empty one. `scratch` is a local folder. */
+/** Checks the contract that all targets share, on an empty target. `scratch` is a local folder. */
 export async function checkTargetContract(target: ArchiveTarget, scratch: string): Promise<void> {
   const [one, three] = [Buffer.from("1"), Buffer.from("333")];
   assert.deepEqual(await namesIn(target, ""), []);

@@ -7,7 +7,7 @@ import {
   connectToNode,
   knowsLeader,
   seenThroughBalancer,
-  statusOfWanted,
+  findMatchingStatus,
 } from "../../src/cluster/observation/balanced-endpoint.ts";
 import { reportCluster } from "../../src/cluster/health/cluster-report.ts";
 import { observeNode } from "../../src/cluster/observation/node-answer.ts";
@@ -33,17 +33,21 @@ function roundRobin(...turns: ("n1" | "n2" | "closed" | "silent" | "refused")[])
 
 test("a status request through a load balancer retries past dead or paused nodes a limited number of times", async (t) => {
   t.mock.method(performance, "now", () => 0);
-  const found = await statusOfWanted(roundRobin("closed", "silent", "n1"), address, knowsLeader);
+  const found = await findMatchingStatus(
+    roundRobin("closed", "silent", "n1"),
+    address,
+    knowsLeader,
+  );
   assert.equal(found.nodeId, "n1");
   await connectToNode(roundRobin("closed", "n1", "silent", "n2"), { id: "n2", address });
   await assert.rejects(
     connectToNode(roundRobin("closed", "n1"), { id: "n2", address }),
     /only other nodes/u,
   );
-  await assert.rejects(statusOfWanted(roundRobin("closed"), address, knowsLeader));
-  await assert.rejects(statusOfWanted(roundRobin("refused", "n1"), address, knowsLeader));
+  await assert.rejects(findMatchingStatus(roundRobin("closed"), address, knowsLeader));
+  await assert.rejects(findMatchingStatus(roundRobin("refused", "n1"), address, knowsLeader));
   await assert.rejects(
-    statusOfWanted(roundRobin("silent", "n1"), address, knowsLeader, () => false),
+    findMatchingStatus(roundRobin("silent", "n1"), address, knowsLeader, () => false),
   );
 });
 

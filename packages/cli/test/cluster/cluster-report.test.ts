@@ -6,7 +6,7 @@ import { NO_SNAPSHOT_ROOM } from "@quorate/wire";
 
 import type { NodeObservation } from "../../src/cluster/health/node-health.ts";
 import {
-  CatchUp,
+  CatchUpTracker,
   isSettled,
   progressFingerprint,
 } from "../../src/cluster/health/cluster-progress.ts";
@@ -15,7 +15,7 @@ import { describeHealth } from "../../src/cluster/reports/cluster-wording.ts";
 import { describeMissing, repairCommands } from "../../src/cluster/health/missing-nodes.ts";
 import { withoutNode } from "../../src/cluster/reports/loss-plan.ts";
 import { reportFields } from "../../src/cluster/reports/status-table.ts";
-import { admissionOf, isRemoved } from "../../src/cluster/health/members.ts";
+import { admissionProgress, isRemoved } from "../../src/cluster/health/members.ts";
 import { cutFrom, replied, statusOf } from "../dash/synthetic.ts";
 
 const MEMBERS = ["n1", "n2", "n3"].map((id) => ({
@@ -46,7 +46,7 @@ function answered(id: string, facts: Partial<NodeStatus> = {}): NodeObservation 
   return { ...replied(status(id, facts)), localState: "running" };
 }
 
-function mute(id: string, localState: "down" | "paused" | null): NodeObservation {
+function unresponsive(id: string, localState: "down" | "paused" | null): NodeObservation {
   const kind = localState === "paused" ? "silent" : "refused";
   return { id, address: `${id}:1`, answer: { kind }, localState, dataLost: false };
 }
@@ -70,7 +70,7 @@ test("report: the text shows the leader's term, while the JSON has the highest t
   const report = reportCluster([LEADER, answered("n2"), candidate]);
   assert.match(describeHealth(report).text, /leader n1, term 2\./);
   assert.equal(reportFields(report)["term"], "9");
-  assert.equal(reportCluster([mute("n1", "down"), answered("n2"), candidate]).term, 9);
+  assert.equal(reportCluster([unresponsive("n1", "down"), answered("n2"), candidate]).term, 9);
 });
 
 test("report: a cluster with a member one entry behind is healthy, but not yet settled", () => {
@@ -120,7 +120,7 @@ test("report: if two nodes claim leadership, the node with the lower term is mar
 });
 
 test("report: health is noQuorum while a majority is down, even if a node still claims leadership", () => {
-  const report = reportCluster([LEADER, mute("n2", "down"), mute("n3", "paused")]);
+  const report = reportCluster([LEADER, unresponsive("n2", "down"), unresponsive("n3", "paused")]);
   assert.equal(report.health, "noQuorum");
   assert.equal(report.lossesSafe, -1);
   assert.equal(describeMissing(report.nodes), "n2 is down (connection refused), n3 is paused");
@@ -130,20 +130,24 @@ test("report: health is noQuorum while a majority is down, even if a node still 
 
 test("report: health is noLeader if a quorum is up but no node leads", () => {
   const lost = { leaderId: null, role: "preCandidate" } as const;
-  const report = reportCluster([mute("n1", "down"), answered("n2", lost), answered("n3", lost)]);
+  const report = reportCluster([
+    unresponsive("n1", "down"),
+    answered("n2", lost),
+    answered("n3", lost),
+  ]);
   assert.equal(report.health, "noLeader");
   assert.equal(report.leader, null);
   assert.equal(report.nodes[1]?.health, "no leader");
 });
 
 test("report: a remote node that refuses connections is down, and no start command is suggested", () => {
-  const report = reportCluster([LEADER, answered("n2"), mute("n3", null)]);
+  const report = reportCluster([LEADER, answered("n2"), unresponsive("n3", null)]);
   assert.equal(report.nodes[2]?.health, "down");
   assert.deepEqual(repairCommands(report.nodes), []);
 });
 
 test("report: health is unreachable, with no leader or term, if no node replies", () => {
-  const report = reportCluster([mute("n1", "down"), mute("n2", "down")]);
+  const report = reportCluster([unresponsive("n1", "down"), unresponsive("n2", "down")]);
   assert.equal(report.health, "unreachable");
   assert.deepEqual([report.leader, report.term, report.clusterId], [null, null, null]);
 });
@@ -177,7 +181,7 @@ test("report: a staging member does not count as a voter, and its catch-up progr
   assert.equal(report.nodes[3]?.memberRole, "staging");
   assert.equal(report.nodes[3]?.note, "catch-up round 2: 2 of 4 entries");
   assert.equal(isSettled(report), false);
-  assert.deepEqual(admissionOf(report, "n4"), {
+  assert.deepEqual(admissionProgress(report, "n4"), {
     kind: "staging",
     progress: "catch-up round 2: 2 of 4 entries",
   });
@@ -191,7 +195,7 @@ test("report: a new voter counts as admitted only once the final configuration i
   const fourth = { id: "n4", address: "n4:1", voter: true, role: "voter" } as const;
   const outcomeOf = (facts: Partial<NodeStatus>): unknown[] => {
     const report = reportCluster([withFourth("voter", facts), ...others]);
-    return [admissionOf(report, "n4")?.kind, isSettled(report), isRemoved(report, "n9")];
+    return [admissionProgress(report, "n4")?.kind, isSettled(report), isRemoved(report, "n9")];
   };
   const joint = { members: [...MEMBERS, { ...fourth, incoming: true as const }] };
   assert.deepEqual(outcomeOf(joint), ["staging", false, false]);
@@ -204,7 +208,7 @@ test("report: suggests member promote for a learner, and remove-node for a remov
   const learner = reportCluster([withFourth("learner"), ...others, answered("n4")]);
   assert.equal(learner.nodes[3]?.note, "no vote: quorate member promote n4");
   assert.equal(learner.health, "healthy");
-  assert.deepEqual(admissionOf(learner, "n4"), { kind: "learner" });
+  assert.deepEqual(admissionProgress(learner, "n4"), { kind: "learner" });
   const retired = reportCluster([LEADER, ...others, answered("n4", { retired: true })]);
   assert.equal(retired.nodes[3]?.health, "retired");
   assert.equal(retired.nodes[3]?.note, "removed: quorate remove-node n4");
@@ -266,7 +270,7 @@ test("report: a node refused by its peers is shown with their reason and the rem
 });
 
 test("report: flags a full disk and lost data, and suggests member replace for the lost data", () => {
-  const lost = { ...mute("n3", "down"), dataLost: true };
+  const lost = { ...unresponsive("n3", "down"), dataLost: true };
   const report = reportCluster([LEADER, answered("n2", { storageState: "full" }), lost]);
   assert.equal(report.nodes[2]?.health, "lost data");
   assert.deepEqual(repairCommands(report.nodes), ["quorate member replace n3"]);
@@ -283,7 +287,10 @@ test("report: on a full disk, compaction is advised only if it can commit and ol
     lagging: string[] = [],
   ): string => {
     const leader = answered("n1", { role: "leader", revision: 9, historyBytes });
-    const report = reportCluster([leader, answered("n2", own), mute("n3", "down")], lagging);
+    const report = reportCluster(
+      [leader, answered("n2", own), unresponsive("n3", "down")],
+      lagging,
+    );
     return `${report.health}: ${report.reasons.at(-1)}`;
   };
   assert.match(assess(short, 100), /^degraded: .*quorate compact 9/u);
@@ -373,7 +380,7 @@ test("report: a member is unreachable if a node of another cluster answers at it
 test("report: health is noQuorum if a dead node and a partition leave no side with a majority", () => {
   const report = reportCluster([
     cutOff("n1", ["n3"], { leaderId: null }),
-    mute("n2", "down"),
+    unresponsive("n2", "down"),
     cutOff("n3", ["n1"], { leaderId: null }),
   ]);
   assert.equal(report.health, "noQuorum");
@@ -393,7 +400,7 @@ test("report: a link counts as cut even if only one of its ends reports the cut"
 });
 
 test("report: a node has caught up once it applies the initial commit index, despite later writes", () => {
-  const catchUp = new CatchUp();
+  const catchUp = new CatchUpTracker();
   const isDone = (committed: number, lastApplied: number): boolean => {
     const log = { commitIndex: committed, lastLogIndex: committed, lastApplied: committed };
     const leader = answered("n1", { role: "leader", ...log });
@@ -405,10 +412,10 @@ test("report: a node has caught up once it applies the initial commit index, des
   assert.equal(isDone(9_000, 5_000), true);
 });
 
-/** Its process runs, and takes in its data before it listens. */
+/** A node whose process is running, but is still loading its data and not yet listening. */
 function starting(id: string, percent: number, moves: number): NodeObservation {
   const start = { percent, doing: "loading its snapshot", moves };
-  return { ...mute(id, null), localState: "running", starting: start };
+  return { ...unresponsive(id, null), localState: "running", starting: start };
 }
 
 test("report: a node that is loading its data is shown as starting, with no start command suggested", () => {
@@ -459,7 +466,7 @@ test("report: a reachable but lagging voter does not count towards failure toler
 test("report: a node whose files were deleted does not count towards the quorum", () => {
   const leader = answered("n1", { role: "leader" });
   const healthWith = (storageLoss: string | null) =>
-    reportCluster([leader, answered("n2", { storageLoss }), mute("n3", "down")]).health;
+    reportCluster([leader, answered("n2", { storageLoss }), unresponsive("n3", "down")]).health;
   assert.equal(healthWith(null), "degraded");
   assert.equal(healthWith("raft.db was deleted"), "noQuorum");
 });

@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import { RequestError } from "@quorate/client/lib";
 
-import { failureOf } from "../../src/target/observed-cluster.ts";
+import { exitReasonForOutcomes } from "../../src/target/observed-cluster.ts";
 import type { CutOutcome } from "../../src/cluster/health/link-cuts.ts";
 import {
   uncutLinks,
@@ -11,7 +11,7 @@ import {
   cutsOneWay,
   describeCuts,
   rulesAt,
-  sidesOf,
+  partitionSides,
 } from "../../src/cluster/health/link-cuts.ts";
 
 const FIVE = ["n1", "n2", "n3", "n4", "n5"];
@@ -34,14 +34,14 @@ test("link cuts: a full partition is described by its sides, and a partial parti
     ["n4", "n1"],
     ["n2", "n3", "n5"],
   ]);
-  assert.deepEqual(sidesOf(FIVE, halves), [
+  assert.deepEqual(partitionSides(FIVE, halves), [
     ["n2", "n3", "n5"],
     ["n1", "n4"],
   ]);
   assert.equal(describeCuts(FIVE, halves), "{n1 n4} | {n2 n3 n5}");
   assert.equal(describeCuts(FIVE, cutsOneWay(["n10"], ["n2"])), "n10→n2");
   const bridge = cutsBetween([["n1"], ["n2"]]);
-  assert.deepEqual(sidesOf(["n1", "n2", "n3"], bridge), [["n1", "n3", "n2"].toSorted()]);
+  assert.deepEqual(partitionSides(["n1", "n2", "n3"], bridge), [["n1", "n3", "n2"].toSorted()]);
   assert.equal(describeCuts(["n1", "n2", "n3"], bridge), "n1-n2");
 });
 
@@ -62,7 +62,7 @@ test("link cuts: a link is cut once either end applies the rule, and a failure r
   assert.deepEqual(uncutLinks(cuts, [outcome("n1", null), outcome("n2", null)]), []);
   const one = [outcome("n1", null), outcome("n2", silent), outcome("n3", silent)];
   assert.equal(describeCuts([], uncutLinks(cuts, one)), "n2-n3");
-  assert.equal(failureOf(one), "failed");
-  assert.equal(failureOf([outcome("n2", silent)]), "notApplied");
-  assert.equal(failureOf([outcome("n1", null), outcome("n2", slow)]), "outcomeUnknown");
+  assert.equal(exitReasonForOutcomes(one), "failed");
+  assert.equal(exitReasonForOutcomes([outcome("n2", silent)]), "notApplied");
+  assert.equal(exitReasonForOutcomes([outcome("n1", null), outcome("n2", slow)]), "outcomeUnknown");
 });

@@ -23,7 +23,7 @@ test("process table: a command named in a node's exit reason is not rewritten li
   });
   const cluster = LocalCluster.open(stateRoot, "demo") ?? assert.fail("it was not found");
   const hints = new Hints("npx quorate", () => true);
-  hints.aboutCluster("demo");
+  hints.setCluster("demo");
   const { rows } = processTable([cluster], { paint: (_tone, text) => text, hints }, 0);
   assert.equal(rows[0]?.[2], "down (SIGTERM by quorate down)");
 });

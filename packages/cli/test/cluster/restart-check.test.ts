@@ -15,7 +15,7 @@ type Changes = Readonly<Record<string, Partial<NodeStatus>>>;
 const reportOf = (changes: Changes): ClusterReport =>
   reportCluster(IDS.map((id) => replied(statusOf(id, IDS, changes[id]))));
 const obstaclesOf = (changes: Changes): string =>
-  new RestartCheck().obstacles(reportOf(changes)).join("; ");
+  new RestartCheck().blockers(reportOf(changes)).join("; ");
 const peersOf = (id: string, peer: string, change: Partial<PeerStatus>): PeerStatus[] =>
   statusOf(id, IDS).peers.map((one) => (one.id === peer ? { ...one, ...change } : one));
 
@@ -77,8 +77,8 @@ test("under load, a restart waits only until members reach the commit index seen
     return reportOf({ n1: log, n2: { ...log, peers }, n3 });
   };
   const check = new RestartCheck();
-  assert.notDeepEqual(check.obstacles(at(2000, { lastApplied: 1990 })), []);
-  assert.notDeepEqual(check.obstacles(at(3000, { leaderId: null })), []);
-  assert.notDeepEqual(check.obstacles(at(9000, { lastApplied: 3000 })), []);
-  assert.deepEqual(check.obstacles(at(9100, { lastApplied: 9050 })), []);
+  assert.notDeepEqual(check.blockers(at(2000, { lastApplied: 1990 })), []);
+  assert.notDeepEqual(check.blockers(at(3000, { leaderId: null })), []);
+  assert.notDeepEqual(check.blockers(at(9000, { lastApplied: 3000 })), []);
+  assert.deepEqual(check.blockers(at(9100, { lastApplied: 9050 })), []);
 });

@@ -8,7 +8,7 @@ import { COMMAND_GROUPS } from "../../src/commands/index.ts";
 import { runIsolated } from "../system/run-here.ts";
 
 /** A loopback port on which nothing ever listens: the one of tcpmux. */
-const NOBODY = "127.0.0.1:1";
+const CLOSED_ENDPOINT = "127.0.0.1:1";
 
 test("usage: quorate without arguments prints a one-screen overview, and help --all prints the full list", async (context) => {
   const { code, stdout, stderr } = await runIsolated(context, []);
@@ -45,8 +45,11 @@ test("verify: an unknown fault or an invalid number is a usage error with exit c
   );
   assert.equal((await runIsolated(context, ["verify", "--clients", "0"])).code, 2);
   assert.equal((await runIsolated(context, ["verify", "--duration", "soon"])).code, 2);
-  assert.equal((await runIsolated(context, ["verify", "--endpoints", NOBODY])).code, 4);
-  assert.equal((await runIsolated(context, ["partition", "n1", "--endpoints", NOBODY])).code, 4);
+  assert.equal((await runIsolated(context, ["verify", "--endpoints", CLOSED_ENDPOINT])).code, 4);
+  assert.equal(
+    (await runIsolated(context, ["partition", "n1", "--endpoints", CLOSED_ENDPOINT])).code,
+    4,
+  );
 });
 
 test("usage: every command has help with examples, exit 0", async (context) => {
@@ -71,7 +74,7 @@ test("usage: help exit-codes prints the table", async (context) => {
   assert.equal(document.exitCodes.find(({ name }) => name === "outcomeUnknown")?.code, 6);
 });
 
-const WRONG: readonly (readonly [readonly string[], RegExp, RegExp])[] = [
+const USAGE_ERRORS: readonly (readonly [readonly string[], RegExp, RegExp])[] = [
   [["dashboard"], /unknown command 'dashboard'/u, /try: +quorate dash$/mu],
   [["delete", "key"], /unknown command 'delete'/u, /try: +quorate del$/mu],
   [["help", "dashboard"], /unknown help topic/u, /quorate help dash$/mu],
@@ -116,7 +119,7 @@ const WRONG: readonly (readonly [readonly string[], RegExp, RegExp])[] = [
   [["help", "nothing"], /unknown help topic "nothing"/u, /help exit-codes/u],
 ];
 
-for (const [args, what, remedy] of WRONG) {
+for (const [args, what, remedy] of USAGE_ERRORS) {
   test(`usage: ${args.join(" ")} exits 2 and says what to try`, async (context) => {
     const { code, stdout, stderr } = await runIsolated(context, args);
     assert.deepEqual([code, stdout], [2, ""]);
@@ -151,14 +154,14 @@ test("environment: an empty variable counts as unset, and an invalid variable is
 });
 
 test("QUORATE_ENDPOINTS tolerates a BOM, CRLF line ends and a trailing comma", async (context) => {
-  const list = `\ufeff${NOBODY},\r\n ${NOBODY},\r\n`;
+  const list = `\ufeff${CLOSED_ENDPOINT},\r\n ${CLOSED_ENDPOINT},\r\n`;
   const { code, stderr } = await runIsolated(context, ["status"], { QUORATE_ENDPOINTS: list });
   assert.equal(code, 4);
   assert.doesNotMatch(stderr, /is not host:port/u);
 });
 
 test("arguments: badly encoded keys are rejected, and errors escape terminal control characters", async (context) => {
-  const args = ["get", "--endpoints", NOBODY, "--timeout", "100ms"];
+  const args = ["get", "--endpoints", CLOSED_ENDPOINT, "--timeout", "100ms"];
   assert.equal((await runIsolated(context, [...args, "t\udcfcr"])).code, 4);
   const lost = await runIsolated(context, [...args, "t\udc00r"]);
   assert.equal(lost.code, 2);
@@ -188,21 +191,21 @@ test("unreachable cluster: a command exits 4 and names the flag or variable that
     "get",
     "k",
     "--endpoints",
-    NOBODY,
+    CLOSED_ENDPOINT,
     "--timeout",
     "300ms",
   ]);
   assert.equal(flagged.code, 4);
   assert.match(flagged.stderr, /endpoints: from --endpoints/u);
   assert.match(flagged.stderr, /refused/u);
-  const environment = { QUORATE_ENDPOINTS: NOBODY, QUORATE_TIMEOUT: "300ms" };
+  const environment = { QUORATE_ENDPOINTS: CLOSED_ENDPOINT, QUORATE_TIMEOUT: "300ms" };
   const inherited = await runIsolated(context, ["put", "k", "v"], environment);
   assert.equal(inherited.code, 4);
   assert.match(inherited.stderr, /endpoints: from QUORATE_ENDPOINTS/u);
 });
 
 test("unreachable cluster: status still prints its report, and exits 4", async (context) => {
-  const args = ["status", "--endpoints", NOBODY, "-o", "json"];
+  const args = ["status", "--endpoints", CLOSED_ENDPOINT, "-o", "json"];
   const { code, stdout, stderr } = await runIsolated(context, args);
   assert.equal(code, 4);
   const report = JSON.parse(stdout) as { health: string; members: { health: string }[] };
@@ -215,7 +218,7 @@ test("unreachable cluster: status still prints its report, and exits 4", async (
 });
 
 test("status --wait exits 8 when it times out", async (context) => {
-  const args = ["status", "--wait", "leader", "--endpoints", NOBODY, "--timeout", "200ms"];
+  const args = ["status", "--wait", "leader", "--endpoints", CLOSED_ENDPOINT, "--timeout", "200ms"];
   const { code, stderr } = await runIsolated(context, args);
   assert.equal(code, 8);
   assert.match(stderr, /the cluster has no leader with a quorum after 200 ms/u);

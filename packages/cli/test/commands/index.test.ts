@@ -11,7 +11,7 @@ function emptyLine(): CommandLine {
   return { program, act: () => Promise.resolve() } as unknown as CommandLine;
 }
 
-/** Names of the commands that are whole: the others are there by name only. */
+/** The names of the fully loaded commands. The others are only placeholders. */
 async function loadedFor(...args: readonly string[]): Promise<string[]> {
   const line = emptyLine();
   await addCommandsFor(line, args);

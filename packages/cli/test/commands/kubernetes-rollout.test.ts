@@ -1,4 +1,5 @@
-// The script's decisions, with a kubectl that gives fixed replies. The deploy proof has the real one.
+// Tests the script's decisions against a fake kubectl with fixed replies. `npm run prove -- deploy`
+// uses the real kubectl.
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
@@ -29,13 +30,16 @@ const KUBECTL = String.raw`kubectl() {
 }
 exec 3>&1 >/dev/null
 `;
-const FILLING = "the store is 85 % full; puts will be rejected at 100 %: delete keys";
+const NEARLY_FULL = "the store is 85 % full; puts will be rejected at 100 %: delete keys";
 
-/** The changes that the script makes, if `status` and `node` differ so from a filling store of 0.2.0. */
-function changes(status: object, node: object = {}, variables: object = {}): string {
+/**
+ * Runs the script and returns the changes that it makes. `status` and `node` override the report of
+ * a 0.2.0 cluster whose store is nearly full.
+ */
+function runRollout(status: object, node: object = {}, variables: object = {}): string {
   const member = { id: "prod-4", health: "ok", role: "follower", behind: "0", memberRole: "voter" };
   const members = [{ ...member, ...node }];
-  const report = { health: "degraded", reasons: [FILLING], lossesSafe: 2, ...status, members };
+  const report = { health: "degraded", reasons: [NEARLY_FULL], lossesSafe: 2, ...status, members };
   const usual = {
     READY: "True",
     READY_PODS: "3",
@@ -50,42 +54,42 @@ function changes(status: object, node: object = {}, variables: object = {}): str
 }
 
 test("rollout.sh: proceeds despite 0.2.0's warning of a nearly full store, but not with any other fault", () => {
-  assert.match(changes({}), /evicted/u);
+  assert.match(runRollout({}), /evicted/u);
   for (const [status, node] of [
-    [{ reasons: ["prod-1 is paused", FILLING] }, {}],
-    [{ reasons: [FILLING, "prod-1 is paused"] }, {}],
+    [{ reasons: ["prod-1 is paused", NEARLY_FULL] }, {}],
+    [{ reasons: [NEARLY_FULL, "prod-1 is paused"] }, {}],
     [{ health: "noLeader" }, {}],
     [{ health: "healthy", reasons: [] }, {}],
     [{}, { behind: "10" }],
     [{}, { memberRole: "staging" }],
   ] as const) {
-    assert.equal(changes(status, node), "-n default apply -k .\n");
+    assert.equal(runRollout(status, node), "-n default apply -k .\n");
   }
 });
 
 test("rollout.sh: deletes an unready pod despite the disruption budget only if the quorum survives", () => {
   const unready = { READY: "False" };
   assert.match(
-    changes({ lossesSafe: 0 }, { health: "down", role: null }, unready),
+    runRollout({ lossesSafe: 0 }, { health: "down", role: null }, unready),
     /"resourceVersion":"77"/u,
   );
-  assert.match(changes({ lossesSafe: 1 }, {}, unready), /DeleteOptions/u);
-  assert.doesNotMatch(changes({ lossesSafe: 0 }, {}, unready), /DeleteOptions/u);
+  assert.match(runRollout({ lossesSafe: 1 }, {}, unready), /DeleteOptions/u);
+  assert.doesNotMatch(runRollout({ lossesSafe: 0 }, {}, unready), /DeleteOptions/u);
   for (const READY_PODS of ["2", ""]) {
-    assert.doesNotMatch(changes({}, {}, { ...unready, READY_PODS }), /DeleteOptions/u);
+    assert.doesNotMatch(runRollout({}, {}, { ...unready, READY_PODS }), /DeleteOptions/u);
   }
 });
 
 test("rollout.sh: evicts an unready pod only if the quorum survives, even when the disruption budget allows more", () => {
   const unready = { READY: "False", HAS_BUDGET: "yes" };
-  assert.match(changes({ lossesSafe: 1 }, {}, unready), /evicted/u);
-  assert.doesNotMatch(changes({ lossesSafe: 0 }, {}, unready), /evicted/u);
-  assert.match(changes({ lossesSafe: 0 }, { health: "disk full" }, unready), /evicted/u);
-  assert.match(changes({}, {}, { ...unready, SUCCESSOR: "4.68a595" }), /evicted/u);
-  assert.match(changes({}, {}, { ...unready, READY_PODS: "1", PHASE: "Pending" }), /evicted/u);
+  assert.match(runRollout({ lossesSafe: 1 }, {}, unready), /evicted/u);
+  assert.doesNotMatch(runRollout({ lossesSafe: 0 }, {}, unready), /evicted/u);
+  assert.match(runRollout({ lossesSafe: 0 }, { health: "disk full" }, unready), /evicted/u);
+  assert.match(runRollout({}, {}, { ...unready, SUCCESSOR: "4.68a595" }), /evicted/u);
+  assert.match(runRollout({}, {}, { ...unready, READY_PODS: "1", PHASE: "Pending" }), /evicted/u);
 });
 
 test("rollout.sh: removes 0.2.0's obsolete manifest fields before it applies the manifests", () => {
-  const made = changes({}, {}, { STRATEGY: "RollingUpdate" });
+  const made = runRollout({}, {}, { STRATEGY: "RollingUpdate" });
   assert.match(made, /"maxUnavailable":null.*"rollingUpdate":null.* apply /su);
 });

@@ -2,10 +2,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { kubernetesFile, overlayFile, placeIn, podsOf } from "../../src/deploy/kubernetes.ts";
+import {
+  kubernetesFile,
+  overlayFile,
+  parseKubernetesTarget,
+  planPods,
+} from "../../src/deploy/kubernetes.ts";
 
 function manifests(settings: object = {}, count = 3): string {
-  const nodes = podsOf("prod", "shop", count);
+  const nodes = planPods("prod", "shop", count);
   const configuration = { "cluster-key": "cluster.key", "initial-cluster": nodes, ...settings };
   return kubernetesFile(
     { clusterId: "prod", nodes, etcdPort: null },
@@ -68,5 +73,5 @@ test("kubernetes: a new overlay contains only the values that the user edited in
     .replace("      containers:\n", `      initContainers:\n${other}$&${other}`)
     .replace("volumeClaimTemplates:\n", "$&    - spec: { storageClassName: slow }\n");
   assert.deepEqual(changes(crowded), ["limits/memory 4Gi"]);
-  assert.equal(placeIn(crowded).image, "quorate:a");
+  assert.equal(parseKubernetesTarget(crowded).image, "quorate:a");
 });

@@ -18,7 +18,7 @@ interface Folder {
   readonly write: (name: string, text: string) => void;
 }
 
-async function folderOf(t: TestContext, hosts: string): Promise<Folder> {
+async function createFolder(t: TestContext, hosts: string): Promise<Folder> {
   const path = join(temporaryFolder(t), "prod");
   const around = { environment: {}, commandPrefix: "quorate", script: "quorate" };
   const run = (words: string): Promise<Ended> =>
@@ -51,7 +51,7 @@ function paste({ stdout }: Ended, { members = "", failing = "none", input = "" }
 }
 
 test("new --update: the printed steps remove and stop a node only after its replacement is a voter", async (t) => {
-  const ended = await (await folderOf(t, THREE)).update("10.0.0.1 10.0.0.2 10.0.0.4");
+  const ended = await (await createFolder(t, THREE)).update("10.0.0.1 10.0.0.2 10.0.0.4");
   const start = "10.0.0.4 enable quorate";
   for (const members of ["n3:voter", "n3:voter n4.0a1b2c:staging n40:voter"]) {
     assert.deepEqual(paste(ended, { members }), [start]);
@@ -66,12 +66,12 @@ test("new --update: the printed steps remove and stop a node only after its repl
 });
 
 test("new --update: new nodes are added before old nodes are removed, even if the cluster shrinks", async (t) => {
-  const ended = await (await folderOf(t, THREE)).update("10.0.0.1 10.0.0.4");
+  const ended = await (await createFolder(t, THREE)).update("10.0.0.1 10.0.0.4");
   assert.deepEqual(paste(ended, { members: "n2:voter n3:voter" }), ["10.0.0.4 enable quorate"]);
 });
 
 test("new --update: restarts nodes with changed addresses one at a time, or warns of an outage", async (t) => {
-  const named = await (await folderOf(t, THREE)).update("n1=a n2=b n3=10.0.0.3:7002");
+  const named = await (await createFolder(t, THREE)).update("n1=a n2=b n3=10.0.0.3:7002");
   const hosts = ["a", "b", "10.0.0.3"];
   assert.deepEqual(paste(named), [
     ...hosts.map((host) => `${host} enable quorate`),
@@ -83,14 +83,14 @@ test("new --update: restarts nodes with changed addresses one at a time, or warn
     "n1=10.0.1.1 n2=10.0.1.2 n3=10.0.1.3",
     "n1=10.0.0.1:1 n2=10.0.0.2:1 n3=10.0.0.3:1",
   ]) {
-    const ended = await (await folderOf(t, THREE)).update(moved);
+    const ended = await (await createFolder(t, THREE)).update(moved);
     assert.match(paste(ended).join(), /^(?:\S+ restart quorate,){3}healthy$/u);
     assert.match(ended.stderr, /restart n1, n2, n3 without waiting.*outage/u);
   }
 });
 
 test("new --update: refuses to rename a node's systemd unit or to reassign the unit to another node", async (t) => {
-  const folder = await folderOf(t, THREE);
+  const folder = await createFolder(t, THREE);
   const before = folder.read("quorate.json");
   for (const [hosts, why] of [
     [`${THREE} 10.0.0.1:7002`, /n1 cannot share the host/u],
@@ -105,7 +105,7 @@ test("new --update: refuses to rename a node's systemd unit or to reassign the u
 });
 
 test("new --update: a node keeps its systemd unit when it no longer shares its host", async (t) => {
-  const folder = await folderOf(t, "a a:7002 b b:7002");
+  const folder = await createFolder(t, "a a:7002 b b:7002");
   const unit = folder.read("quorate-n1.service");
   assert.deepEqual(paste(await folder.update("a b"), { members: "n2:voter" }), [
     "member remove n2",
@@ -122,7 +122,7 @@ test("new --update: a node keeps its systemd unit when it no longer shares its h
 });
 
 test("new --update: a leftover systemd unit from 0.2.0 is used only if the user opts in", async (t) => {
-  const folder = await folderOf(t, "a b");
+  const folder = await createFolder(t, "a b");
   const restarts = (ended: Ended): string[] => paste(ended).filter((call) => call !== "healthy");
   folder.write("quorate-n2.service", "[Unit]\n");
   const ended = await folder.update();
@@ -133,7 +133,7 @@ test("new --update: a leftover systemd unit from 0.2.0 is used only if the user 
 });
 
 test("quorate new: the printed steps for local nodes stop at the first failure", async (t) => {
-  const folder = await folderOf(t, LOCAL);
+  const folder = await createFolder(t, LOCAL);
   assert.deepEqual(paste(folder.created), ["init", "healthy"]);
   assert.deepEqual(paste(folder.created, { failing: "init" }), ["init"]);
   const ended = await folder.update();

@@ -30,7 +30,7 @@ const MAIN_FILE = {
   kubernetes: "kubernetes.yaml",
 };
 
-/** A deleted manifest takes the name of the image with it. */
+/** The image's name is stored only in the manifest, so it is lost if the manifest is deleted. */
 function imageArguments(platform: PlatformName): string[] {
   return platform === "kubernetes" ? ["--image", "registry.example/quorate:a"] : [];
 }
@@ -271,7 +271,8 @@ test("new --update: Compose restarts one node at a time, and stops at the first 
   assert.equal(calls(), "healthy n1 healthy n2 healthy n3 healthy");
   assert.equal(calls("--no-deps n2"), "healthy n1 healthy n2");
   assert.equal(calls("status"), "healthy");
-  // A node's container may have the command of 0.2.0, which a filling store blocks.
+  // A node's container may still have the CLI of 0.2.0, whose wait for health fails while the store
+  // is nearly full.
   assert.match(dockerCalls(ended, "n1").join(), /^build quorate,.*,run --rm quorate status/u);
   assert.doesNotMatch(ended.stdout, /exec n1 quorate status/u);
 });
@@ -287,7 +288,7 @@ test("new --update: the steps remove only the nodes that are still members, and 
 });
 
 /** Edits, deletes or re-encodes a file. `edited` holds the paths whose text is the user's. */
-function disturb(folder: Folder, edited: Set<string>, random: SeededRandom): void {
+function changeRandomFile(folder: Folder, edited: Set<string>, random: SeededRandom): void {
   const path = random.pick(Object.keys(folder.files()));
   const action = random.pick(["edit", "edit", "checkout", "delete"]);
   if (action === "checkout") {
@@ -322,7 +323,9 @@ async function editAndUpdate(t: TestContext, platform: PlatformName, seed: numbe
   const folder = await Folder.released(t, platform);
   const edited = new Set<string>();
   for (let round = 0; round < 4; round += 1) {
-    for (let left = random.between(0, 3); left > 0; left -= 1) disturb(folder, edited, random);
+    for (let left = random.between(0, 3); left > 0; left -= 1) {
+      changeRandomFile(folder, edited, random);
+    }
     const count = random.between(4, 6);
     const change = ["--update", ...nodeArguments(platform, count), ...imageArguments(platform)];
     const before = folder.files();

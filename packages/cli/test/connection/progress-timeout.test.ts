@@ -4,8 +4,8 @@ import { test } from "node:test";
 import type { ProgressLimits, ProgressState } from "../../src/connection/progress-timeout.ts";
 import { ProgressTimeout } from "../../src/connection/progress-timeout.ts";
 
-/** Looks once a second, at one picture after the other, until a verdict other than `wait`. */
-function judgeEach(
+/** Checks the progress once per simulated second, until the state is no longer `wait`. */
+function pollEachSecond(
   limits: ProgressLimits,
   pictureAt: (second: number) => string,
 ): [ProgressState, number] {
@@ -22,7 +22,7 @@ function judgeEach(
 test("ProgressTimeout: never expires while there is progress and no total limit", () => {
   const limits = { stallMs: 5_000, totalMs: null };
   assert.deepEqual(
-    judgeEach(limits, (second) => String(Math.floor(second / 4))),
+    pollEachSecond(limits, (second) => String(Math.floor(second / 4))),
     ["wait", 1_000],
   );
 });
@@ -30,13 +30,13 @@ test("ProgressTimeout: never expires while there is progress and no total limit"
 test("ProgressTimeout: reports a stall after stallMs without progress", () => {
   const limits = { stallMs: 5_000, totalMs: null };
   assert.deepEqual(
-    judgeEach(limits, (second) => String(Math.min(second, 40))),
+    pollEachSecond(limits, (second) => String(Math.min(second, 40))),
     ["stalled", 45],
   );
 });
 
 test("ProgressTimeout: expires after totalMs even while there is progress", () => {
-  assert.deepEqual(judgeEach({ stallMs: 5_000, totalMs: 20_000 }, String), ["expired", 20]);
+  assert.deepEqual(pollEachSecond({ stallMs: 5_000, totalMs: 20_000 }, String), ["expired", 20]);
 });
 
 test("ProgressTimeout: time during which the CLI process was suspended does not count as a stall", () => {

@@ -66,8 +66,10 @@ test("dashboard: a rebuilt cluster is announced once, and the old cluster's term
       "cluster committed entry 1",
     ],
   );
-  const { reigns, stints, termStarts } = cluster.state.timeline;
-  assert.ok([...reigns, ...stints, ...termStarts].every(({ term }) => (term ?? 0) <= 1));
+  const { leaderPeriods, rolePeriods, termStarts } = cluster.state.timeline;
+  assert.ok(
+    [...leaderPeriods, ...rolePeriods, ...termStarts].every(({ term }) => (term ?? 0) <= 1),
+  );
 });
 
 test("dashboard: detects a local cluster rebuilt with more nodes, even if a new node replies first", () => {
@@ -128,7 +130,7 @@ test("dashboard: a role taken before the dashboard opened is dated from the node
   const wallMs = cluster.atMs - 43_000;
   cluster.report(["n1"]);
   cluster.events("n1", [eventOf(1, "follows n2", { kind: "leaderChanged", wallMs })], true);
-  assert.equal(cluster.view().timeline.stints[0]?.atMs, wallMs);
+  assert.equal(cluster.view().timeline.rolePeriods[0]?.atMs, wallMs);
 });
 
 test("dashboard: nodes seen through a load balancer and an isolated node are unreachable, not down", () => {

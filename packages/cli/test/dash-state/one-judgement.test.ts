@@ -22,47 +22,47 @@ import { localNode } from "../local-cluster/stored-folders.ts";
 const IDS = ["n1", "n2", "n3", "n4", "n5"];
 
 /** What is at an address: a status, or how an attempt to reach it fails. */
-type There = NodeStatus | ConnectionError;
+type ProbeResult = NodeStatus | ConnectionError;
 
-interface MadeCluster {
+interface GeneratedCluster {
   readonly known: readonly KnownNode[];
-  readonly there: ReadonlyMap<string, There>;
+  readonly there: ReadonlyMap<string, ProbeResult>;
 }
 
 const id = fc.constantFrom(...IDS);
-const lineFault: fc.Arbitrary<LinkFault> = fc.record({
+const linkFault: fc.Arbitrary<LinkFault> = fc.record({
   peer: id,
   direction: fc.constantFrom("to" as const, "from" as const),
   dropRate: fc.constantFrom(1, 1, 0.2),
   delayMs: fc.constant(0),
 });
 
-/** What a node says that may be wrong with it or with others. */
-const said = fc.record({
+/** Status fields that may report a problem with the node or its peers. */
+const statusChanges = fc.record({
   role: fc.constantFrom("leader" as const, "follower" as const, "candidate" as const),
   currentTerm: fc.integer({ min: 7, max: 8 }),
   leaderId: fc.option(id),
   storageState: fc.constantFrom("ok" as const, "ok" as const, "full" as const, "stalled" as const),
   retired: fc.constantFrom(false, false, false, true),
   clusterId: fc.constantFrom("c1", "c1", "c1", "c2"),
-  faults: fc.oneof(fc.constant([]), fc.array(lineFault, { maxLength: 4 })),
+  faults: fc.oneof(fc.constant([]), fc.array(linkFault, { maxLength: 4 })),
   refusedBy: fc.option(id, { freq: 5 }),
 });
 
-const fate = fc.oneof(
+const nodeCondition = fc.oneof(
   { weight: 3, arbitrary: fc.constant("sound" as const) },
-  { weight: 3, arbitrary: said },
+  { weight: 3, arbitrary: statusChanges },
   fc.constantFrom<ConnectionErrorKind[]>("refused", "silent", "timeout", "unresolved", "protocol"),
 );
 
 const plan = fc.record({
   size: fc.integer({ min: 1, max: 5 }),
-  fates: fc.array(fate, { minLength: 5, maxLength: 5 }),
+  fates: fc.array(nodeCondition, { minLength: 5, maxLength: 5 }),
   roles: fc.array(fc.constantFrom<MemberRole[]>("voter", "voter", "voter", "learner", "leaving"), {
     minLength: 5,
     maxLength: 5,
   }),
-  /** A member that the others look for where another one is. */
+  /** A member that is listed with another member's address. */
   wrongAddress: fc.option(fc.tuple(fc.nat(4), fc.nat(4)), { freq: 4 }),
   processes: fc.constantFrom("here", "elsewhere"),
   states: fc.array(fc.constantFrom("running", "running", "paused", "new", "lost", "other"), {
@@ -84,7 +84,7 @@ function membersOf({ size, roles, wrongAddress }: Plan): NodeStatus["members"] {
 const failure = (kind: ConnectionErrorKind, address: string): ConnectionError =>
   new ConnectionError(kind, address, { message: "no way" });
 
-function thereOf(made: Plan, at: number): There {
+function probeResultAt(made: Plan, at: number): ProbeResult {
   const node = IDS[at] ?? "";
   const fated = made.fates[at] ?? "sound";
   const sound = statusOf(node, IDS.slice(0, made.size), { members: membersOf(made) });
@@ -97,7 +97,7 @@ function thereOf(made: Plan, at: number): There {
 }
 
 /** What this machine would know of the node's process. */
-function localOf(made: Plan, at: number, there: There): LocalNodeReport {
+function localOf(made: Plan, at: number, there: ProbeResult): LocalNodeReport {
   const node = IDS[at] ?? "";
   const answers = !(there instanceof ConnectionError);
   const pid = answers ? there.pid : 1;
@@ -115,9 +115,9 @@ function localOf(made: Plan, at: number, there: There): LocalNodeReport {
   });
 }
 
-function make(made: Plan): MadeCluster {
+function buildCluster(made: Plan): GeneratedCluster {
   const ids = IDS.slice(0, made.size);
-  const there = new Map(ids.map((node, at) => [addressOf(node), thereOf(made, at)]));
+  const there = new Map(ids.map((node, at) => [addressOf(node), probeResultAt(made, at)]));
   const known = ids.map((node, at): KnownNode => {
     const address = addressOf(node);
     if (made.processes === "elsewhere") return { id: address, address, local: null };
@@ -129,7 +129,7 @@ function make(made: Plan): MadeCluster {
 }
 
 /** As `quorate status` does. */
-async function printed({ known, there }: MadeCluster) {
+async function statusSummary({ known, there }: GeneratedCluster) {
   const observations = await observeNodes(known, async (address) => {
     const found = there.get(address) ?? failure("refused", address);
     if (found instanceof ConnectionError) throw found;
@@ -142,7 +142,7 @@ async function printed({ known, there }: MadeCluster) {
 }
 
 /** As the dashboard does, once each address was tried. */
-async function drawn({ known, there }: MadeCluster) {
+async function dashboardSummary({ known, there }: GeneratedCluster) {
   let atMs = 1;
   let state: ClusterState = emptyCluster(0);
   const client: Parameters<typeof openStreams>[0] = {
@@ -175,9 +175,9 @@ test("status and the dashboard report the same health, leader and reasons for ra
   const seen = new Set<unknown>();
   await fc.assert(
     fc.asyncProperty(plan, async (made) => {
-      const cluster = make(made);
-      const status = await printed(cluster);
-      assert.deepEqual(await drawn(cluster), status);
+      const cluster = buildCluster(made);
+      const status = await statusSummary(cluster);
+      assert.deepEqual(await dashboardSummary(cluster), status);
       seen.add(status.health);
     }),
     { seed: 7, numRuns: sampled(1_000) },
@@ -193,7 +193,10 @@ const undecided = (sides: string): string =>
 const ALARM = { differsFrom: "n2" };
 const [A, B, C] = [{ stateHash: "a" }, { stateHash: "b" }, { stateHash: "c" }];
 
-/** What n1, n2 (the leader), … say, null for one that is down; and the reasons about the store. */
+/**
+ * Each row has a title, the status fields of n1, n2 (the leader), … (null if the node is down), and
+ * the expected reasons about the store.
+ */
 const STORES: readonly (readonly [string, (Partial<NodeStatus> | null)[], string[]])[] = [
   ["a follower whose state diverged is named", [{}, {}, ALARM], [blamed("n3")]],
   ["a leader whose state diverged is named", [ALARM, {}, ALARM], [blamed("n2")]],
@@ -300,17 +303,17 @@ for (const [title, nodes, expected] of STORES) {
   test(`status and the dashboard: ${title}`, async () => {
     const ids = IDS.slice(0, nodes.length);
     const known = ids.map((node) => ({ id: node, address: addressOf(node), local: null }));
-    const there = new Map<string, There>();
+    const there = new Map<string, ProbeResult>();
     for (const [at, node] of ids.entries()) {
       const told = nodes[at] ?? null;
       if (told === null) continue;
       there.set(addressOf(node), statusOf(node, ids, { storeMaxBytes: 100, ...told }));
     }
-    const shown = await drawn({ known, there });
+    const shown = await dashboardSummary({ known, there });
     assert.deepEqual(
       shown.reasons.filter((reason) => !reason.includes("is down")),
       expected,
     );
-    assert.deepEqual(await printed({ known, there }), shown);
+    assert.deepEqual(await statusSummary({ known, there }), shown);
   });
 }

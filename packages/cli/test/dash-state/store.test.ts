@@ -10,7 +10,7 @@ import { addressOf, eventOf, NOON, statusOf, SyntheticCluster } from "../dash/sy
 
 const THREE = ["n1", "n2", "n3"];
 
-function verdictOf(cluster: SyntheticCluster, id: string): string | undefined {
+function linkState(cluster: SyntheticCluster, id: string): string | undefined {
   return cluster.state.links.get(addressOf(id))?.verdict;
 }
 
@@ -61,9 +61,9 @@ describe("dashboard state: events from before the dashboard connected", () => {
 describe("dashboard state: the status and connection of a node", () => {
   it("a node is shown as live once its first status arrives", () => {
     const cluster = new SyntheticCluster(THREE);
-    assert.equal(verdictOf(cluster, "n1"), "connecting");
+    assert.equal(linkState(cluster, "n1"), "connecting");
     cluster.report(["n1"]);
-    assert.equal(verdictOf(cluster, "n1"), "live");
+    assert.equal(linkState(cluster, "n1"), "live");
   });
 
   it("a status delta changes only the fields that it contains", () => {
@@ -90,7 +90,7 @@ describe("dashboard state: the status and connection of a node", () => {
   it("a dropped connection alone does not mark the node as down", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.end("n3", "connecting", "the connection was cut");
-    assert.equal(verdictOf(cluster, "n3"), "connecting");
+    assert.equal(linkState(cluster, "n3"), "connecting");
     assert.deepEqual(cluster.feed(), []);
   });
 
@@ -99,16 +99,16 @@ describe("dashboard state: the status and connection of a node", () => {
     cluster.refuse("n3");
     cluster.end("n3", "refused", "connection refused");
     cluster.end("n3", "connecting", "the connection was cut");
-    assert.equal(verdictOf(cluster, "n3"), "refused");
+    assert.equal(linkState(cluster, "n3"), "refused");
     assert.deepEqual(cluster.feed(), ["n3 is down (connection refused)"]);
   });
 
   it("a node is marked silent only after 1.5 s without a keepalive tick", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.pass(1_250, ["n3"]);
-    assert.equal(verdictOf(cluster, "n3"), "live");
+    assert.equal(linkState(cluster, "n3"), "live");
     cluster.pass(250, ["n3"]);
-    assert.equal(verdictOf(cluster, "n3"), "silent");
+    assert.equal(linkState(cluster, "n3"), "silent");
     assert.deepEqual(cluster.feed(), [
       "n3 is connected but has been silent for 1.5 s: paused or stuck",
     ]);
@@ -118,7 +118,7 @@ describe("dashboard state: the status and connection of a node", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.pass(3_000, ["n3"]);
     cluster.receive("n3", { kind: "tick" });
-    assert.equal(verdictOf(cluster, "n3"), "live");
+    assert.equal(linkState(cluster, "n3"), "live");
     assert.equal(cluster.feed().at(-1), "n3 is back after 3 s");
   });
 
@@ -263,7 +263,7 @@ describe("dashboard state: quorum, leader and rates", () => {
     assert.deepEqual(cluster.feed(), []);
     cluster.pass(250, ["n3"]);
     assert.deepEqual(
-      THREE.map((id) => verdictOf(cluster, id)),
+      THREE.map((id) => linkState(cluster, id)),
       ["live", "live", "silent"],
     );
   });
@@ -351,7 +351,7 @@ describe("dashboard state: properties of random input sequences", () => {
         cluster.report();
         const direct = new SyntheticCluster(THREE, cluster.atMs);
         direct.report();
-        assert.deepEqual(knowledge(cluster.state), knowledge(direct.state));
+        assert.deepEqual(comparableState(cluster.state), comparableState(direct.state));
       }),
     );
   });
@@ -379,7 +379,7 @@ describe("dashboard state: properties of random input sequences", () => {
   });
 });
 
-function knowledge(state: ClusterState): unknown {
+function comparableState(state: ClusterState): unknown {
   const links = [...state.links.values()].map(({ status, verdict }) => ({ status, verdict }));
   return { links, report: state.report };
 }

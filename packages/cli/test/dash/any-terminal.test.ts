@@ -7,9 +7,9 @@ import stringWidth from "string-width";
 import { startPlayback } from "../../src/dash/controls/playback.ts";
 import { TABS, type UiState } from "../../src/dash/controls/ui-state.ts";
 import { Canvas } from "../../src/dash/diagram/canvas.ts";
-import { piecesOf } from "../../src/dash/picture/svg.ts";
-import { momentOf } from "../../src/dash/live/moment.ts";
-import { outsideOf } from "../../src/dash/live/outside.ts";
+import { splitIntoPieces } from "../../src/dash/picture/svg.ts";
+import { buildLiveFrame } from "../../src/dash/live/live-frame.ts";
+import { observedFacts } from "../../src/dash/live/observed-facts.ts";
 import { frameLines } from "../../src/dash/screens/frame.ts";
 import type { ScreenModel } from "../../src/dash/screens/model.ts";
 import { graphemesOf, isNarrow } from "../../src/dash/text/format.ts";
@@ -33,7 +33,8 @@ function contrast(...colours: readonly string[]): number {
 }
 
 test("every colour has a contrast of 3 to 1 on light and on dark backgrounds", () => {
-  const hexOf = (colour: number) => piecesOf([styled(`38;5;${colour}`, "x")])[0]?.colour ?? "";
+  const hexOf = (colour: number) =>
+    splitIntoPieces([styled(`38;5;${colour}`, "x")])[0]?.colour ?? "";
   assert.deepEqual([166, 244].map(hexOf), ["#d75f00", "#808080"]);
   for (const [name, colour] of Object.entries(PALETTE)) {
     for (const background of ["#ffffff", "#fdf6e3", "#000000", "#1e1e1e", "#300a24"]) {
@@ -102,9 +103,9 @@ function screensWith(text: string): ScreenModel[] {
     ...views.map((ui) => ({ ...model, ui: { ...typed, ...ui } })),
     {
       ...model,
-      moment: momentOf(
+      moment: buildLiveFrame(
         { events: [], entryAt: () => entry, problem: text },
-        outsideOf(model.view, null),
+        observedFacts(model.view, null),
       ),
     },
   ];
@@ -129,7 +130,7 @@ test("dashboard pages keep their width and split no grapheme in plain, colour, A
       assert.deepEqual(coloured.map(stripVTControlCharacters), plain);
       assert.match(ascii.join(""), /^[ -~]*$/u);
       for (const code of coloured.join("").split("\u001B[").slice(1)) assert.match(code, OWN_CODE);
-      for (const piece of piecesOf(coloured)) assertWhole(piece.text);
+      for (const piece of splitIntoPieces(coloured)) assertWhole(piece.text);
       for (const [row, line] of plain.entries()) {
         const width = isNarrow(line) ? line.length : stringWidth(line);
         assert.ok(/^[╭│╰].*[╮│╯]$/u.test(line) ? width === columns : width <= columns, line);

@@ -3,7 +3,7 @@ import type { DashboardOptions } from "../../src/dash/controller/dashboard-optio
 import { frameLines } from "../../src/dash/screens/frame.ts";
 import { addressOf, eventOf, SyntheticCluster } from "./synthetic.ts";
 
-/** A dashboard of five nodes that hears all that the test makes them report. */
+/** A dashboard of five synthetic nodes, which receives every report that the test makes them send. */
 export function driven(options: Partial<DashboardOptions> = {}) {
   const cluster = new SyntheticCluster(["n1", "n2", "n3", "n4", "n5"]);
   const commands: string[] = [];

@@ -45,6 +45,6 @@ test("dashboard: a separate client reads each node's keys, so revisions do not c
   t.after(() => clients.close());
   const [n1, n2] = SITUATIONS.partitioned().press().view.rows;
   assert.ok(n1 !== undefined && n2 !== undefined);
-  assert.equal(clients.of(n2), clients.of(n2));
-  assert.notEqual(clients.of(n2), clients.of(n1));
+  assert.equal(clients.clientFor(n2), clients.clientFor(n2));
+  assert.notEqual(clients.clientFor(n2), clients.clientFor(n1));
 });

@@ -198,8 +198,8 @@ const STATES: Readonly<Record<string, () => ScreenModel>> = {
   },
   asking: () => {
     const question = "kill n2 with SIGKILL, the leader? leaves 4/5 up: 1 more loss is safe";
-    const asked = { task: { kind: "kill", nodeId: "n2" }, question } as const;
-    return healthyWith({ mode: "confirm", asked });
+    const confirmation = { task: { kind: "kill", nodeId: "n2" }, question } as const;
+    return healthyWith({ mode: "confirm", confirmation });
   },
   writing: () => healthyWith({ mode: "write", draft: "hello=world" }),
   help: () => healthyWith({ mode: "help" }),

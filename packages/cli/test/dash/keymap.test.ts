@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
   effectOfLosing,
-  faultRefused,
+  checkFaultAllowed,
   parseAssignment,
   planFault,
 } from "../../src/dash/controls/actions.ts";
@@ -11,7 +11,7 @@ import { helpLines } from "../../src/dash/screens/help.ts";
 import { createPaint } from "../../src/dash/text/paint.ts";
 import { SyntheticCluster } from "./synthetic.ts";
 
-const FREE = { readOnly: false, hasLocalActions: true, isFrozen: false };
+const UNRESTRICTED = { readOnly: false, hasLocalActions: true, isFrozen: false };
 
 function viewOf(ids: readonly string[], stopped: readonly string[] = []) {
   const cluster = SyntheticCluster.healthy(ids);
@@ -74,7 +74,8 @@ describe("dashboard actions triggered by key presses", () => {
 
   it("the dashboard starts a stopped node at once, but asks before restarting a running node", () => {
     const view = viewOf(["n1", "n2", "n3"], ["n3"]);
-    const plan = (at: number) => planFault("startOrRestart", view.rows[at] ?? null, view, FREE);
+    const plan = (at: number) =>
+      planFault("startOrRestart", view.rows[at] ?? null, view, UNRESTRICTED);
     assert.deepEqual(plan(2), { kind: "run", task: { kind: "start", nodeId: "n3" } });
     assert.equal(plan(0).kind, "ask");
   });
@@ -82,10 +83,13 @@ describe("dashboard actions triggered by key presses", () => {
   it("kill is refused with a reason for a stopped or remote node, or a frozen or read-only dashboard", () => {
     const view = viewOf(["n1", "n2", "n3"], ["n3"]);
     const [running = null, , stopped = null] = view.rows;
-    const why = (changes: Partial<typeof FREE>) =>
-      faultRefused("kill", running, { ...FREE, ...changes });
-    assert.equal(faultRefused("kill", stopped, FREE), "n3 is not running; r starts it");
-    assert.equal(faultRefused("killLeader", null, FREE), "there is no leader");
+    const why = (changes: Partial<typeof UNRESTRICTED>) =>
+      checkFaultAllowed("kill", running, { ...UNRESTRICTED, ...changes });
+    assert.equal(
+      checkFaultAllowed("kill", stopped, UNRESTRICTED),
+      "n3 is not running; r starts it",
+    );
+    assert.equal(checkFaultAllowed("killLeader", null, UNRESTRICTED), "there is no leader");
     assert.match(why({ readOnly: true }) ?? "", /read-only/u);
     assert.match(why({ isFrozen: true }) ?? "", /frozen/u);
     assert.match(why({ hasLocalActions: false }) ?? "", /not started on this machine/u);

@@ -11,7 +11,7 @@ import { driven } from "./driven.ts";
 import { addressOf, NOON, statusOf } from "./synthetic.ts";
 
 /** A dashboard of five real cores on a simulated slow network, whose clocks are wrong. */
-class Watched {
+class LiveViewFixture {
   readonly real: TracedCluster;
   readonly traces = new LiveTraces(
     (address) => this.real.inspect(`n${address.at(-1)}`),
@@ -29,8 +29,8 @@ class Watched {
   }
 
   /** n1 leads term 1, and its next heartbeat is due in a moment. */
-  static async led(seed = 1): Promise<Watched> {
-    const watched = new Watched(seed);
+  static async led(seed = 1): Promise<LiveViewFixture> {
+    const watched = new LiveViewFixture(seed);
     await watched.pass(200);
     watched.timeOut("n1");
     await watched.pass(3000);
@@ -91,7 +91,7 @@ class Watched {
 }
 
 test("live view: shows an election's timers, vote requests, replies and final tally in order", async () => {
-  const watched = new Watched(1);
+  const watched = new LiveViewFixture(1);
   const waiting = await watched.pass(3000);
   const seconds = watched.real.running.map((id) =>
     Math.ceil(watched.real.cluster.view(id).electionTicksLeft / 100),
@@ -111,7 +111,7 @@ test("live view: shows an election's timers, vote requests, replies and final ta
 });
 
 test("live view: shows a write being replicated, committed and applied, step by step", async () => {
-  const watched = await Watched.led();
+  const watched = await LiveViewFixture.led();
   watched.put("n1", "1");
   const steps = [];
   for (const ms of [300, 500, 500, 500]) {
@@ -133,7 +133,7 @@ test("live view: shows a write being replicated, committed and applied, step by 
 });
 
 test("live view: at 80x24, switches from the node diagram to the logs during a write, and back once", async () => {
-  const watched = new Watched(1);
+  const watched = new LiveViewFixture(1);
   let pictures = "";
   for (let frame = 0; frame < 28; frame++) {
     await watched.pass(500);
@@ -150,7 +150,7 @@ test("live view: at 80x24, switches from the node diagram to the logs during a w
 });
 
 test("live view: the tour's three exercises lead to a commit, a split vote and a refused candidate", async () => {
-  const watched = await Watched.led();
+  const watched = await LiveViewFixture.led();
   watched.kill("n2");
   watched.put("n1", "1");
   assert.match(
@@ -180,13 +180,13 @@ test("live view: the tour's three exercises lead to a commit, a split vote and a
 });
 
 test("live view: after the leader is killed, the caption says that no leader sends heartbeats", async () => {
-  const watched = await Watched.led();
+  const watched = await LiveViewFixture.led();
   watched.kill("n1");
   assert.match((await watched.pass(1000)).sentence, /^No leader sends heartbeats/u);
 });
 
 test("live view: a deposed leader's write is never shown as committed", async () => {
-  const watched = await Watched.led();
+  const watched = await LiveViewFixture.led();
   watched.real.drops = ({ term }) => term === 1;
   watched.put("n1", "1");
   assert.match((await watched.pass(1500)).sentence, /knows of 1 of the 3 copies/u);
@@ -197,7 +197,7 @@ test("live view: a deposed leader's write is never shown as committed", async ()
 });
 
 test("live view: shows two leaders in a partition, and the old leader's write and read as blocked", async () => {
-  const watched = await Watched.led();
+  const watched = await LiveViewFixture.led();
   const { real } = watched;
   real.cluster.isolate("n1");
   watched.put("n1", "1");
@@ -217,7 +217,7 @@ test("live view: shows two leaders in a partition, and the old leader's write an
 });
 
 test("live view: a dropped reply is never drawn as delivered or counted towards the majority", async () => {
-  const watched = await Watched.led();
+  const watched = await LiveViewFixture.led();
   watched.real.drops = ({ type }) => type === "AppendEntriesReply";
   watched.put("n1", "1");
   const replies = new Set<string>();
@@ -233,7 +233,7 @@ test("live view: a dropped reply is never drawn as delivered or counted towards 
 });
 
 test("live view: a node whose trace cannot be read is drawn from its status, with a warning", async () => {
-  const watched = await Watched.led();
+  const watched = await LiveViewFixture.led();
   watched.real.traces.delete("n1");
   watched.timeOut("n2");
   await assert.rejects(watched.pass(2500), /n1's messages are missing/u);
@@ -242,7 +242,7 @@ test("live view: a node whose trace cannot be read is drawn from its status, wit
 });
 
 test("live view: shows a client's read, but not a node's internal read", async () => {
-  const watched = await Watched.led();
+  const watched = await LiveViewFixture.led();
   watched.real.cluster.readAnswered = () => undefined;
   const readAt = async (id: NodeId, isForClient: boolean): Promise<string> => {
     watched.real.input(id, (core) => core.readIndex(isForClient));
@@ -262,7 +262,7 @@ test("live view: shows a client's read, but not a node's internal read", async (
 
 test("live view: in random runs, every arrow matches a real message, and every screen fits the terminal", async () => {
   for (const seed of [2, 3]) {
-    const watched = await Watched.led(seed);
+    const watched = await LiveViewFixture.led(seed);
     const { real } = watched;
     for (let step = 0; step < 12; step++) {
       if (real.random.chance(0.2)) watched.timeOut(`n${1 + real.random.below(5)}`);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { serialize } from "node:v8";
 
-import { Past } from "../../src/dash-state/moments.ts";
+import { RewindBuffer } from "../../src/dash-state/moments.ts";
 import { KEYMAP } from "../../src/dash/controls/keymap.ts";
 import { mouseTargets } from "../../src/dash/controls/mouse.ts";
 import { afterFailover, busySecond, driven } from "./driven.ts";
@@ -98,12 +98,12 @@ test("dashboard: mouse clicks select nodes, tabs and key hints, and the wheel sc
 
 test("dashboard: memory stays bounded under load, and commit events do not evict other events", () => {
   const { cluster, press } = driven();
-  const past = new Past(50);
+  const past = new RewindBuffer(50);
   cluster.events("n1", [eventOf(1, "the one that matters")]);
   const sizes = [];
   for (let second = 0; second <= 1100; second += 1) {
     busySecond(cluster, second, 7 + second, 1);
-    past.offer({ atMs: cluster.atMs, cluster: cluster.state });
+    past.addIfChanged({ atMs: cluster.atMs, cluster: cluster.state });
     if (second > 0 && second % 550 === 0) sizes.push(serialize(past.moments).length);
   }
   assert.ok((sizes[1] ?? Infinity) < 1.02 * (sizes[0] ?? 0), sizes.join());

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { animatedSvgOf, type Frame } from "../../src/dash/picture/animation.ts";
-import { svgOf } from "../../src/dash/picture/svg.ts";
+import { renderAnimatedSvg, type Frame } from "../../src/dash/picture/animation.ts";
+import { renderSvg } from "../../src/dash/picture/svg.ts";
 import { createPaint } from "../../src/dash/text/paint.ts";
 
 const paint = createPaint("256");
@@ -31,7 +31,7 @@ function shownAt(svg: string, percent: number | null): string[] {
 
 describe("SVG export of a terminal screen", () => {
   it("SVG export draws box, block and braille characters as font-independent paths", () => {
-    const svg = svgOf(["╭──╮ ▄█", "│n1│⠉⢀ x", "╚══╝"], 10, "title");
+    const svg = renderSvg(["╭──╮ ▄█", "│n1│⠉⢀ x", "╚══╝"], 10, "title");
     assert.deepEqual(textsIn(svg), ["n1", "x"]);
     // The top edge is two cells long, and starts one cell from the margin.
     assert.match(svg, /M18 18h16/u);
@@ -40,7 +40,7 @@ describe("SVG export of a terminal screen", () => {
   });
 
   it("SVG export positions text after double-width characters by terminal column", () => {
-    const svg = svgOf([`日本${paint.tone("bad", "down")}`], 10, "title");
+    const svg = renderSvg([`日本${paint.tone("bad", "down")}`], 10, "title");
     assert.match(svg, /<text x="42" y="22" textLength="32">down/u);
   });
 });
@@ -51,7 +51,7 @@ describe("animated SVG export", () => {
     { lines: ["header", paint.term(7, "two", "solid")], durationMs: 3000 },
     { lines: ["header", "<3>  again"], durationMs: 1000 },
   ];
-  const svg = animatedSvgOf(frames, 1, 20, "title");
+  const svg = renderAnimatedSvg(frames, 1, 20, "title");
 
   it("an animated SVG shows one frame at a time, each for its duration", () => {
     assert.match(svg, /animation:5000ms step-end infinite/u);
@@ -79,7 +79,7 @@ describe("animated SVG export", () => {
       ["", line],
       [line, ""],
     ].map((lines) => ({ lines, durationMs: 1000 }));
-    const markup = animatedSvgOf(scrolled, 0, 30, "title");
+    const markup = renderAnimatedSvg(scrolled, 0, 30, "title");
     assert.deepEqual(textsIn(markup), [line]);
     assert.match(
       markup,

@@ -71,21 +71,21 @@ class ScriptedProcesses implements LocalActions {
   }
 }
 
-interface Started {
+interface RunningDashboard {
   readonly terminal: MemoryTerminal;
   readonly nodes: readonly ScriptedNode[];
   readonly processes: ScriptedProcesses;
   readonly ended: Promise<number | "tour">;
 }
 
-interface Setting {
+interface StartOptions {
   readonly size?: readonly [number, number];
   readonly isTTY?: boolean;
   readonly options?: Partial<DashOptions>;
   readonly prepare?: (nodes: readonly ScriptedNode[]) => Promise<void> | void;
 }
 
-async function start(test: TestContext, setting: Setting = {}): Promise<Started> {
+async function start(test: TestContext, setting: StartOptions = {}): Promise<RunningDashboard> {
   const nodes = await ScriptedNode.cluster(test, THREE);
   await setting.prepare?.(nodes);
   const [columns, rows] = setting.size ?? [80, 24];

@@ -7,7 +7,7 @@ import type {
   SceneEntry,
   SceneMessage,
   SceneNode,
-  Workings,
+  NodeInternals,
 } from "../../src/dash/diagram/scene.ts";
 import { sceneLines } from "../../src/dash/screens/scene-page.ts";
 import { toAscii } from "../../src/dash/text/ascii.ts";
@@ -25,7 +25,11 @@ const LARGE = { columns: 120, rows: 32 };
 /** A number stands for an entry that has only a term. */
 type Entry = number | (Partial<SceneEntry> & { term: number });
 
-function holding(entries: readonly Entry[], commitIndex: number, more: Partial<Workings> = {}) {
+function withLog(
+  entries: readonly Entry[],
+  commitIndex: number,
+  more: Partial<NodeInternals> = {},
+) {
   const before = more.snapshot?.index ?? 0;
   const log = entries.map((entry, at): SceneEntry => ({
     index: before + at + 1,
@@ -37,7 +41,7 @@ function holding(entries: readonly Entry[], commitIndex: number, more: Partial<W
   return { lastIndex: before + log.length, commitIndex, workings };
 }
 
-function moving(nodes: readonly Partial<SceneNode>[], more: Partial<Scene> = {}): Scene {
+function animatedScene(nodes: readonly Partial<SceneNode>[], more: Partial<Scene> = {}): Scene {
   const scene = sceneOf(
     nodes.length,
     Object.fromEntries(nodes.map((node, at) => [`n${at + 1}`, node])),
@@ -85,9 +89,9 @@ const JOINT: Entry[] = [...START, { term: 7, kind: "joint" }];
 const TIMER = { timer: { leftMs: 7000, longestMs: 12_000 } };
 
 const PAGES = {
-  "figure-7": moving(
+  "figure-7": animatedScene(
     FIGURE_7.map((terms) =>
-      Object.assign(holding(Array.from(terms, Number), 3, { nextIndex: NEXT }), { term: 8 }),
+      Object.assign(withLog(Array.from(terms, Number), 3, { nextIndex: NEXT }), { term: 8 }),
     ),
     {
       messages: [
@@ -96,19 +100,19 @@ const PAGES = {
       ],
     },
   ),
-  "two-leaders": moving(
+  "two-leaders": animatedScene(
     [
-      holding(RETRIED, 6),
-      holding(RETRIED, 6, TIMER),
-      holding(RETRIED, 6, TIMER),
+      withLog(RETRIED, 6),
+      withLog(RETRIED, 6, TIMER),
+      withLog(RETRIED, 6, TIMER),
       {
-        ...holding([...START, { term: 6, name: "x=2" }], 4, {
+        ...withLog([...START, { term: 6, name: "x=2" }], 4, {
           tally: { of: "confirmations", count: 2, needed: 3 },
         }),
         role: "deposedLeader",
         term: 6,
       },
-      { ...holding(START, 4, TIMER), term: 6, votedFor: "n4" },
+      { ...withLog(START, 4, TIMER), term: 6, votedFor: "n4" },
     ],
     {
       sides: [
@@ -118,23 +122,23 @@ const PAGES = {
       messages: [request("n4", "n5", "AppendEntries")],
     },
   ),
-  "far-behind": moving(
+  "far-behind": animatedScene(
     [
-      holding([{ term: 7, name: "y=2" }], 41, { snapshot: { index: 40, term: 7 } }),
-      holding([7, { term: 7, name: "y=2" }], 41, { snapshot: { index: 39, term: 7 } }),
-      holding(START, 4),
+      withLog([{ term: 7, name: "y=2" }], 41, { snapshot: { index: 40, term: 7 } }),
+      withLog([7, { term: 7, name: "y=2" }], 41, { snapshot: { index: 39, term: 7 } }),
+      withLog(START, 4),
     ],
     { messages: [request("n1", "n3", "InstallSnapshot")] },
   ),
-  "both-majorities": moving(
+  "both-majorities": animatedScene(
     [
-      holding(JOINT, 4, {
+      withLog(JOINT, 4, {
         tally: { of: "copies", index: 5, count: 2, needed: 2, inNew: { count: 2, needed: 3 } },
       }),
-      holding(JOINT, 4),
-      holding(START, 4),
-      { ...holding(START, 4), member: "joining" },
-      { ...holding(START, 4), member: "joining" },
+      withLog(JOINT, 4),
+      withLog(START, 4),
+      { ...withLog(START, 4), member: "joining" },
+      { ...withLog(START, 4), member: "joining" },
     ],
     {
       joint: { old: ["n1", "n2", "n3"], new: ["n1", "n2", "n3", "n4", "n5"] },
@@ -156,23 +160,23 @@ for (const [name, scene] of Object.entries(PAGES)) {
 }
 
 test("log grid: entries that differ from the leader's are marked as conflicts only while the leader is up", () => {
-  const logs = [holding([11, 112], 1), holding([11, 12, 12], 1)] as const;
-  const led = moving([{ ...logs[0], term: 112 }, logs[1]]);
+  const logs = [withLog([11, 112], 1), withLog([11, 12, 12], 1)] as const;
+  const led = animatedScene([{ ...logs[0], term: 112 }, logs[1]]);
   assert.match(rowOf(led, "n2"), /│ 11 ┃ 12! │ 12!│/u);
   assert.match(draw(led).join(""), /! conflict/u);
-  assert.doesNotMatch(draw(moving([{ ...logs[0], role: "down" }, logs[1]])).join(""), /!/u);
+  assert.doesNotMatch(draw(animatedScene([{ ...logs[0], role: "down" }, logs[1]])).join(""), /!/u);
 });
 
 test("log grid: a client write stays visible when followed by more internal entries than fit", () => {
   const log = [...START, ...Array.from({ length: 35 }, () => ({ term: 7 }))];
-  assert.match(rowOf(moving([holding(log, 39)]), "n1"), /6 x=1✓│…│7/u);
+  assert.match(rowOf(animatedScene([withLog(log, 39)]), "n1"), /6 x=1✓│…│7/u);
 });
 
 test("log grid: only an applied write has a check mark", () => {
   const stages = ["applied", "duplicate", "refused", "committed", "stored"] as const;
   const cells = stages.map((stage) => {
-    const node = holding([{ term: 7, name: "x=1", stage }], stage === "stored" ? 0 : 1);
-    return /[│┃] 7 (.*?) [│┃]/u.exec(rowOf(moving([node]), "n1"))?.[1];
+    const node = withLog([{ term: 7, name: "x=1", stage }], stage === "stored" ? 0 : 1);
+    return /[│┃] 7 (.*?) [│┃]/u.exec(rowOf(animatedScene([node]), "n1"))?.[1];
   });
   assert.deepEqual(cells, ["x=1✓", "x=1 skipped", "x=1 refused", "x=1", "(x=1)"]);
 });
@@ -181,7 +185,9 @@ test("log grid: a request's arrow moves towards its receiver, and identical requ
   const [early = "", late = ""] = [0.1, 0.9].map((progress) => {
     const messages = ["n1", "n2"].map((id) => request(id, "n3", "RequestVote", progress));
     return rowOf(
-      moving([holding([1], 1), holding([1], 1), holding([1], 1), holding([1], 1)], { messages }),
+      animatedScene([withLog([1], 1), withLog([1], 1), withLog([1], 1), withLog([1], 1)], {
+        messages,
+      }),
       "n3",
     );
   });
@@ -205,9 +211,12 @@ test("live view: the header names an isolated leader, but not a dead leader", ()
     { nodes: ["n1"], hasQuorum: false },
     { nodes: ["n2", "n3"], hasQuorum: true },
   ];
-  assert.match(draw(moving([{}, {}, {}], { sides }))[0] ?? "", /DEGRADED {2}3\/3 up {2}leader n1/u);
   assert.match(
-    draw(moving([{ role: "down" }, {}, {}]))[0] ?? "",
+    draw(animatedScene([{}, {}, {}], { sides }))[0] ?? "",
+    /DEGRADED {2}3\/3 up {2}leader n1/u,
+  );
+  assert.match(
+    draw(animatedScene([{ role: "down" }, {}, {}]))[0] ?? "",
     /NO LEADER {2}2\/3 up {2}term 7/u,
   );
 });
@@ -221,7 +230,7 @@ test("live view: random cluster states fit random screen sizes, with the caption
   const logs = fc.array(fc.array(entry, { maxLength: 40, size: "max" }), { maxLength: 9 });
   fc.assert(
     fc.property(anyScene, logs, sizes, (scene, entries, size) => {
-      const nodes = scene.nodes.map((node, at) => ({ ...node, ...holding(entries[at] ?? [], at) }));
+      const nodes = scene.nodes.map((node, at) => ({ ...node, ...withLog(entries[at] ?? [], at) }));
       const lines = draw({ ...scene, nodes, isMoving: true }, size);
       assert.equal(lines.length, size.rows + 1);
       assert.ok(lines.includes(" The sentence."));

@@ -24,7 +24,7 @@ function draw(model: ScreenModel, size: ScreenSize, ascii = false): readonly str
   return frameLines(model, size, { colours: "none", ascii });
 }
 
-function assertApproved(
+function assertGolden(
   t: TestContext,
   name: string,
   pictures: readonly (readonly string[])[],
@@ -34,7 +34,10 @@ function assertApproved(
   t.assert.fileSnapshot(`${text.join("\n\n")}\n`, path, { serializers: [String] });
 }
 
-/** Each size and one in ASCII, all without colours, which must only add to the same text. */
+/**
+ * The screen at each size and once in ASCII, without colours. Also checks that colours do not
+ * change the text.
+ */
 function picturesOf(model: ScreenModel): (readonly string[])[] {
   const pictures = SIZES.map((size) => draw(model, size));
   const coloured = SIZES.map((size) => frameLines(model, size, { colours: "256", ascii: false }));
@@ -56,7 +59,7 @@ describe("dashboard screens: replays of elections and writes", () => {
       const model = afterFailover().press();
       const playback = { ...startPlayback(episode), step, elapsed: 0.45 };
       const pictures = picturesOf({ ...model, ui: { ...model.ui, ...ui, playback } });
-      assertApproved(t, name, episode === WRITE ? pictures.slice(0, 1) : pictures);
+      assertGolden(t, name, episode === WRITE ? pictures.slice(0, 1) : pictures);
     });
   }
 });
@@ -65,14 +68,14 @@ describe("dashboard screens: a cluster under load", () => {
   for (const [name, situation] of Object.entries(SITUATIONS)) {
     it(`${name} cluster: the nodes and speed pages match their golden file`, (t) => {
       const { press } = situation();
-      assertApproved(t, `loaded-${name}`, [press("1"), press("4")].flatMap(picturesOf));
+      assertGolden(t, `loaded-${name}`, [press("1"), press("4")].flatMap(picturesOf));
     });
   }
 
   it("a tall, narrow screen matches its golden file, with the diagram above the table", (t) => {
     const cluster = SyntheticCluster.healthy(["n1", "n2", "n3"]);
     const model = { ...driven().press(), view: cluster.view() };
-    assertApproved(t, "tall", [draw(model, { columns: 80, rows: 50 })]);
+    assertGolden(t, "tall", [draw(model, { columns: 80, rows: 50 })]);
   });
 
   it("panels fill every page from edge to edge", () => {

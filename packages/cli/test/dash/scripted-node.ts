@@ -7,14 +7,14 @@ import { eventOf, statusOf } from "./synthetic.ts";
 
 type WithoutId<Message> = Message extends StreamMessage ? Omit<Message, "requestId"> : never;
 
-/** What a node sends on a stream, without the number of the stream. */
-export type Told = WithoutId<StreamMessage>;
+/** A stream message without its request ID. */
+export type StreamPayload = WithoutId<StreamMessage>;
 
 /** A node that speaks the protocol over real sockets and says what a test tells it to. */
 export class ScriptedNode {
   readonly id: NodeId;
   readonly subscriptions: { resume: { bootId: string; sequence: number } | null }[] = [];
-  /** What it answers a Subscribe with that asks for events of before. */
+  /** The past events that it sends in reply to a Subscribe. */
   past: readonly NodeEvent[] = [eventOf(1, "started")];
   readonly puts: { key: string; value: string }[] = [];
   status: NodeStatus;
@@ -105,14 +105,14 @@ export class ScriptedNode {
   }
 
   /** Sends on every stream that is open. */
-  tell(told: Told): void {
+  tell(told: StreamPayload): void {
     if (this.isMute) return;
     for (const [connection, requestId] of this.#streams) {
       connection.send({ ...told, requestId } as StreamMessage);
     }
   }
 
-  /** Changes its status and tells that. */
+  /** Changes its status and sends the delta. */
   change(changed: Partial<NodeStatus>): void {
     this.status = { ...this.status, ...changed };
     this.tell({ type: "StreamDelta", changed });

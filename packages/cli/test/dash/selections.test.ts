@@ -19,15 +19,15 @@ test("dashboard: the selected key stays selected while other keys are added and 
     const { dashboard, press, screen } = driven();
     const marked = () => /▸ (\w) /u.exec(screen())?.[1] ?? assert.fail();
     press("5");
-    dashboard.found(keysOf(before));
+    dashboard.setLookups(keysOf(before));
     press(...Array<string>(moves).fill("down"));
     const key = marked();
-    dashboard.found(keysOf([...after, key]));
+    dashboard.setLookups(keysOf([...after, key]));
     assert.equal(marked(), key);
     press("enter");
     assert.ok(screen().includes(`History of ${key}`));
     press("escape");
-    dashboard.found(keysOf(after));
+    dashboard.setLookups(keysOf(after));
     assert.equal(marked(), after.find((one) => one >= key) ?? after.at(-1));
   });
   fc.assert(property, { seed: 64, numRuns: 30 });
@@ -36,13 +36,13 @@ test("dashboard: the selected key stays selected while other keys are added and 
 test("dashboard: a scrolled key history stays at the same revision when new revisions arrive", () => {
   const { dashboard, press, screen } = driven();
   press("5");
-  dashboard.found(keysOf(["a"]));
+  dashboard.setLookups(keysOf(["a"]));
   const key = press("enter").ui.selectedKey ?? assert.fail();
   const list = (...revisions: number[]): void => {
     const changes = revisions.map(
       (revision) => ({ revision, time: null, user: null, type: "put", value: "" }) as const,
     );
-    dashboard.found({ ...keysOf([]), history: { key, changes, compactRevision: 0 } });
+    dashboard.setLookups({ ...keysOf([]), history: { key, changes, compactRevision: 0 } });
   };
   list(30, 20, 10);
   press("down");
@@ -65,8 +65,8 @@ test("dashboard: removing a node clears its selection and pending prompt, and dr
   cluster.refuse("n1");
   assert.deepEqual(abandonedAddresses(cluster.state, []), []);
   cluster.report(rest, { members: statusOf("n2", rest).members, lastLogIndex: 1050 });
-  const { selectedId, page, asked } = press().ui;
-  assert.deepEqual([selectedId, page, asked], ["n2", "nodes", null]);
+  const { selectedId, page, confirmation } = press().ui;
+  assert.deepEqual([selectedId, page, confirmation], ["n2", "nodes", null]);
   assert.deepEqual(abandonedAddresses(cluster.state, []), [addressOf("n1")]);
   assert.deepEqual(abandonedAddresses(cluster.state, [addressOf("n1")]), []);
 });
@@ -74,13 +74,13 @@ test("dashboard: removing a node clears its selection and pending prompt, and dr
 test("dashboard: a cluster rebuild clears the selected key, the time mark and any pending prompt", () => {
   const { cluster, dashboard, press } = driven();
   press("m", "5");
-  dashboard.found(keysOf(["a"]));
+  dashboard.setLookups(keysOf(["a"]));
   press("enter", "d");
   for (const id of cluster.ids) cluster.refuse(id);
   cluster.report(cluster.ids, { incarnation: "new", bootId: "new" });
   const { ui, lookups } = press();
   assert.deepEqual(
-    [ui.page, ui.selectedKey, ui.mark, ui.asked, lookups.keys],
+    [ui.page, ui.selectedKey, ui.mark, ui.confirmation, lookups.keys],
     ["keys", null, null, null, null],
   );
 });

@@ -3,7 +3,7 @@ import type { SeededRandom } from "@quorate/wire/random";
 import { encodeEventName } from "@quorate/wire";
 import type { RaftView } from "../../../node/src/raft/index.ts";
 import { EventSource } from "../../../node/src/reports/event-source.ts";
-import { Cluster, type Posted } from "../../../node/src/sim/stepped/cluster.ts";
+import { Cluster, type InFlightMessage } from "../../../node/src/model/stepped/cluster.ts";
 import { SimClock } from "../../../node/test/server/sim-clock.ts";
 
 /** An event of a simulated node, with what the simulator saw cause it. */
@@ -34,7 +34,7 @@ export class SimulatedElections {
   readonly #random: SeededRandom;
   readonly #sources = new Map<NodeId, EventSource>();
   readonly #views = new Map<NodeId, RaftView>();
-  readonly #carried = new Map<Posted, readonly TracedEvent[]>();
+  readonly #carried = new Map<InFlightMessage, readonly TracedEvent[]>();
   /** Pre-votes may be repeated within a term, and nothing tells repeats apart: the first counts. */
   readonly #firstOfRepeats = new Map<string, readonly TracedEvent[]>();
   #trigger: readonly TracedEvent[] = [];
@@ -76,7 +76,7 @@ export class SimulatedElections {
     }
   }
 
-  #deliver(posted: Posted): void {
+  #deliver(posted: InFlightMessage): void {
     const { from, to, message } = posted;
     if (!this.#cluster.isLost(posted)) this.#sources.get(to)?.onMessageReceived(from, message);
     this.#step(to, this.#carried.get(posted) ?? [], () => this.#cluster.deliver(posted));
@@ -98,7 +98,7 @@ export class SimulatedElections {
 
   /** The events that a message carries to its receiver. */
   #behind(
-    { from, to, message }: Posted,
+    { from, to, message }: InFlightMessage,
     emitted: readonly TracedEvent[],
     trigger: readonly TracedEvent[],
   ): readonly TracedEvent[] {

@@ -3,10 +3,10 @@ import type { DashboardOptions } from "../../src/dash/controller/dashboard-optio
 import { driven } from "./driven.ts";
 import { cutFrom, eventOf } from "./synthetic.ts";
 
-type Driven = ReturnType<typeof driven>;
+type TestDashboard = ReturnType<typeof driven>;
 
 /** n2 leads term 7, and the log has grown to entry 1047. */
-function healthy(options: Partial<DashboardOptions> = {}): Driven {
+function healthy(options: Partial<DashboardOptions> = {}): TestDashboard {
   const all = driven(options);
   const { cluster } = all;
   const writes = Array.from({ length: 60 }, (_, at) => Math.round(6 + 4 * Math.sin(at / 5)));
@@ -36,7 +36,7 @@ function healthy(options: Partial<DashboardOptions> = {}): Driven {
 }
 
 /** n2 has died. n3 has the vote of n1, and needs one more. */
-function election(options: Partial<DashboardOptions> = {}): Driven {
+function election(options: Partial<DashboardOptions> = {}): TestDashboard {
   const all = healthy(options);
   const { cluster } = all;
   cluster.refuse("n2");
@@ -52,7 +52,7 @@ function election(options: Partial<DashboardOptions> = {}): Driven {
 }
 
 /** n1 and n2 are cut off with uncommitted entries. n2 does not know that n4 leads term 8. */
-function partitioned(options: Partial<DashboardOptions> = {}): Driven {
+function partitioned(options: Partial<DashboardOptions> = {}): TestDashboard {
   const all = healthy(options);
   const { cluster } = all;
   const before = { term: 6, count: 200 };

@@ -3,13 +3,13 @@ import { test } from "node:test";
 
 import fc from "fast-check";
 
-import { bytesOfGoString, goString } from "../../src/input/go-string.ts";
+import { decodeGoString, quoteGoString } from "../../src/input/go-string.ts";
 
 test("Go string literals: any bytes round-trip through quoting and parsing", () => {
   const isKept = (bytes: Uint8Array): void => {
-    const quoted = goString(bytes);
+    const quoted = quoteGoString(bytes);
     assert.match(quoted, /^"[^\p{Cc}]*"$/u);
-    assert.deepEqual(bytesOfGoString(quoted.slice(1, -1)), Buffer.from(bytes));
+    assert.deepEqual(decodeGoString(quoted.slice(1, -1)), Buffer.from(bytes));
   };
   fc.assert(fc.property(fc.uint8Array({ maxLength: 40 }), isKept));
   const codePoints = fc.array(fc.nat(0x10_ff_ff));
@@ -25,13 +25,13 @@ test("Go string literals: quoting matches Go's %q", () => {
     ["zürich 東京 😀", '"zürich 東京 😀"'],
     ["\u202e\u{e0001}\u00a0", '"\\u202e\\U000e0001\\u00a0"'],
   ] as const;
-  for (const [text, quoted] of written) assert.equal(goString(Buffer.from(text)), quoted);
-  assert.equal(goString(Buffer.of(0x74, 0xfc, 0x72)), '"t\\xfcr"');
+  for (const [text, quoted] of written) assert.equal(quoteGoString(Buffer.from(text)), quoted);
+  assert.equal(quoteGoString(Buffer.of(0x74, 0xfc, 0x72)), '"t\\xfcr"');
 });
 
 test("Go string literals: invalid escapes are rejected", () => {
   for (const wrong of ["\\q", "\\x1", "\\", "\\ud800", "\\U00110000"]) {
-    assert.equal(bytesOfGoString(wrong), null, wrong);
+    assert.equal(decodeGoString(wrong), null, wrong);
   }
-  assert.deepEqual(bytesOfGoString("\\101\\'"), Buffer.from("A'"));
+  assert.deepEqual(decodeGoString("\\101\\'"), Buffer.from("A'"));
 });

@@ -4,9 +4,9 @@ import { test } from "node:test";
 
 import { compare, op, type Step } from "@quorate/client/lib";
 
-import { readTransaction, type TypedTransaction } from "../../src/keys/transaction-text.ts";
+import { readTransaction, type ParsedTransaction } from "../../src/keys/transaction-text.ts";
 
-function read(text: string): Promise<TypedTransaction> {
+function read(text: string): Promise<ParsedTransaction> {
   return readTransaction(Readable.from(text.split("\n")), {
     announce: () => undefined,
     mustReachEnd: true,

@@ -33,7 +33,7 @@ function stepOf(player: StoryPlayer): number {
   return Number(/step (\d+)/u.exec(screenOf(player))?.[1]);
 }
 
-function playOn(player: StoryPlayer): void {
+function fastForward(player: StoryPlayer): void {
   for (let frame = 0; frame < 100; frame += 1) player.animate(DAY_MS);
 }
 
@@ -59,7 +59,7 @@ test("lab: in Figure 8 without the commit rule, captions and labels describe com
 
 test("lab player: a committed entry that was overwritten is marked as a conflict", () => {
   const player = new StoryPlayer(figure8, PLAYING);
-  playOn(player);
+  fastForward(player);
   assert.match(screenOf(player), /n1 .*│ 2!/u);
 });
 
@@ -67,7 +67,7 @@ test("lab player: a scenario's failure stays on screen until Enter, even if no n
   const film = new FilmEditor("figure-7", "A question");
   const player = new StoryPlayer(film, PLAYING);
   film.fail("n1 did not start");
-  playOn(player);
+  fastForward(player);
   assert.match(screenOf(player), /figure-7 has failed.*n1 did not start/su);
   assert.equal(await Promise.race([player.ended, Promise.resolve("waiting")]), "waiting");
   player.press("", { return: true });
@@ -109,7 +109,7 @@ test("lab: every scenario's rule text is split into captions of at most three li
 test("lab player: does not advance while paused, and stepping back restores the previous screen", () => {
   const player = new StoryPlayer(figure8, PLAYING);
   player.press(" ", {});
-  playOn(player);
+  fastForward(player);
   assert.equal(stepOf(player), 1);
   const [second, third, back] = [
     { rightArrow: true },
@@ -117,7 +117,7 @@ test("lab player: does not advance while paused, and stepping back restores the 
     { leftArrow: true },
   ].map((key) => {
     player.press("", key);
-    playOn(player);
+    fastForward(player);
     return screenOf(player);
   });
   assert.notEqual(third, second);
@@ -138,7 +138,7 @@ test("lab player: + speeds up playback, and - slows it down", () => {
 test("lab player: --step waits for Enter before each new caption and at the end", async () => {
   const player = new StoryPlayer(figure8, { ...PLAYING, isStepped: true });
   for (const caption of [/First part/u, /Second part/u]) {
-    playOn(player);
+    fastForward(player);
     assert.match(screenOf(player), caption);
     player.press("", { return: true });
   }
@@ -148,10 +148,10 @@ test("lab player: --step waits for Enter before each new caption and at the end"
 test("lab player: waits at the last recorded step, and continues when more steps are recorded", async () => {
   const film = { name: "tour", steps: figure8.steps.slice(0, 2), isComplete: false };
   const player = new StoryPlayer(film, { ...PLAYING, endsByItself: true });
-  playOn(player);
+  fastForward(player);
   assert.equal(await Promise.race([player.ended, Promise.resolve("waiting")]), "waiting");
   Object.assign(film, { steps: figure8.steps, isComplete: true });
-  playOn(player);
+  fastForward(player);
   assert.equal(stepOf(player), figure8.steps.length);
   assert.equal(await player.ended, "finished");
 });

@@ -15,7 +15,7 @@ function opened(stateRoot: string, name: string): LocalCluster {
 }
 
 function kindOf(stateRoot: string, name: string): string {
-  return opened(stateRoot, name).place.kind;
+  return opened(stateRoot, name).location.kind;
 }
 
 /** As this version writes it, and as the first release did. */
@@ -39,7 +39,7 @@ for (const [writer, asWritten] of WRITERS) {
     assert.equal(cluster.file.directory, join(moved, "demo"));
     assert.equal(cluster.node("n1").dataLost, false);
     cluster.claim();
-    assert.deepEqual(opened(moved, "demo").place, { ...cluster.place, isRecorded: true });
+    assert.deepEqual(opened(moved, "demo").location, { ...cluster.location, isRecorded: true });
   });
 
   test(`a copied cluster folder${writer}: cannot start while the original exists`, (context) => {
@@ -130,7 +130,7 @@ test("a symlink to a cluster folder opens that cluster under its real name", (co
   renameSync(directory, disk);
   symlinkSync(disk, directory);
   const cluster = opened(stateRoot, "demo");
-  assert.deepEqual([cluster.place.kind, cluster.node("n1").dataLost], ["own", false]);
+  assert.deepEqual([cluster.location.kind, cluster.node("n1").dataLost], ["own", false]);
   assert.deepEqual(cluster.delete(), []);
   assert.deepEqual(readdirSync(stateRoot), ["alias"]);
 });

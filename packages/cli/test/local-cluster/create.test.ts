@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { claimPorts } from "@quorate/testkit/free-ports";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { readClusterFile } from "../../src/local-cluster/folders/cluster-file.ts";
-import { checkShape, createCluster } from "../../src/local-cluster/create.ts";
+import { checkRequestedSettings, createCluster } from "../../src/local-cluster/create.ts";
 import { findFreeBasePort, findPortOwner } from "../../src/local-cluster/processes/ports.ts";
 
 const HOST = "127.0.0.1";
@@ -65,13 +65,13 @@ test("an existing local cluster must match the node count, port and directory on
     basePort,
     directory: null,
   });
-  checkShape(cluster, { nodeCount: null, basePort: null, directory: null });
-  checkShape(cluster, { nodeCount: 3, basePort, directory: join(stateRoot, "demo") });
+  checkRequestedSettings(cluster, { nodeCount: null, basePort: null, directory: null });
+  checkRequestedSettings(cluster, { nodeCount: 3, basePort, directory: join(stateRoot, "demo") });
   for (const shape of [
     { nodeCount: 5, basePort: null, directory: null },
     { nodeCount: null, basePort: basePort + 1, directory: null },
     { nodeCount: null, basePort: null, directory: "/elsewhere" },
   ]) {
-    assert.throws(() => checkShape(cluster, shape), { code: "localConflict" });
+    assert.throws(() => checkRequestedSettings(cluster, shape), { code: "localConflict" });
   }
 });

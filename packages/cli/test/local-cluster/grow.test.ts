@@ -7,7 +7,7 @@ import { test, type TestContext } from "node:test";
 
 import { claimPorts } from "@quorate/testkit/free-ports";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
-import { localActionsOf } from "../../src/commands/understand/dash.ts";
+import { createLocalActions } from "../../src/commands/understand/dash.ts";
 import type { ClusterFile } from "../../src/local-cluster/folders/cluster-file.ts";
 import { readClusterFile, writeClusterFile } from "../../src/local-cluster/folders/cluster-file.ts";
 import { newNode, nextFreeId } from "../../src/commands/members/add-node.ts";
@@ -95,7 +95,7 @@ test("a local node whose data was deleted is refused a start, with a suitable re
       cluster.start("n3", {
         stallMs: 1000,
         totalMs: 1000,
-        leavesSlow: false,
+        detachIfSlow: false,
         signal: new AbortController().signal,
       }),
       (error: { readonly message: string; readonly remedies: readonly string[] }) => {
@@ -140,7 +140,7 @@ test("cluster.json in format version 1 can still be read", async (context) => {
 
 test("an open dashboard follows the nodes that another command adds and removes", async (context) => {
   const cluster = await clusterOf(context);
-  const actions = localActionsOf(new LocalCluster(cluster.stateRoot, cluster.file), String);
+  const actions = createLocalActions(new LocalCluster(cluster.stateRoot, cluster.file), String);
   const { port } = cluster.node("n3");
   cluster.removeNode("n3", { wasMember: true, purge: false });
   cluster.addNode({ id: "n4", host: HOST, port, joining: true });

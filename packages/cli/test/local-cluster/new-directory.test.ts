@@ -10,13 +10,13 @@ import type { LocalCluster } from "../../src/local-cluster/local-cluster.ts";
 import { findFreeBasePort } from "../../src/local-cluster/processes/ports.ts";
 import { storeCluster } from "./stored-folders.ts";
 
-interface Place {
+interface Fixture {
   readonly stateRoot: string;
   readonly elsewhere: string;
   readonly create: (name: string, directory: string) => Promise<LocalCluster>;
 }
 
-async function placeIn(context: TestContext): Promise<Place> {
+async function createFixture(context: TestContext): Promise<Fixture> {
   const stateRoot = join(temporaryFolder(context), "quorate");
   const claim = await claimPorts(10_000, 20_000, 100);
   context.after(() => claim.release());
@@ -30,7 +30,7 @@ async function placeIn(context: TestContext): Promise<Place> {
 }
 
 test("up --dir: leaves no files behind if the folder cannot be created", async (context) => {
-  const { stateRoot, elsewhere, create } = await placeIn(context);
+  const { stateRoot, elsewhere, create } = await createFixture(context);
   writeFileSync(join(elsewhere, "file"), "mine");
   symlinkSync("loop", join(elsewhere, "loop"));
   symlinkSync("absent/disk", join(elsewhere, "link"));
@@ -52,7 +52,7 @@ test("up --dir: leaves no files behind if the folder cannot be created", async (
 });
 
 test("up --dir: refuses another cluster's folder, or a folder inside a node's data", async (context) => {
-  const { stateRoot, elsewhere, create } = await placeIn(context);
+  const { stateRoot, elsewhere, create } = await createFixture(context);
   const taken = join(elsewhere, "taken");
   storeCluster(stateRoot, "other", { directory: taken });
   const places = [
@@ -71,7 +71,7 @@ test("up --dir: refuses another cluster's folder, or a folder inside a node's da
 });
 
 test("up --dir: accepts a folder with unrelated files left after a cluster was deleted", async (context) => {
-  const { elsewhere, create } = await placeIn(context);
+  const { elsewhere, create } = await createFixture(context);
   const before = await create("demo", elsewhere);
   const notes = join(elsewhere, "nodes", "n1", "notes");
   mkdirSync(notes, { recursive: true });
@@ -81,7 +81,7 @@ test("up --dir: accepts a folder with unrelated files left after a cluster was d
 });
 
 test("up --dir: finds a cluster's moved node data and remembers the new location", async (context) => {
-  const { stateRoot, elsewhere } = await placeIn(context);
+  const { stateRoot, elsewhere } = await createFixture(context);
   const directory = join(elsewhere, "data");
   storeCluster(stateRoot, "demo", { directory });
   const moved = join(elsewhere, "moved");
@@ -93,7 +93,7 @@ test("up --dir: finds a cluster's moved node data and remembers the new location
 });
 
 test("up --dir: reconstructs a lost cluster.json from the nodes' folders", async (context) => {
-  const { stateRoot, elsewhere } = await placeIn(context);
+  const { stateRoot, elsewhere } = await createFixture(context);
   const directory = join(elsewhere, "data");
   const file = storeCluster(stateRoot, "demo", { directory });
   const shape = { nodeCount: null, basePort: null, directory };

@@ -12,7 +12,7 @@ import { test } from "node:test";
 
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import {
-  failuresIn,
+  findFailures,
   LOG_PART_MAX_BYTES,
   LogFollower,
   nodeLogPath,
@@ -20,8 +20,8 @@ import {
   readLogTail,
 } from "../../src/local-cluster/folders/node-log.ts";
 
-/** What a follower has read by now. */
-function newIn(follower: LogFollower): string[] {
+/** The lines that were appended since the last read. */
+function readNewLines(follower: LogFollower): string[] {
   const lines: string[] = [];
   follower.readNew((line) => lines.push(line));
   return lines;
@@ -32,10 +32,10 @@ test("node log: the tail contains only complete lines, and following resumes whe
   writeFileSync(path, "one\ntwo\nthree\nhalf");
   const follower = new LogFollower(path);
   assert.deepEqual(follower.newest(2), ["two", "three"]);
-  assert.deepEqual(newIn(follower), []);
+  assert.deepEqual(readNewLines(follower), []);
   appendFileSync(path, " a line\nfive\n");
   assert.deepEqual(follower.newest(1), ["three"], "what came later is read later");
-  assert.deepEqual(newIn(follower), ["half a line", "five"]);
+  assert.deepEqual(readNewLines(follower), ["half a line", "five"]);
   assert.deepEqual(readLogTail(path, 0), []);
   assert.deepEqual(readLogTail(`${path}.missing`, 5), []);
 });
@@ -48,12 +48,12 @@ test("node log: each line is read exactly once across a log rotation", (context)
   appendFileSync(path, "three\n");
   copyFileSync(path, `${path}.1`);
   assert.deepEqual(readLogTail(path, 9), ["one", "two", "three"]);
-  assert.deepEqual(newIn(reader), ["three"]);
+  assert.deepEqual(readNewLines(reader), ["three"]);
   truncateSync(path, 0);
   appendFileSync(path, '{"again":"now","msg":"starting"}\nfour\n');
-  assert.deepEqual(newIn(reader), ["four"]);
+  assert.deepEqual(readNewLines(reader), ["four"]);
   assert.deepEqual(late.newest(9), ["one", "two"]);
-  assert.deepEqual(newIn(late), ["three", "four"], "what it missed is in the part before");
+  assert.deepEqual(readNewLines(late), ["three", "four"], "what it missed is in the part before");
   assert.deepEqual(readLogTail(path, 2), ["three", "four"]);
 });
 
@@ -73,7 +73,7 @@ test("node log: an oversized log file is rotated at the next start", (context) =
   assert.equal(readFileSync(`${path}.1`).byteLength, LOG_PART_MAX_BYTES + 1);
 });
 
-test("node log: failuresIn returns only the latest start's failures, without duplicates", () => {
+test("node log: findFailures returns only the latest start's failures, without duplicates", () => {
   const record = (level: string, msg: string): string => JSON.stringify({ level, msg });
   const lines = [
     record("info", "starting"),
@@ -82,8 +82,8 @@ test("node log: failuresIn returns only the latest start's failures, without dup
     record("fatal", "the disk is gone"),
     "error: the disk is gone",
   ];
-  assert.deepEqual(failuresIn(lines), ["the disk is gone"]);
-  assert.deepEqual(failuresIn([record("info", "starting"), "TypeError: x", "  at y"]), [
+  assert.deepEqual(findFailures(lines), ["the disk is gone"]);
+  assert.deepEqual(findFailures([record("info", "starting"), "TypeError: x", "  at y"]), [
     "TypeError: x",
     "  at y",
   ]);

@@ -6,14 +6,14 @@ import { test, type TestContext } from "node:test";
 import { freePorts } from "@quorate/testkit/free-ports";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { UnfinishedStart, awaitReady } from "../../src/local-cluster/processes/readiness.ts";
-import type { StartWait } from "../../src/local-cluster/processes/readiness.ts";
+import type { StartWaitOptions } from "../../src/local-cluster/processes/readiness.ts";
 import type { LocalNodeState } from "../../src/local-cluster/local-cluster.ts";
 import { localNode } from "./stored-folders.ts";
 
 /** Waits for a node whose process runs and never listens; it says that it is at 43 %. */
 async function waitFor(
   context: TestContext,
-  wait: Partial<StartWait>,
+  wait: Partial<StartWaitOptions>,
   state: LocalNodeState = "running",
 ): Promise<unknown> {
   const dataDirectory = temporaryFolder(context);
@@ -25,7 +25,7 @@ async function waitFor(
   const target = { address, clusterId: null, nodeId: "n1" };
   const exited = new Promise<never>(() => undefined);
   const { signal } = new AbortController();
-  const limits = { stallMs: 60_000, totalMs: null, leavesSlow: false, signal };
+  const limits = { stallMs: 60_000, totalMs: null, detachIfSlow: false, signal };
   return awaitReady({ target, exited, observe }, { ...limits, ...wait }).catch(
     (error: unknown) => error,
   );
@@ -53,6 +53,6 @@ test("readiness: the wait fails with checkFailed when the total timeout expires"
   assert.equal(error.message, "n1 is not ready after 100 ms: it is at 43 %");
 });
 
-test("readiness: with leavesSlow, the wait ends without an error for a node that is still loading", async (context) => {
-  assert.equal(await waitFor(context, { leavesSlow: true }), null);
+test("readiness: with detachIfSlow, the wait ends without an error for a node that is still loading", async (context) => {
+  assert.equal(await waitFor(context, { detachIfSlow: true }), null);
 });

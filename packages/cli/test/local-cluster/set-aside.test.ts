@@ -4,7 +4,7 @@ import { dirname, join, relative } from "node:path";
 import { test, type TestContext } from "node:test";
 
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
-import { settleOld } from "../../src/commands/local/old-cluster.ts";
+import { deleteOrRestoreOld } from "../../src/commands/local/old-cluster.ts";
 import { LocalCluster } from "../../src/local-cluster/local-cluster.ts";
 import { setAside } from "../../src/local-cluster/set-aside.ts";
 import type { CommandContext } from "../../src/input/context.ts";
@@ -35,7 +35,14 @@ function asideCluster(t: TestContext, isOutside: boolean, prepare?: (directory: 
     fs.writeFileSync(join(directory, "cluster.key"), changes.clusterId);
     for (const id of waiting) fs.rmSync(join(directory, "nodes", id, "data", "raft.db"));
   };
-  return { root, own, directory, before, storeNew, settle: () => settleOld(context, "demo") };
+  return {
+    root,
+    own,
+    directory,
+    before,
+    storeNew,
+    settle: () => deleteOrRestoreOld(context, "demo"),
+  };
 }
 
 for (const isOutside of [false, true]) {

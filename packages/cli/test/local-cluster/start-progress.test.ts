@@ -7,13 +7,16 @@ import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import type { LocalNodeReport } from "../../src/local-cluster/local-cluster.ts";
 import {
   describeStarts,
-  startOfRefusing,
-  startProgressOf,
+  inferStartProgress,
+  readStartProgress,
 } from "../../src/local-cluster/processes/start-progress.ts";
 import { progressLine } from "../../src/commands/local/while-starting.ts";
 import { localNode } from "./stored-folders.ts";
 
-/** A node whose process runs, and says so much of its start; null: nothing. */
+/**
+ * A node whose process is running. `told` is the content of its starting.json, or null if there is
+ * none.
+ */
 function runningNode(context: TestContext, id: string, told: string | null): LocalNodeReport {
   const dataDirectory = temporaryFolder(context);
   if (told !== null) writeFileSync(join(dataDirectory, "starting.json"), told);
@@ -34,18 +37,18 @@ const at = (percent: number, pid = 77): string =>
 
 test("start progress: the progress file is ignored unless it is valid and from the running process", (context) => {
   const node = runningNode(context, "n1", at(43));
-  assert.equal(startProgressOf(node)?.percent, 43);
-  assert.equal(startProgressOf({ ...node, pid: 78 }), null, "one that was killed wrote it");
-  assert.equal(startProgressOf({ ...node, pid: null }), null);
-  assert.equal(startProgressOf(runningNode(context, "n1", '{"pid":77,"per')), null);
-  assert.equal(startProgressOf(runningNode(context, "n1", null)), null);
+  assert.equal(readStartProgress(node)?.percent, 43);
+  assert.equal(readStartProgress({ ...node, pid: 78 }), null, "one that was killed wrote it");
+  assert.equal(readStartProgress({ ...node, pid: null }), null);
+  assert.equal(readStartProgress(runningNode(context, "n1", '{"pid":77,"per')), null);
+  assert.equal(readStartProgress(runningNode(context, "n1", null)), null);
 });
 
 test("start progress: a node that refuses connections counts as starting only if it has not replied before", (context) => {
   const node = runningNode(context, "n1", null);
-  assert.equal(startOfRefusing(node, null)?.percent, 0);
+  assert.equal(inferStartProgress(node, null)?.percent, 0);
   assert.ok(node.run !== null);
-  assert.equal(startOfRefusing({ ...node, run: { ...node.run, bootId: "b" } }, null), null);
+  assert.equal(inferStartProgress({ ...node, run: { ...node.run, bootId: "b" } }, null), null);
 });
 
 test("start progress: a few starting nodes are listed individually, and many are summarized", (context) => {

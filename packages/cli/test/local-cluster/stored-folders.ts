@@ -31,7 +31,7 @@ export function storeCluster(
   return file;
 }
 
-/** A node's folder with a database that names its cluster, and a log that tells of one start. */
+/** Writes a node's folder, with a database that names its cluster and a log that records one start. */
 export function storeNode(file: ClusterFile, id: string): void {
   const folder = join(file.directory, "nodes", id);
   const data = join(folder, "data");
@@ -47,7 +47,7 @@ export function storeNode(file: ClusterFile, id: string): void {
   writeFileSync(join(folder, "node.log"), `${JSON.stringify(start)}\n`);
 }
 
-/** Makes `cluster.json` what the first release wrote: it notes no folder but that of the data. */
+/** Rewrites `cluster.json` in the first release's format, which records only the data folder. */
 export function asFirstRelease(stateRoot: string, name: string): void {
   const path = join(stateRoot, name, "cluster.json");
   const { home: _home, ...fields } = JSON.parse(readFileSync(path, "utf8")) as { home?: unknown };

@@ -3,21 +3,18 @@ import { dirname, join } from "node:path";
 
 const NOBODY = 65_534;
 
-/**
- * Does `work`, which must not wait for anything, as a user who owns `owned` and may not look into
- * `forbidden`.
- */
+/** Runs the synchronous `work` as a user who owns `owned` and has no access to `forbidden`. */
 export function withoutRights<Result>(
   forbidden: string,
   owned: readonly string[],
   work: () => Result,
 ): Result {
   const user = process.geteuid?.() ?? NOBODY;
-  const above = user === 0 ? closedAbove(forbidden) : [];
+  const above = user === 0 ? privateAncestors(forbidden) : [];
   for (const { folder, mode } of above) chmodSync(folder, mode | 0o011);
   chmodSync(forbidden, user === 0 ? 0o700 : 0o000);
   if (user === 0) {
-    for (const folder of owned) giveTo(NOBODY, folder);
+    for (const folder of owned) chownRecursive(NOBODY, folder);
     process.seteuid?.(NOBODY);
   }
   try {
@@ -29,15 +26,15 @@ export function withoutRights<Result>(
   }
 }
 
-/** Folders above `path` through which another user does not get. */
-function closedAbove(path: string): { readonly folder: string; readonly mode: number }[] {
+/** The ancestors of `path` that other users cannot traverse. */
+function privateAncestors(path: string): { readonly folder: string; readonly mode: number }[] {
   const folder = dirname(path);
   if (folder === path) return [];
   const mode = statSync(folder).mode & 0o7777;
-  return [...closedAbove(folder), ...((mode & 0o011) === 0o011 ? [] : [{ folder, mode }])];
+  return [...privateAncestors(folder), ...((mode & 0o011) === 0o011 ? [] : [{ folder, mode }])];
 }
 
-function giveTo(user: number, folder: string): void {
+function chownRecursive(user: number, folder: string): void {
   chownSync(folder, user, user);
   for (const name of readdirSync(folder, { recursive: true, encoding: "utf8" })) {
     chownSync(join(folder, name), user, user);

@@ -3,25 +3,28 @@ import { test } from "node:test";
 import { IS_SAMPLE, sampled, scaled } from "@quorate/testkit/scale";
 import { simulate } from "../../../sim/src/index.ts";
 import { NodeTrace } from "../../../node/src/trace/node-trace.ts";
-import { sequenceOf } from "../../src/dash/slow-motion/sequence.ts";
+import { buildSequence } from "../../src/dash/slow-motion/sequence.ts";
 import { ClusterTraces } from "../../src/playback/cluster-traces.ts";
-import { electionEpisode, electionsIn } from "../../src/playback/election-episode.ts";
+import { electionEpisode, findElections } from "../../src/playback/election-episode.ts";
 import { type Episode, messagesOf as drawnIn } from "../../src/playback/episode.ts";
-import { folded } from "../../src/playback/folded-steps.ts";
+import { foldEpisode } from "../../src/playback/folded-steps.ts";
 import type { Traces } from "../../src/playback/trace-event.ts";
 import { auditFolding } from "./folding-claims.ts";
 import { auditElection, transcript } from "./step-claims.ts";
 import { TracedCluster } from "./traced-cluster.ts";
 
 function episodesOf(traces: Traces): Episode[] {
-  return electionsIn(traces).flatMap((election) => electionEpisode(traces, election) ?? []);
+  return findElections(traces).flatMap((election) => electionEpisode(traces, election) ?? []);
 }
 
 function lastWon(traces: Traces): Episode {
   return episodesOf(traces).findLast(({ title }) => title.includes("wins")) ?? assert.fail("none");
 }
 
-/** Kills, isolates or relieves the leader, with writes in flight so that the logs differ. */
+/**
+ * Kills or isolates the leader, or transfers its leadership, with writes in flight so that the logs
+ * differ.
+ */
 function depose(real: TracedCluster): void {
   const leader = real.settle();
   const { cluster, random } = real;
@@ -100,7 +103,7 @@ test("election replay: gives a reason for every role change and refused vote und
     for (const trace of all) {
       const traces = new ClusterTraces();
       for (const line of Buffer.from(trace.whole()).toString().trimEnd().split("\n")) {
-        traces.take(line);
+        traces.addLine(line);
       }
       assert.deepEqual([...traces.problems], []);
       for (const { fact } of traces.records.flatMap(({ elections }) => elections)) {
@@ -207,7 +210,7 @@ test("election replay: a restarted node's trace is reported as missing, and a lo
   const unfinished = episodesOf(real.read()).at(-1);
   assert.equal(unfinished?.title, "An election without a winner so far");
   assert.equal(unfinished.steps.length, 161);
-  assert.match(folded(unfinished).steps[1]?.sentence ?? "", /It asks \d+ times/u);
+  assert.match(foldEpisode(unfinished).steps[1]?.sentence ?? "", /It asks \d+ times/u);
   real.restart(other);
   real.settle();
   real.run(1500);
@@ -226,7 +229,7 @@ test("sequence diagram: each node's column starts with the role that the node ha
   real.cluster.isolate(leader);
   real.run(1000);
   const others = real.running.filter((id) => id !== leader);
-  const { lanes, steps } = sequenceOf(lastWon(real.read(others)));
+  const { lanes, steps } = buildSequence(lastWon(real.read(others)));
   const { step, lane, changes } = steps[0] ?? assert.fail("no steps");
   assert.match(step.sentence, /starts a pre-vote/u);
   assert.equal(lanes[lane]?.first?.role, "follower");
@@ -242,7 +245,7 @@ test("election replay: a five-node failover collapses to a few steps, without me
     const leader = real.settle();
     real.kill(leader);
     real.settle();
-    const episode = folded(lastWon(real.read()));
+    const episode = foldEpisode(lastWon(real.read()));
     const text = transcript(episode);
     assert.ok(episode.steps.length <= 18, text);
     assert.ok(
@@ -263,11 +266,11 @@ test("election replay: the steps of an election without pre-votes can also be co
     real.settle();
     const episode = lastWon(real.read());
     auditFolding(episode);
-    const text = transcript(folded(episode));
+    const text = transcript(foldEpisode(episode));
     assert.match(text, /hears nothing.*candidate[^]*for their votes[^]*wins[^]*commits/u);
     assert.doesNotMatch(text, /pre-vote/u);
     assert.ok(
-      folded(episode)
+      foldEpisode(episode)
         .steps.flatMap(drawnIn)
         .every(({ to }) => to !== leader),
       text,

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
 import { type Episode, messagesOf } from "../../src/playback/episode.ts";
-import { folded } from "../../src/playback/folded-steps.ts";
+import { foldEpisode } from "../../src/playback/folded-steps.ts";
 import { transcript } from "./step-claims.ts";
 
 /** Checks that folding invents nothing, loses nothing that counts, and puts no reply before its request. */
 export function auditFolding(episode: Episode): void {
   if (episode.steps.some(({ sentence }) => sentence.includes("are left out"))) return;
-  const { steps } = folded(episode);
-  const text = `${transcript(episode)}\n\n${transcript(folded(episode))}`;
+  const { steps } = foldEpisode(episode);
+  const text = `${transcript(episode)}\n\n${transcript(foldEpisode(episode))}`;
   for (const id of episode.nodes) {
     const real = [episode.steps[0]?.statesBefore, ...episode.steps.map(({ states }) => states)];
     for (const { states } of steps) {

@@ -11,13 +11,13 @@ import { addressOf, statusOf, SyntheticCluster } from "../dash/synthetic.ts";
 import { TracedCluster } from "./traced-cluster.ts";
 
 /** A dashboard's state and its episodes, on simulated nodes. */
-class Watched {
+class EpisodesFixture {
   readonly real: TracedCluster;
   readonly dash: SyntheticCluster;
   readonly episodes: LiveEpisodes;
   reads = 0;
   cuts: readonly LinkCut[] = [];
-  /** How long a page is taken to need. */
+  /** The simulated time that a node needs to return a page. */
   replyMs = 0;
   /** Running nodes that the dashboard has not reconnected to. */
   unseen: readonly NodeId[] = [];
@@ -86,7 +86,7 @@ class Watched {
 test("the dashboard fetches traces when an election happens, and not while the leader is stable", async () => {
   const real = new TracedCluster({ seed: 1, size: 5, skewMs: 60_000 });
   const first = real.settle();
-  const watched = new Watched(real);
+  const watched = new EpisodesFixture(real);
   await watched.run(400, true);
   assert.equal(watched.reads, 0);
   real.kill(first);
@@ -113,7 +113,7 @@ test("the dashboard fetches traces when an election happens, and not while the l
 test("election replay: a dead leader is drawn with its last status, and marked as killed once that is known", async () => {
   const real = new TracedCluster({ seed: 1, size: 5 });
   const leader = real.settle();
-  const watched = new Watched(real);
+  const watched = new EpisodesFixture(real);
   await watched.run(200, true);
   await watched.run(100);
   const { currentTerm, lastLogIndex } = real.cluster.view(leader);
@@ -162,7 +162,7 @@ test("busy nodes keep the traces of their last election and last write for a das
   }
   assert.ok(pages.length <= 6, "at most two segments are kept beside the four of the ring");
   assert.equal(pages.filter(({ isFresh }) => isFresh).length, 2, "the reader is told of the gap");
-  const watched = new Watched(real);
+  const watched = new EpisodesFixture(real);
   const election = await watched.find("election");
   assert.match(election.steps[0]?.sentence ?? "", /loses its connection/u);
   assert.equal(election.gaps.length, 1);
@@ -176,7 +176,7 @@ test("busy nodes keep the traces of their last election and last write for a das
 test("election replay: shows the unfinished election when there is no quorum", async () => {
   const real = new TracedCluster({ seed: 3, size: 3 });
   const leader = real.settle();
-  const watched = new Watched(real);
+  const watched = new EpisodesFixture(real);
   real.kill(real.running.find((id) => id !== leader) ?? "");
   real.kill(leader);
   await watched.run(300);
@@ -189,7 +189,7 @@ test("a trace is reported as missing if its node refuses the request or another 
   const real = new TracedCluster({ seed: 4, size: 3 });
   const leader = real.settle();
   const [refusing = "", balanced = ""] = real.running.filter((id) => id !== leader);
-  const watched = new Watched(real);
+  const watched = new EpisodesFixture(real);
   watched.intercept = (id) => {
     if (id !== refusing) return real.traces.get(leader)?.page(null, 0);
     throw new RequestError("invalid", "notApplied", { message: "this node keeps no trace" });
@@ -211,7 +211,7 @@ test("the dashboard refetches an election's traces when a missing node connects 
   const real = new TracedCluster({ seed: 5, size: 3 });
   const first = real.settle();
   const [next = "", late = ""] = real.running.filter((id) => id !== first);
-  const watched = new Watched(real);
+  const watched = new EpisodesFixture(real);
   watched.unseen = [late];
   real.input(first, (core) => core.transferLeadership(next));
   await watched.run(500);
@@ -223,7 +223,7 @@ test("the dashboard refetches an election's traces when a missing node connects 
 
 test("the dashboard discards captured elections when the cluster is rebuilt", async () => {
   const real = new TracedCluster({ seed: 6, size: 3 });
-  const watched = new Watched(real);
+  const watched = new EpisodesFixture(real);
   await watched.run(600);
   real.kill(real.settle());
   await watched.run(1500);
@@ -247,7 +247,7 @@ test("the dashboard discards captured elections when the cluster is rebuilt", as
 test("election replay: an election after a long outage is dated by the time of the win", async () => {
   const real = new TracedCluster({ seed: 8, size: 3 });
   real.settle();
-  const watched = new Watched(real);
+  const watched = new EpisodesFixture(real);
   for (const id of real.running) real.kill(id);
   await watched.run(4000);
   const restartMs = real.nowMs;
@@ -260,7 +260,7 @@ test("election replay: an election after a long outage is dated by the time of t
 test("the dashboard refetches an election's traces if the new leader's first commit came later", async () => {
   const real = new TracedCluster({ seed: 9, size: 3 });
   const first = real.settle();
-  const watched = new Watched(real);
+  const watched = new EpisodesFixture(real);
   real.drops = (message) => message.type === "AppendEntries" && message.entries.length > 0;
   real.kill(first);
   await watched.run(500);
@@ -278,7 +278,7 @@ test("the dashboard refetches an election's traces if the new leader's first com
 test("a trace request does not time out when a busy node takes four seconds to reply", async () => {
   const real = new TracedCluster({ seed: 4, size: 3 });
   real.settle();
-  const watched = new Watched(real);
+  const watched = new EpisodesFixture(real);
   watched.replyMs = 4000;
   assert.deepEqual((await watched.find("election")).gaps, []);
 });
@@ -286,7 +286,7 @@ test("a trace request does not time out when a busy node takes four seconds to r
 test("election replay: an election timer that expires early after the leader exits is described as shortened", async () => {
   const real = new TracedCluster({ seed: 3, size: 3 });
   const leader = real.settle();
-  const watched = new Watched(real);
+  const watched = new EpisodesFixture(real);
   real.drops = ({ type }) => type === "PreVote";
   real.kill(leader);
   await watched.run(40);
@@ -298,11 +298,11 @@ test("election replay: an election timer that expires early after the leader exi
 test("election replay: a lost message is attributed to a cut link only if nodes reported the cut at the time", async () => {
   const real = new TracedCluster({ seed: 3, size: 3 });
   const leader = real.settle();
-  const watched = new Watched(real);
+  const watched = new EpisodesFixture(real);
   await watched.run(40);
   real.cluster.isolate(leader);
   watched.cuts = cutsBetween([[leader], real.running.filter((id) => id !== leader)]);
   await watched.run(2000);
   assert.match(JSON.stringify(await watched.find("election")), /that link is reported as cut/u);
-  assert.doesNotMatch(JSON.stringify(await new Watched(real).find("election")), /as cut/u);
+  assert.doesNotMatch(JSON.stringify(await new EpisodesFixture(real).find("election")), /as cut/u);
 });

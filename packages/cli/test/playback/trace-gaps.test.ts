@@ -44,7 +44,7 @@ function gapsIfFirstTraceEndsAt(endMs: number): string[] {
   const lanes = new Map(records.map(({ nodeId, elections }) => [nodeId, elections]));
   const { order, shifts } = causalOrder(lanes, records);
   const coverage = new Coverage({ records, problems: new Map() }, "election", order, shifts);
-  return coverage.gapsOf(NODES).map(({ text }) => text);
+  return coverage.findGaps(NODES).map(({ text }) => text);
 }
 
 test("trace gaps: a complete trace is not reported as partial when another node's clock is ahead", () => {

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import type { DescribedEntry, NodeId, RaftMessage } from "@quorate/wire";
 import { SeededRandom } from "@quorate/wire/random";
 import type { RaftCore, RaftView } from "../../../node/src/raft/index.ts";
-import { Cluster, type Posted } from "../../../node/src/sim/stepped/cluster.ts";
+import { Cluster, type InFlightMessage } from "../../../node/src/model/stepped/cluster.ts";
 import { EntryOutcomes } from "../../../node/src/reports/entry-outcomes.ts";
 import { describeEntry } from "../../../node/src/reports/entry-text.ts";
-import type { Inspector } from "../../src/dash/live/trace-follower.ts";
+import type { Inspector } from "../../src/dash/live/trace-tailer.ts";
 import { NodeTrace } from "../../../node/src/trace/node-trace.ts";
 import { ClusterTraces } from "../../src/playback/cluster-traces.ts";
 
@@ -14,7 +14,7 @@ const TICK_MS = 10;
 const PUT = Buffer.from([1, 1, 0, 1, ...Buffer.from("kdata")]);
 
 /** A message that really arrived, with its recipient's real state just before. */
-export interface Delivery extends Posted {
+export interface Delivery extends InFlightMessage {
   readonly view: RaftView;
   readonly atMs: number;
 }
@@ -41,7 +41,7 @@ export class TracedCluster {
   readonly cluster: Cluster;
   readonly random: SeededRandom;
   readonly deliveries: Delivery[] = [];
-  readonly sent: (Posted & { readonly atMs: number })[] = [];
+  readonly sent: (InFlightMessage & { readonly atMs: number })[] = [];
   /** Every state that each node has been in. */
   readonly views: Map<NodeId, RaftView[]> = new Map();
   /** The trace of each node's latest process. */
@@ -153,9 +153,9 @@ export class TracedCluster {
     const traces = new ClusterTraces();
     for (const id of ids) {
       const text = Buffer.from(this.traces.get(id)?.whole() ?? []).toString();
-      for (const line of text.trimEnd().split("\n")) traces.take(edit(line));
+      for (const line of text.trimEnd().split("\n")) traces.addLine(edit(line));
     }
-    traces.readBy(this.nowMs);
+    traces.estimateSkew(this.nowMs);
     return traces;
   }
 

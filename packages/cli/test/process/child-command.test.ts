@@ -8,17 +8,17 @@ import { until } from "@quorate/testkit/eventually";
 import { ChildCommand } from "../../src/process/child-command.ts";
 import { observeProcess } from "../../src/process/process-identity.ts";
 
-const CLINGING = `sh -c 'trap "" TERM; echo $$ > "$PID_FILE"; exec sleep 60'`;
-const OBEDIENT = `sh -c 'echo $$ > "$PID_FILE"; exec sleep 60'`;
+const IGNORES_SIGTERM = `sh -c 'trap "" TERM; echo $$ > "$PID_FILE"; exec sleep 60'`;
+const EXITS_ON_SIGTERM = `sh -c 'echo $$ > "$PID_FILE"; exec sleep 60'`;
 
 const SCRIPTS = [
-  ["a child that ignores SIGTERM and outlives the script", `${CLINGING} & wait`, 100],
+  ["a child that ignores SIGTERM and outlives the script", `${IGNORES_SIGTERM} & wait`, 100],
   [
     "a child that exits on SIGTERM, without waiting for the grace period",
-    `${OBEDIENT} & wait`,
+    `${EXITS_ON_SIGTERM} & wait`,
     3_600_000,
   ],
-  ["an orphan", `(${CLINGING} &); sleep 60`, 100],
+  ["an orphan", `(${IGNORES_SIGTERM} &); sleep 60`, 100],
 ] as const;
 
 for (const isDetached of [true, false]) {

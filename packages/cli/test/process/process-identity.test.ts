@@ -8,11 +8,11 @@ import { test, type TestContext } from "node:test";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { until } from "@quorate/testkit/eventually";
 import { freePorts } from "@quorate/testkit/free-ports";
-import { killOnExit } from "@quorate/testkit/own-end";
+import { killOnExit } from "@quorate/testkit/process-exit";
 import { writeClusterFile } from "../../src/local-cluster/folders/cluster-file.ts";
 import { LocalCluster } from "../../src/local-cluster/local-cluster.ts";
 import { firstTakenPort } from "../../src/local-cluster/processes/ports.ts";
-import type { NotedProcess } from "../../src/process/process-identity.ts";
+import type { ProcessIdentity } from "../../src/process/process-identity.ts";
 import {
   observeProcess,
   signalProcess,
@@ -20,7 +20,7 @@ import {
 } from "../../src/process/process-identity.ts";
 import { readRunFile, writeRunFile } from "../../src/local-cluster/folders/run-file.ts";
 
-/** A process that is ended when the test ends, with or without its help. */
+/** Starts a process that is killed when the test ends. */
 async function startProcess(
   context: TestContext,
 ): Promise<ChildProcess & { readonly pid: number }> {
@@ -32,7 +32,7 @@ async function startProcess(
   return child as ChildProcess & { readonly pid: number };
 }
 
-function noted(pid: number): NotedProcess {
+function identify(pid: number): ProcessIdentity {
   const startTime = observeProcess(pid)?.startTime;
   assert.ok(startTime !== undefined);
   return { pid, startTime };
@@ -54,7 +54,7 @@ test(
       const child = spawn(process.execPath, ["-e", SYNCING_SERVER, path, String(port)]);
       killOnExit(child);
       await once(child.stdout, "data");
-      const itself = noted(child.pid ?? 0);
+      const itself = identify(child.pid ?? 0);
       signalProcess(itself, "SIGKILL");
       while (stateOfProcess(itself) !== "gone");
       assert.equal(await firstTakenPort("127.0.0.1", [port]), null);
@@ -64,7 +64,7 @@ test(
 
 test("process identity: a process is identified by both its pid and its start time", async (context) => {
   const child = await startProcess(context);
-  const itself = noted(child.pid);
+  const itself = identify(child.pid);
   assert.equal(stateOfProcess(itself), "running");
   assert.equal(stateOfProcess({ ...itself, startTime: "another" }), "recycled");
   const exit = once(child, "exit");
@@ -76,7 +76,7 @@ test("process identity: a process is identified by both its pid and its start ti
 
 test("process identity: a process is reported as paused after SIGSTOP, and as running after SIGCONT", async (context) => {
   const child = await startProcess(context);
-  const itself = noted(child.pid);
+  const itself = identify(child.pid);
   signalProcess(itself, "SIGSTOP");
   await until("the process to be paused", () => stateOfProcess(itself) === "paused", 1);
   signalProcess(itself, "SIGCONT");
@@ -135,7 +135,7 @@ test("process identity: on macOS, a process is recognized after a time zone chan
   t.mock.property(process, "env", env);
   const released = { pid: process.pid, startTime: ps.stdout.trim().replaceAll(/\s+/gu, " ") };
   assert.equal(stateOfProcess(released), "running");
-  const itself = noted(process.pid);
+  const itself = identify(process.pid);
   env.TZ = "EST5";
   assert.equal(stateOfProcess(itself), "running");
   assert.equal(stateOfProcess({ ...itself, startTime: "Thu Jan 1 00:00:00 1970 UTC" }), "recycled");

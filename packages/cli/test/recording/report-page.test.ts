@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import type { Recorded } from "../../src/recording/recording-file.ts";
+import type { RecordedState } from "../../src/recording/recording-file.ts";
 import { timeTicks, valueTicks } from "../../src/recording/report-charts.ts";
 import { reportPage } from "../../src/commands/understand/report.ts";
 import { summarize } from "../../src/recording/run-summary.ts";
 import { cutFrom, eventOf, NOON, SyntheticCluster } from "../dash/synthetic.ts";
 
 function recorded() {
-  const lines: Recorded[] = [];
+  const lines: RecordedState[] = [];
   const cluster = new SyntheticCluster(["n1", "n2", "n3"]);
   const input = cluster.input.bind(cluster);
   cluster.input = (one) => {
@@ -62,8 +62,8 @@ test("HTML report: a pause is dated from the node's last message, not from its d
   cluster.report();
   cluster.pass(1_000);
   cluster.pass(3_000, ["n2"]);
-  const { faults, stints } = await summary();
-  assert.deepEqual([faults[0]?.fromMs, stints.at(-1)?.atMs], [NOON + 1_000, NOON + 1_000]);
+  const { faults, rolePeriods } = await summary();
+  assert.deepEqual([faults[0]?.fromMs, rolePeriods.at(-1)?.atMs], [NOON + 1_000, NOON + 1_000]);
 });
 
 test("HTML report: chart axes have ticks at round numbers", () => {

@@ -7,7 +7,7 @@ import { simBackup } from "../../../sim/src/founding/sim-backup.ts";
 import type { CommandContext } from "../../src/input/context.ts";
 import { LocalCluster } from "../../src/local-cluster/local-cluster.ts";
 import { openBackupArgument } from "../../src/restore/backup-argument.ts";
-import { checkRestoreFits, restoreLocally } from "../../src/restore/local-restore.ts";
+import { checkRestoreAllowed, restoreLocally } from "../../src/restore/local-restore.ts";
 import { storeCluster } from "../local-cluster/stored-folders.ts";
 
 const context = { environment: {}, stderr: {}, options: { quiet: true } } as CommandContext;
@@ -50,10 +50,10 @@ test("restore: an existing local cluster is refused, unless its own restore is u
   storeCluster(stateRoot, "existing");
   storeCluster(stateRoot, "unfinished", { restoreFrom: "/a.snap" });
   const open = (name: string): LocalCluster => LocalCluster.open(stateRoot, name) ?? assert.fail();
-  assert.throws(() => checkRestoreFits(open("existing"), backup), {
+  assert.throws(() => checkRestoreAllowed(open("existing"), backup), {
     code: "localConflict",
     message: /already exists, so nothing was restored/u,
   });
-  assert.doesNotThrow(() => checkRestoreFits(open("existing"), null));
-  assert.doesNotThrow(() => checkRestoreFits(open("unfinished"), backup));
+  assert.doesNotThrow(() => checkRestoreAllowed(open("existing"), null));
+  assert.doesNotThrow(() => checkRestoreAllowed(open("unfinished"), backup));
 });

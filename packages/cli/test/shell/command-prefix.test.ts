@@ -5,7 +5,7 @@ import { test } from "node:test";
 
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { quoteForShell } from "../../src/shell/shell-word.ts";
-import { commandPrefixOf } from "../../src/shell/command-prefix.ts";
+import { detectCommandPrefix } from "../../src/shell/command-prefix.ts";
 
 function program(path: string): string {
   mkdirSync(dirname(path), { recursive: true });
@@ -29,30 +29,37 @@ test("command hints start with quorate only if PATH resolves to this program", (
   const root = temporaryFolder(context);
   const { script, local, elsewhere } = installed(root);
   const environment = { PATH: `/nowhere:${local}` };
-  assert.equal(commandPrefixOf({ environment, workingDirectory: elsewhere, script }), "quorate");
+  assert.equal(
+    detectCommandPrefix({ environment, workingDirectory: elsewhere, script }),
+    "quorate",
+  );
   const other = dirname(program(join(root, "other/quorate.js")));
   symlinkSync(join(other, "quorate.js"), join(other, "quorate"));
   const elseFirst = { environment: { PATH: other }, workingDirectory: elsewhere, script };
-  assert.equal(commandPrefixOf(elseFirst), script, "another program of that name is not this one");
+  assert.equal(
+    detectCommandPrefix(elseFirst),
+    script,
+    "another program of that name is not this one",
+  );
 });
 
 test("command hints start with npx quorate when run through npx or inside a project that installs it", (context) => {
   const { script, local, within, elsewhere } = installed(temporaryFolder(context));
   const typed = { environment: { npm_command: "exec", PATH: local }, script };
-  assert.equal(commandPrefixOf({ ...typed, workingDirectory: elsewhere }), "npx quorate");
+  assert.equal(detectCommandPrefix({ ...typed, workingDirectory: elsewhere }), "npx quorate");
   assert.equal(
-    commandPrefixOf({ environment: {}, workingDirectory: within, script }),
+    detectCommandPrefix({ environment: {}, workingDirectory: within, script }),
     "npx quorate",
   );
-  // `npm start` puts the project's programs into PATH: the shell that it came from has them not.
+  // `npm start` adds the project's programs to PATH, but the user's shell does not have them.
   const started = { environment: { npm_command: "start", PATH: local }, script };
-  assert.equal(commandPrefixOf({ ...started, workingDirectory: within }), "npx quorate");
+  assert.equal(detectCommandPrefix({ ...started, workingDirectory: within }), "npx quorate");
 });
 
 test("command hints use the shell-quoted script path if neither PATH nor npx finds the program", (context) => {
   const root = join(temporaryFolder(context), "it's here");
   const { script, elsewhere } = installed(root);
-  const found = commandPrefixOf({
+  const found = detectCommandPrefix({
     environment: { PATH: "/nowhere" },
     workingDirectory: elsewhere,
     script,

@@ -8,7 +8,7 @@ import type { ExitReason } from "../../src/shell/exit-codes.ts";
 import { ConnectionError } from "@quorate/wire/net";
 import { exitReasonOf } from "../../src/target/request-failure.ts";
 
-const PROMISED: Readonly<Record<ExitReason, number>> = {
+const DOCUMENTED_CODES: Readonly<Record<ExitReason, number>> = {
   done: 0,
   failed: 1,
   usage: 2,
@@ -26,18 +26,18 @@ const PROMISED: Readonly<Record<ExitReason, number>> = {
 
 test("exit codes: every exit reason has its documented, unique code", () => {
   for (const [reason, { code }] of Object.entries(EXIT_CODES)) {
-    assert.equal(code, PROMISED[reason as ExitReason], reason);
+    assert.equal(code, DOCUMENTED_CODES[reason as ExitReason], reason);
     assert.equal(exitCodeOf(reason as ExitReason), code);
   }
   const codes = Object.values(EXIT_CODES).map(({ code }) => code);
-  assert.equal(new Set(codes).size, Object.keys(PROMISED).length);
+  assert.equal(new Set(codes).size, Object.keys(DOCUMENTED_CODES).length);
 });
 
 test("exit codes: the help lists each code with its meaning, in order", () => {
   const lines = describeExitCodes().trimEnd().split("\n").slice(1);
   assert.deepEqual(
     lines.map((line) => Number(/^ +(?<code>\d+) {2}/u.exec(line)?.groups?.["code"])),
-    Object.values(PROMISED),
+    Object.values(DOCUMENTED_CODES),
   );
   for (const { meaning } of Object.values(EXIT_CODES)) {
     assert.equal(lines.filter((line) => line.endsWith(`  ${meaning}`)).length, 1, meaning);

@@ -11,55 +11,61 @@ function hints(commandPrefix = "npx quorate"): Hints {
 }
 
 test("hints: a suggested command uses the prefix with which the CLI was invoked, such as npx quorate", () => {
-  assert.equal(hints().in("Undo: quorate start n3"), "Undo: npx quorate start n3");
+  assert.equal(hints().rewrite("Undo: quorate start n3"), "Undo: npx quorate start n3");
   assert.equal(
-    hints("/opt/it/quorate").in("quorate up, then quorate status"),
+    hints("/opt/it/quorate").rewrite("quorate up, then quorate status"),
     "/opt/it/quorate up, then /opt/it/quorate status",
   );
 });
 
 test("hints: suggested commands get --name for the selected cluster, unless they need none or have one", () => {
   const named = hints();
-  named.aboutCluster("ux");
-  assert.equal(named.in("Back again: quorate up"), "Back again: npx quorate --name ux up");
-  assert.equal(named.in("quorate ps -a"), "npx quorate ps -a");
-  assert.equal(named.in("quorate help exit-codes"), "npx quorate help exit-codes");
-  assert.equal(named.in("quorate up --name ux2   (anew)"), "npx quorate up --name ux2   (anew)");
+  named.setCluster("ux");
+  assert.equal(named.rewrite("Back again: quorate up"), "Back again: npx quorate --name ux up");
+  assert.equal(named.rewrite("quorate ps -a"), "npx quorate ps -a");
+  assert.equal(named.rewrite("quorate help exit-codes"), "npx quorate help exit-codes");
   assert.equal(
-    named.in("quorate down --name x, quorate up"),
+    named.rewrite("quorate up --name ux2   (anew)"),
+    "npx quorate up --name ux2   (anew)",
+  );
+  assert.equal(
+    named.rewrite("quorate down --name x, quorate up"),
     "npx quorate down --name x, npx quorate --name ux up",
   );
 });
 
 test("hints: a key that looks like a flag is not mistaken for a cluster option", () => {
   const named = hints("quorate");
-  named.aboutCluster("ux");
-  named.aboutAccess(["--user", "ann"]);
+  named.setCluster("ux");
+  named.setAccessFlags(["--user", "ann"]);
   const keys = ["a --name x", "it's --user x", "\n' --endpoints x"].map(quoteForShell);
   for (const key of [...keys, "-- --config"]) {
-    assert.equal(named.in(`quorate get ${key}`), `quorate --name ux --user ann get ${key}`);
+    assert.equal(named.rewrite(`quorate get ${key}`), `quorate --name ux --user ann get ${key}`);
   }
-  assert.equal(named.in("quorate get 'a b' --name 'x y'"), "quorate get 'a b' --name 'x y'");
+  assert.equal(named.rewrite("quorate get 'a b' --name 'x y'"), "quorate get 'a b' --name 'x y'");
 });
 
 test("hints: --endpoints is repeated in suggested client commands, but not in quorate up", () => {
   const named = hints("quorate");
-  named.aboutEndpoints(["10.0.0.1:7001", "[::1]:7001"]);
-  assert.equal(named.in("quorate status"), "quorate --endpoints '10.0.0.1:7001,[::1]:7001' status");
-  assert.equal(named.in("quorate up"), "quorate up");
+  named.setEndpoints(["10.0.0.1:7001", "[::1]:7001"]);
+  assert.equal(
+    named.rewrite("quorate status"),
+    "quorate --endpoints '10.0.0.1:7001,[::1]:7001' status",
+  );
+  assert.equal(named.rewrite("quorate up"), "quorate up");
 });
 
 test("hints: text that mentions quorate without being a command is left unchanged", () => {
   const named = hints();
-  named.aboutCluster("ux");
+  named.setCluster("ux");
   for (const text of ["use the version of quorate that made it", "@quorate/wire", "quorated up"]) {
-    assert.equal(named.in(text), text);
+    assert.equal(named.rewrite(text), text);
   }
 });
 
 test("hints: examples in help text get the invocation prefix, but no --name", () => {
   const named = hints();
-  named.aboutCluster("ux");
+  named.setCluster("ux");
   const text = "Usage: quorate [options]\n  quorate up -n 5\n  zcat x.gz | quorate check-history -";
-  assert.equal(named.inHelp(text), text.replaceAll("quorate ", "npx quorate "));
+  assert.equal(named.rewriteHelp(text), text.replaceAll("quorate ", "npx quorate "));
 });

@@ -4,7 +4,7 @@ import { test } from "node:test";
 
 import { expandHome } from "@quorate/wire/text";
 
-import { stateRootOf } from "../../src/local-cluster/folders/state-directory.ts";
+import { resolveStateRoot } from "../../src/local-cluster/folders/state-directory.ts";
 import { fileFailure } from "../../src/shell/file-failure.ts";
 
 const UNKNOWN_USER = 61_999;
@@ -26,7 +26,7 @@ test("a user without HOME and without a passwd entry can run commands", (t) => {
     );
     const denied = Object.assign(new Error("denied"), { code: "EACCES", syscall: "mkdir" });
     assert.match(
-      JSON.stringify(fileFailure(stateRootOf({}), "created", denied)),
+      JSON.stringify(fileFailure(resolveStateRoot({}), "created", denied)),
       /XDG_STATE_HOME/u,
     );
     assert.match(JSON.stringify(fileFailure("/", "created", denied)), /belongs to user/u);

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { textOfBytes } from "@quorate/wire/text";
 import fc from "fast-check";
 
-import { describeKey, keyWords } from "../../src/keys/key-argument.ts";
+import { describeKey, formatKeyArguments } from "../../src/keys/key-argument.ts";
 
 test("a shell-quoted key round-trips through bash byte for byte", (context) => {
   const keys = fc.sample(fc.uint8Array({ min: 1, minLength: 1, maxLength: 6 }), {
@@ -14,7 +14,7 @@ test("a shell-quoted key round-trips through bash byte for byte", (context) => {
   });
   const known = ["a'b", "a\\b", "t\xfcr", "t\xfcb", "-x", "--", "$HOME `x`", "\n", "\x1b[2J"];
   const all = [...keys, ...known.map((key) => Buffer.from(key, "latin1"))];
-  const words = all.map((key) => keyWords(key).replace(/^-- /u, ""));
+  const words = all.map((key) => formatKeyArguments(key).replace(/^-- /u, ""));
   const printed = words.map((word) => `printf '%s\\0' ${word}\n`).join("");
   const { error, stdout } = spawnSync("bash", ["--norc"], { input: printed });
   if (error !== undefined) {
@@ -37,7 +37,10 @@ test("messages show a plain-text key in double quotes, and other keys with shell
     ["a\0", "$'a\\x00'", "--key-base64 YQA="],
     ["quorate up", '"quorate up"', "--key-base64 cXVvcmF0ZSB1cA=="],
   ] as const) {
-    assert.deepEqual([describeKey(Buffer.from(key)), keyWords(Buffer.from(key))], [told, typed]);
+    assert.deepEqual(
+      [describeKey(Buffer.from(key)), formatKeyArguments(Buffer.from(key))],
+      [told, typed],
+    );
   }
   assert.equal(textOfBytes(Buffer.from("hello")), "hello");
 });

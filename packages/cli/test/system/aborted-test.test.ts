@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 
 import { eventually, until } from "@quorate/testkit/eventually";
-import { killOnExit } from "@quorate/testkit/own-end";
+import { killOnExit } from "@quorate/testkit/process-exit";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import {
   observeProcess,

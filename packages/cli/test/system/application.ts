@@ -5,12 +5,12 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import type { TestContext } from "node:test";
 
-import { killOnExit } from "@quorate/testkit/own-end";
+import { killOnExit } from "@quorate/testkit/process-exit";
 import { onLoopback, REPOSITORY } from "./manual.ts";
 
 /**
- * Runs a program of the manual against the cluster whose first node has `port`. How it ended: its exit code,
- * what it said to stderr, and what it printed.
+ * Runs a program of the manual against the cluster whose first node has `port`. Returns its exit
+ * code, stderr and stdout.
  */
 export async function runApplication(
   context: TestContext,
@@ -29,7 +29,7 @@ export function packageFolder(context: TestContext): string {
   return folder;
 }
 
-/** Runs a program in Node.js: its exit code, what it said to stderr, and what it printed. */
+/** Runs a program in Node.js. Returns its exit code, stderr and stdout. */
 export async function runFile(
   file: string,
 ): Promise<readonly [code: number | null, errors: string, printed: string]> {

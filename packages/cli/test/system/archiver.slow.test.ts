@@ -10,16 +10,25 @@ import { freePorts } from "@quorate/testkit/free-ports";
 import { clusterSource } from "../../src/archive/writer/cluster-source.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 
-const PATIENT = ["--timeout", "60s"];
+const LONG_TIMEOUT = ["--timeout", "60s"];
 
 test("quorate archive runs with the backup role, serves metrics, and cannot read entries without a quorum", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 2);
   const inHome = (name: string): string => join(quorate.stateHome, name);
   await quorate.up("-n", "2", "--secure");
   for (const role of ["backup", "monitor"]) {
-    await quorate.succeed(...PATIENT, "user", "add", role, "--role", role, "--out", inHome(role));
+    await quorate.succeed(
+      ...LONG_TIMEOUT,
+      "user",
+      "add",
+      role,
+      "--role",
+      role,
+      "--out",
+      inHome(role),
+    );
   }
-  const archive = [...PATIENT, "archive", inHome("archive"), "--credentials"];
+  const archive = [...LONG_TIMEOUT, "archive", inHome("archive"), "--credentials"];
   assert.equal((await quorate.runApart([...archive, inHome("monitor")])).code, 10);
   const inMonths = await quorate.runApart([...archive, inHome("backup"), "--retention", "6M"]);
   assert.match(inMonths.stderr, /minutes or months/u);
@@ -38,7 +47,7 @@ test("quorate archive runs with the backup role, serves metrics, and cannot read
   for (const stream of [archiver.stdout, archiver.stderr]) {
     stream?.on("data", (chunk) => (output += String(chunk)));
   }
-  await quorate.succeed(...PATIENT, "put", "a", "1");
+  await quorate.succeed(...LONG_TIMEOUT, "put", "a", "1");
   await until("the write to be archived", async () => {
     const response = await fetch(`http://127.0.0.1:${port}/metrics`).catch(() => null);
     return /^quorate_archive_revision [1-9]/mu.test((await response?.text()) ?? "");

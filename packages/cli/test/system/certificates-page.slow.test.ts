@@ -171,7 +171,7 @@ test(`${PAGE}: a cluster moves to TLS and rotates its key without losing concurr
   fs.copyFileSync(operator.path("prod/cluster.key"), operator.path("old.key"));
   fs.copyFileSync(operator.path("shop.creds"), operator.path("old.creds"));
   n3.signal("SIGHUP");
-  await n3.logged(({ msg }) => msg === "the TLS files have not changed");
+  await n3.waitForLog(({ msg }) => msg === "the TLS files have not changed");
 
   await operator.next("key rotate");
   await operator.deliverKey(n3, "SIGHUP");

@@ -23,8 +23,8 @@ echo "node: error while loading shared libraries: libatomic.so.1: cannot open" >
 const PROGRAM = `import { readFileSync } from "node:fs";
 console.log(process.env.CHOSEN, ...process.argv.slice(2), readFileSync(0, "utf8"));`;
 
-/** A Node.js that claims a version, and tells the programs that it runs its name. */
-function nodeCalled(name: string, version: string): string {
+/** A fake Node.js that reports `version`, and passes `name` in CHOSEN to the programs that it runs. */
+function fakeNode(name: string, version: string): string {
   return `#!/bin/sh
 [ "$1" = --version ] && echo v${version} && exit
 CHOSEN=${name} exec "${process.execPath}" "$@"\n`;
@@ -61,8 +61,8 @@ class Machine {
     machine.write("node_modules/quorate/package.json", '{ "type": "module" }');
     machine.write("node_modules/quorate/dist/quorate.js", PROGRAM);
     machine.write(".npmrc", `registry=${machine.#registry}\nnoproxy=127.0.0.1\nfetch-retries=0\n`);
-    machine.write("path/node", nodeCalled("machine", "20.20.2"));
-    machine.pin(machine.publish(nodeCalled("downloaded", VERSION)));
+    machine.write("path/node", fakeNode("machine", "20.20.2"));
+    machine.pin(machine.publish(fakeNode("downloaded", VERSION)));
     return machine;
   }
 
@@ -133,17 +133,17 @@ function assertRefused({ code, output, errors }: Ended, why: RegExp): void {
 
 test("launcher: prefers QUORATE_NODEJS, then a Node.js in node_modules, then the Node.js on the PATH", async (context) => {
   const machine = await Machine.prepare(context);
-  machine.write(`.cache/quorate/node-${VERSION}/${PACKAGE}/bin/node`, nodeCalled("kept", VERSION));
+  machine.write(`.cache/quorate/node-${VERSION}/${PACKAGE}/bin/node`, fakeNode("kept", VERSION));
   assert.deepEqual(await machine.quorate(), ranOn("kept"));
-  machine.write("path/node", nodeCalled("machine", "24.0.0"));
+  machine.write("path/node", fakeNode("machine", "24.0.0"));
   const beside = `node_modules/${PACKAGE}/bin/node`;
-  for (const unusable of [MISSING_LOADER, nodeCalled("beside", "23.11.0")]) {
+  for (const unusable of [MISSING_LOADER, fakeNode("beside", "23.11.0")]) {
     machine.write(beside, unusable);
     assert.deepEqual(await machine.quorate(), ranOn("machine"));
   }
-  machine.write(beside, nodeCalled("beside", "100.0.0"));
+  machine.write(beside, fakeNode("beside", "100.0.0"));
   assert.deepEqual(await machine.quorate(), ranOn("beside"));
-  const named = machine.write("named", nodeCalled("named", "24.0.0"));
+  const named = machine.write("named", fakeNode("named", "24.0.0"));
   assert.deepEqual(await machine.quorate({ QUORATE_NODEJS: named }), ranOn("named"));
   const { code, errors } = await machine.quorate({ QUORATE_NODEJS: `${named}-not` });
   assert.equal(code, 127);
@@ -155,7 +155,7 @@ test("launcher: skips a broken Node.js on the PATH, or reports the error if ther
   const machine = await Machine.prepare(context);
   const broken = dirname(machine.write("node_modules/.bin/node", MISSING_LIBRARY));
   fs.symlinkSync("/bin/sh", join(broken, "sh"));
-  const working = dirname(machine.write("path/node", nodeCalled("machine", "24.0.0")));
+  const working = dirname(machine.write("path/node", fakeNode("machine", "24.0.0")));
   assert.deepEqual(await machine.quorate({ PATH: `${broken}:${working}` }), ranOn("machine"));
   const { code, errors } = await machine.quorate({ PATH: broken });
   assert.equal(code, 127);
@@ -189,7 +189,7 @@ test("launcher: a forbidden, failed or tampered Node.js download leaves nothing 
   assertRefused(await machine.quorate(), /npm could not download/u);
   assert.equal(machine.downloads, 0);
   machine.isOffline = false;
-  machine.publish(nodeCalled("altered", VERSION));
+  machine.publish(fakeNode("altered", VERSION));
   assertRefused(await machine.quorate(), /does not have the pinned checksum/u);
   assert.deepEqual(fs.readdirSync(machine.cache), []);
 });

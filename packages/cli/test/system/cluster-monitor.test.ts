@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { ClusterMonitor } from "../../src/cluster/observation/cluster-monitor.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 
-/** As long as a report takes on a busy machine. */
+/** Blocks for as long as a report takes on a busy machine. */
 function takeTime(): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50);
 }
@@ -19,7 +19,7 @@ test("ClusterMonitor: receives every node's status even if updates arrive faster
   const look = (): true | null => {
     looks += 1;
     takeTime();
-    return monitor.hasHeardAll() ? true : null;
+    return monitor.hasObservedAll() ? true : null;
   };
   assert.equal(await monitor.until(look, 60_000, null), true);
   assert.ok(looks < 10, `${looks} looks until every node was heard`);

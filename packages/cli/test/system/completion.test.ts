@@ -10,7 +10,7 @@ import { quoteForShell } from "../../src/shell/shell-word.ts";
 import { PROGRAM } from "./local-quorate.ts";
 
 /** Two clusters that were never started, and `quorate` where a shell finds it. */
-function machine(context: TestContext) {
+function setUpMachine(context: TestContext) {
   const root = temporaryFolder(context);
   for (const [name, ids] of [
     ["demo", ["n1", "n2"]],
@@ -44,7 +44,8 @@ const SHELLS: Readonly<Record<string, (script: string, words: readonly string[])
   bash: (script, words) =>
     `source ${script}; COMP_WORDS=(${words.map(quoteForShell).join(" ")}); ` +
     `COMP_CWORD=${words.length - 1}; _quorate; printf '%s\\n' "\${COMPREPLY[@]}"`,
-  // The parts of zsh's completion system that the function stands on, which only a line editor has.
+  // Stubs for the parts of zsh's completion system that the function needs, which exist only in the
+  // line editor.
   zsh: (script, words) =>
     `compdef() { : }; compadd() { print -l -- "\${values[@]}" }; _files() { : }; source ${script}; ` +
     `words=(${words.map(quoteForShell).join(" ")}); CURRENT=${words.length}; _quorate`,
@@ -60,7 +61,7 @@ for (const [shell, commandFor] of Object.entries(SHELLS)) {
       skip: isHere ? false : `${shell} is not installed`,
     },
     (context) => {
-      const { env, scriptFor, root } = machine(context);
+      const { env, scriptFor, root } = setUpMachine(context);
       const script = scriptFor(shell);
       const offered = (...words: string[]): string[] => {
         const command = commandFor(script, ["quorate", ...words]);

@@ -14,7 +14,7 @@ function linesOf({ stdout }: ChildProcess): AsyncIterator<string> {
   return createInterface({ input: stdout })[Symbol.asyncIterator]();
 }
 
-async function lineOf(lines: AsyncIterator<string>): Promise<string> {
+async function nextLine(lines: AsyncIterator<string>): Promise<string> {
   const next = await lines.next();
   assert.ok(next.done !== true, "it ended");
   return next.value;
@@ -73,7 +73,7 @@ test("the txn, lease, watch, lock and elect commands work against a real node", 
       const [, id = ""] = (await quorate.succeed("lease", "grant", "8640000")).split(" ");
       const child = quorate.spawn(["lease", "keep-alive", id]);
       const lines = linesOf(child);
-      await lineOf(lines);
+      await nextLine(lines);
       // A timer that overflowed would fire during this command, and a second line would follow.
       await quorate.runApart(["lease", "revoke", id]);
       child.kill("SIGINT");
@@ -86,10 +86,10 @@ test("the txn, lease, watch, lock and elect commands work against a real node", 
     const child = quorate.spawn(["lease", "keep-alive", id]);
     assert.ok(child.stderr !== null);
     const notes = createInterface({ input: child.stderr })[Symbol.asyncIterator]();
-    await lineOf(linesOf(child));
+    await nextLine(linesOf(child));
     await quorate.succeed("kill", "n1");
-    assert.match(await lineOf(notes), /still trying/u);
-    const renewed = lineOf(linesOf(child));
+    assert.match(await nextLine(notes), /still trying/u);
+    const renewed = nextLine(linesOf(child));
     await quorate.succeed("start", "n1");
     assert.match(await renewed, /keepalived/u);
     await interrupted(child);
@@ -117,7 +117,7 @@ test("the txn, lease, watch, lock and elect commands work against a real node", 
       const child = quorate.spawn([...watch, "-o", "json"]);
       const lines = linesOf(child);
       for (const type of ["put", "put", "delete"]) {
-        assert.equal((JSON.parse(await lineOf(lines)) as { type: string }).type, type);
+        assert.equal((JSON.parse(await nextLine(lines)) as { type: string }).type, type);
       }
       assert.equal(await interrupted(child), 130);
     },
@@ -161,7 +161,7 @@ test("the txn, lease, watch, lock and elect commands work against a real node", 
     "lock: the next waiter acquires the lock when the holder is interrupted",
     async () => {
       const holder = quorate.spawn(["lock", "jobs"]);
-      assert.match(await lineOf(linesOf(holder)), /^jobs\//u);
+      assert.match(await nextLine(linesOf(holder)), /^jobs\//u);
       const script = `echo "got it" > ${file}`;
       const next = quorate.run(["lock", "jobs", "--", "sh", "-c", script]);
       assert.equal(await interrupted(holder), 0);
@@ -203,10 +203,10 @@ test("the txn, lease, watch, lock and elect commands work against a real node", 
     async () => {
       const leader = quorate.spawn(["elect", "boss", "me"]);
       const lines = linesOf(leader);
-      const key = await lineOf(lines);
-      assert.equal(await lineOf(lines), "me");
+      const key = await nextLine(lines);
+      assert.equal(await nextLine(lines), "me");
       const observer = quorate.spawn(["elect", "--listen", "boss"]);
-      assert.equal(await lineOf(linesOf(observer)), key);
+      assert.equal(await nextLine(linesOf(observer)), key);
       assert.equal(await interrupted(observer), 130);
       assert.equal(await interrupted(leader), 0);
       assert.equal(await quorate.succeed("ls", "boss/"), "");

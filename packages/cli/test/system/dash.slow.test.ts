@@ -9,7 +9,7 @@ import { HAS_TMUX, Tmux } from "./tmux.ts";
 const skip = HAS_TMUX ? false : "tmux is not installed: no terminal to draw on";
 const STANDARD = [80, 24] as const;
 
-/** `quorate dash` in a real terminal, on a cluster of three that is well. */
+/** Starts `quorate dash` in a real terminal, on a healthy three-node cluster. */
 async function startDash(context: TestContext, quorate: LocalQuorate): Promise<Tmux> {
   const [columns, rows] = STANDARD;
   const terminal = Tmux.start(context, [process.execPath, PROGRAM, "dash"], {

@@ -5,7 +5,7 @@ import { test } from "node:test";
 
 import { LocalQuorate, PROGRAM } from "./local-quorate.ts";
 
-/** Starts this command again with what Node has of its arguments, as a launcher does. */
+/** Re-executes the command with the arguments as Node.js decoded them, as a launcher does. */
 const LAUNCHER = `
   const { spawnSync } = require("node:child_process");
   const [program, ...args] = process.argv.slice(1);

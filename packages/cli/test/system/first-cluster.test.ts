@@ -128,7 +128,7 @@ test("a local cluster loses no acknowledged write through leader kills and resta
     "with two of three nodes down, put times out with exit code 5 and names the down nodes",
     async () => {
       await quorate.succeed("kill", "follower", "follower");
-      // A leader that has not yet noticed may take one proposal: of that one nobody can tell.
+      // A leader that has not yet noticed may accept one proposal, whose outcome is then unknown.
       const { leader } = await quorate.status();
       if (leader !== null) await quorate.run(["put", "a", "0", "--timeout", "3s"]);
       const { stderr } = await quorate.fail(5, "put", "a", "1", "--timeout", "1s");

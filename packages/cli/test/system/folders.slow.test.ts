@@ -64,7 +64,7 @@ test(
     await quorate.succeed("up", "--name", "moved");
     assert.equal(await quorate.succeed("get", "a"), "1\n");
     await quorate.succeed("down");
-    // Its log has what the first release would pass over.
+    // Its log now has entries that the first release would skip.
     assert.throws(() => old("up", "--name", "moved"), /n1.*\n.*has format 11.*reads up to 2/u);
     await quorate.succeed("up", "--name", "moved");
     assert.equal(await quorate.succeed("get", "a"), "1\n");

@@ -8,7 +8,7 @@ import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 
 import { until } from "@quorate/testkit/eventually";
-import { killOnExit } from "@quorate/testkit/own-end";
+import { killOnExit } from "@quorate/testkit/process-exit";
 import { installPackage } from "./installed-package.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 import { REPOSITORY } from "./manual.ts";

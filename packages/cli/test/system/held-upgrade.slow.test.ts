@@ -66,7 +66,7 @@ for (const { release, held, refusal } of RELEASES) {
         new RegExp(`^(?![^]*Mixed)[^]*format ${held} is held.*Next: quorate .*finish-upgrade`, "u"),
       );
 
-      // What the new version stores and hands out, the old one must open.
+      // The old version must be able to read everything that the new version stores and issues.
       const later = await site.addUser("later");
       const lease = await client.grantLease(600_000);
       await client.txn({
@@ -103,7 +103,7 @@ for (const { release, held, refusal } of RELEASES) {
       await n3.end("SIGTERM");
       n3.launch({ program: released.quorated, mayEnd: true });
       await n3.awaitEnd();
-      assert.match(n3.lastWords, new RegExp(`has format 11.*reads up to ${held}`, "u"));
+      assert.match(n3.outputTail, new RegExp(`has format 11.*reads up to ${held}`, "u"));
 
       const count = await writer.stop();
       await lease.revoke();
@@ -128,7 +128,7 @@ class Site {
     const nodes: Daemon[] = [];
     // The hooks run in their order, so the folder is removed after the processes in it have ended.
     t.after(async () => {
-      if (!t.passed) for (const node of nodes) t.diagnostic(node.lastWords);
+      if (!t.passed) for (const node of nodes) t.diagnostic(node.outputTail);
       await Promise.all(nodes.map((node) => node.end()));
     });
     const folder = temporaryFolder(t);

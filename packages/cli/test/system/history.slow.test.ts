@@ -1,4 +1,7 @@
-/** `history`, the advice and question of `del`, the reach in `status`, and the dashboard's lookup. */
+/**
+ * Tests `history`, the hints and prompt of `del`, the retained history in `status`, and the
+ * dashboard's lookup.
+ */
 import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { test } from "node:test";
@@ -74,7 +77,7 @@ test("the history, del and revert commands work against a real node", async (con
     const show = async (...keys: string[]): Promise<string> => {
       const { ui, selected, lookups } = press(...keys);
       assert.ok(selected !== null);
-      dashboard.found(await lookUp(client, ui, { ...selected, address }, lookups));
+      dashboard.setLookups(await lookUp(client, ui, { ...selected, address }, lookups));
       return screen();
     };
     await show("5");

@@ -14,7 +14,7 @@ import { runHere, TODAY } from "./run-here.ts";
 test("init: the same daemon flags bootstrap a secure cluster, restart it and replace a wiped node", async (t) => {
   const nodes: Daemon[] = [];
   t.after(async () => {
-    if (!t.passed) for (const node of nodes) t.diagnostic(node.lastWords);
+    if (!t.passed) for (const node of nodes) t.diagnostic(node.outputTail);
     await Promise.all(nodes.map((node) => node.end()));
   });
   const folder = temporaryFolder(t);
@@ -46,7 +46,9 @@ test("init: the same daemon flags bootstrap a secure cluster, restart it and rep
     node.members = members;
     node.launch();
   }
-  await Promise.all(nodes.map((node) => node.logged(({ waitingFor }) => waitingFor === "init")));
+  await Promise.all(
+    nodes.map((node) => node.waitForLog(({ waitingFor }) => waitingFor === "init")),
+  );
   await eventually("the status of a waiting node", async () => {
     const { stdout } = await quorate("status", "-o", "json");
     return stdout.includes('"waitingFor": "init"') ? stdout : null;

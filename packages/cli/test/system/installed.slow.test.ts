@@ -19,11 +19,11 @@ const NODE_TYPES = fileURLToPath(new URL("../../node_modules/@types", import.met
 const installed = installPackage();
 const clientHome = unpackInto(installed.project, "./packages/client", "@quorate/client");
 
-/** Reading a value may take so many files of the package; each more costs a millisecond. */
-const FILES_OF_GET_MAX = 12;
+/** The most files of the package that `get` may load. Each file costs a millisecond. */
+const LOADED_FILES_MAX = 12;
 
-/** What a machine has that knows no Node.js. */
-const SYSTEM_PROGRAMS = "/usr/bin:/bin";
+/** The PATH of a machine without Node.js. */
+const SYSTEM_PATH = "/usr/bin:/bin";
 
 const PROGRAM = `
 import { QuorateClient, RequestError } from "quorate/client";
@@ -67,7 +67,7 @@ test("installed package: starts a cluster, which an application can read from", 
     execFileSync(installed.quorate, words, {
       cwd: installed.project,
       encoding: "utf8",
-      env: { PATH: SYSTEM_PROGRAMS, XDG_STATE_HOME: stateHome, NODE_OPTIONS: options },
+      env: { PATH: SYSTEM_PATH, XDG_STATE_HOME: stateHome, NODE_OPTIONS: options },
     });
   assert.match(quorate(["version"]), new RegExp(`Node.js ${process.version}`, "u"));
   quorate(["up", "-n", "1", "--base-port", String(basePort)]);
@@ -75,7 +75,7 @@ test("installed package: starts a cluster, which an application can read from", 
   const loaded = filesLoadedBy((options) =>
     assert.equal(quorate(["get", "hello"], options), "world\n"),
   );
-  assert.ok(loaded.length > 1 && loaded.length <= FILES_OF_GET_MAX, loaded.join("\n"));
+  assert.ok(loaded.length > 1 && loaded.length <= LOADED_FILES_MAX, loaded.join("\n"));
   assert.deepEqual(
     loaded.filter((file) => /verify|dash|ink|quorated/u.test(file)),
     [],
@@ -101,7 +101,7 @@ process.stdout.write(JSON.stringify({ pid: process.pid, word: words.at(-2) }) + 
   const octal = bytes.map((byte) => `\\${byte.toString(8).padStart(3, "0")}`).join("");
   const script = `exec "$0" help "$(printf '${octal}')"`;
   const child = spawn("sh", ["-c", script, installed.quorate], {
-    env: { PATH: SYSTEM_PROGRAMS, NODE_OPTIONS: `--import ${hook}` },
+    env: { PATH: SYSTEM_PATH, NODE_OPTIONS: `--import ${hook}` },
     stdio: ["ignore", "pipe", "ignore"],
   });
   const [[code], told] = await Promise.all([once(child, "close"), text(child.stdout)]);
@@ -111,7 +111,7 @@ process.stdout.write(JSON.stringify({ pid: process.pid, word: words.at(-2) }) + 
 
 test("installed package: quorated gets the same Node.js flags as under quorate up, and the CLI gets none", () => {
   const hook = writeProgram("tell-flags.mjs", "console.log(...process.execArgv); process.exit();");
-  const env = { PATH: SYSTEM_PROGRAMS, NODE_OPTIONS: `--import ${hook}`, node_flags: "--nonsense" };
+  const env = { PATH: SYSTEM_PATH, NODE_OPTIONS: `--import ${hook}`, node_flags: "--nonsense" };
   const flagsOf = (program: string): string => execFileSync(program, { env, encoding: "utf8" });
   assert.equal(flagsOf(join(installed.home, "bin/quorated.js")), `${NODE_FLAGS.join(" ")}\n`);
   assert.equal(flagsOf(installed.quorate), "\n");
@@ -272,7 +272,7 @@ await same.txn({ success: [op.put("key", "value")] });`;
   writeProgram("mixed.ts", mixed);
   for (const [kind, resolution, ...more] of [
     ["nodenext", "nodenext"],
-    // The declarations themselves are judged once.
+    // The declaration files themselves are checked only once.
     ["esnext", "bundler", "--skipLibCheck"],
   ] as const) {
     const flags = ["--noEmit", "--strict", "--target", "es2022", "--types", "node", ...more];

@@ -8,7 +8,7 @@ import { until } from "@quorate/testkit/eventually";
 import { scaled } from "@quorate/testkit/scale";
 import { Daemons } from "../../src/lab/daemons.ts";
 import { FilmEditor } from "../../src/lab/film/film-editor.ts";
-import { FilmedStage } from "../../src/lab/film/filmed-stage.ts";
+import { RecordingStoryRunner } from "../../src/lab/film/recording-story-runner.ts";
 import { STORIES } from "../../src/lab/stories/index.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 
@@ -37,12 +37,12 @@ for (const story of STORIES.filter(({ name }) => scaled(0, 1) === 1 || name === 
   test(`lab: the animation of ${story.name} shows messages, with PreVote only if that is its topic`, async (t) => {
     await using daemons = await Daemons.reserve();
     const film = new FilmEditor(story.name, story.question);
-    await new FilmedStage(daemons, film, t.signal).perform(story);
+    await new RecordingStoryRunner(daemons, film, t.signal).run(story);
     const labels = film.steps.flatMap(({ momentAt }) =>
       momentAt(1).scene.messages.map(({ label }) => label),
     );
     assert.notDeepEqual(labels, []);
-    assert.equal(labels.includes("PreVote"), daemons.cast.preVotes === "shown");
+    assert.equal(labels.includes("PreVote"), daemons.setup.preVotes === "shown");
     assert.equal(await Promise.race([daemons.killedFromOutside, Promise.resolve(null)]), null);
     const [victim = ""] = daemons.up;
     daemons.processOf(victim).signal("SIGKILL");

@@ -11,7 +11,7 @@ import { addKeys } from "../../../sim/src/disk/add-keys.ts";
 import { eventually } from "@quorate/testkit/eventually";
 import { pause } from "@quorate/testkit/real-time";
 import { stateOfProcess } from "../../src/process/process-identity.ts";
-import { startProgressOf } from "../../src/local-cluster/processes/start-progress.ts";
+import { readStartProgress } from "../../src/local-cluster/processes/start-progress.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 
 const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";
@@ -30,8 +30,8 @@ async function largeCluster(context: TestContext): Promise<LocalQuorate> {
 }
 
 /**
- * Lets n1 run a moment at a time, and leaves it paused once it has told how far it is. So its start takes
- * long on any machine, and what it told is read only while it cannot change.
+ * Runs n1 in short bursts, and leaves it paused once it has reported its progress. This makes its
+ * start slow on any machine, and the progress is read only while it cannot change.
  */
 async function holdWhileStarting(quorate: LocalQuorate): Promise<void> {
   const run = quorate.runFile("n1");
@@ -40,7 +40,7 @@ async function holdWhileStarting(quorate: LocalQuorate): Promise<void> {
     process.kill(run.pid, "SIGSTOP");
     await pause(30);
     await eventually("n1 to pause", () => (stateOfProcess(run) === "paused" ? true : null));
-    if (startProgressOf(node) !== null) return;
+    if (readStartProgress(node) !== null) return;
     assert.equal(quorate.runFile("n1").bootId, null, "n1 started without telling how far it is");
     process.kill(run.pid, "SIGCONT");
     await pause(5);
@@ -87,7 +87,7 @@ test("up: reports a node that cannot start, and leaves the other nodes running",
   const database = join(quorate.nodeDirectory("n1"), "data", "raft.db");
   writeFileSync(database, "no database, but long enough to be looked at".repeat(100));
   const { stderr } = await quorate.fail(1, "up");
-  // Where the others take their time, their progress is told before.
+  // If the other nodes start slowly, their progress is printed first.
   assert.match(stderr, /^error: n1 exited with code \d+ while starting$/mu);
   assert.match(stderr, /n2, n3 are still running/u);
   await quorate.succeed("status", "--wait", "leader", "--timeout", "30s");

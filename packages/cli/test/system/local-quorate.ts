@@ -10,12 +10,12 @@ import type { TestContext } from "node:test";
 import { fileURLToPath } from "node:url";
 
 import { claimPorts } from "@quorate/testkit/free-ports";
-import { killOnExit, whenThisProcessEnds } from "@quorate/testkit/own-end";
+import { killOnExit, onProcessExit } from "@quorate/testkit/process-exit";
 import { findFreeBasePort } from "../../src/local-cluster/processes/ports.ts";
 import { signalProcess, stateOfProcess } from "../../src/process/process-identity.ts";
 import type { RunFile } from "../../src/local-cluster/folders/run-file.ts";
 import { readRunFile } from "../../src/local-cluster/folders/run-file.ts";
-import { commandPrefixOf } from "../../src/shell/command-prefix.ts";
+import { detectCommandPrefix } from "../../src/shell/command-prefix.ts";
 import type { Ended } from "./run-here.ts";
 import { runHere, TODAY } from "./run-here.ts";
 
@@ -27,14 +27,14 @@ export const PROGRAM: string = fileURLToPath(
 const COMMAND_TIMEOUT_MS = process.env["QUORATE_LONG_TESTS"] === "1" ? 900_000 : 60_000;
 
 /**
- * Commands that use the terminal and the streams of their process, and those that start nodes: the
- * built command starts the daemon that people get.
+ * Commands that need their own process: those that use the terminal or the standard streams, and
+ * those that start nodes, because only the built command starts the built daemon.
  */
-const OF_A_PROCESS: ReadonlySet<string> = new Set(
+const NEEDS_OWN_PROCESS: ReadonlySet<string> = new Set(
   ["dash", "check-history"].concat("up", "start", "add-node", "verify"),
 );
 
-/** One node as `status -o json` tells of it. */
+/** One node in the output of `status -o json`. */
 interface StatusMember {
   readonly id: string;
   readonly address: string;
@@ -53,7 +53,7 @@ export interface ClusterStatus {
   readonly members: readonly StatusMember[];
 }
 
-/** Beside those of other tests: see `free-ports.ts`. */
+/** Does not overlap the ports of other tests: see `free-ports.ts`. */
 const FIRST_PORT = 21_000;
 const END_PORT = 32_000;
 const PORTS_EACH = 500;
@@ -74,11 +74,11 @@ export class LocalQuorate {
   static async prepare(context: TestContext, nodeCount = 3): Promise<LocalQuorate> {
     const stateHome = mkdtempSync(join(tmpdir(), "quorate-system-"));
     const claim = await claimPorts(FIRST_PORT, END_PORT, PORTS_EACH);
-    // What hints say of other ports lies in the same row.
+    // The other ports that hints suggest lie in the same range.
     const basePort = await findFreeBasePort("127.0.0.1", nodeCount, claim.first);
     assert.ok(basePort !== null && basePort < claim.first + PORTS_EACH - nodeCount);
     const quorate = new LocalQuorate(stateHome, basePort);
-    const callOff = whenThisProcessEnds(() => quorate.#end());
+    const callOff = onProcessExit(() => quorate.#end());
     context.after(() => {
       callOff();
       quorate.#end();
@@ -95,12 +95,12 @@ export class LocalQuorate {
     );
   }
 
-  /** Runs the command to its end: in this process, where it needs none of its own. */
+  /** Runs the command to completion, in this process unless it needs its own. */
   run(args: readonly string[], input: string | Uint8Array = ""): Promise<Ended> {
-    if (args.some((word) => OF_A_PROCESS.has(word))) return this.runApart(args, input);
+    if (args.some((word) => NEEDS_OWN_PROCESS.has(word))) return this.runApart(args, input);
     const environment = this.#environment();
     const invocation = { environment, workingDirectory: process.cwd(), script: PROGRAM };
-    const around = { environment, commandPrefix: commandPrefixOf(invocation), script: PROGRAM };
+    const around = { environment, commandPrefix: detectCommandPrefix(invocation), script: PROGRAM };
     return runHere(TODAY, args, around, input);
   }
 
@@ -155,7 +155,7 @@ export class LocalQuorate {
     return run;
   }
 
-  /** Every process that a run file of this state folder names, and that still is that process. */
+  /** The processes in this state folder's run files that are still alive, by pid and start time. */
   livingProcesses(): RunFile[] {
     const root = join(this.stateHome, "quorate");
     if (!existsSync(root)) return [];

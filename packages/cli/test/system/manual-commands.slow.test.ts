@@ -17,8 +17,8 @@ const NOT_RUN = /^npm (?:install|pack|run|test)\b|^node_modules\/|\bperf\b/u;
 /** Together they take minutes. */
 const LONG_ONLY = /quorate (?:tour|verify|lab run)\b/u;
 const UNTIL_CTRL_C = /quorate (?:watch |lease keep-alive |dash$)/u;
-/** Pages and sections that need more than one local cluster, and what plays them instead. */
-const PLAYED_ELSEWHERE = [
+/** Pages and sections that need more than one local cluster, with the test that covers each instead. */
+const TESTED_ELSEWHERE = [
   "README.md#Replicate your own state machine", // readme.slow.test.ts
   "docs/guides/members.md", // npm run prove -- deploy; the appendix in manual-hosts.slow.test.ts
   "docs/guides/certificates.md", // certificates-page.slow.test.ts
@@ -98,7 +98,7 @@ async function runUntilCtrlC(
 }
 
 for (const page of PAGES) {
-  const parts = PLAYED_ELSEWHERE.filter((part) => part.startsWith(page));
+  const parts = TESTED_ELSEWHERE.filter((part) => part.startsWith(page));
   const played = new Set(parts.flatMap(shellExamplesOf).map(({ command }) => command));
   const examples = shellExamplesOf(page).filter(
     ({ command }) =>

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import type { TestContext } from "node:test";
 
-import { whenThisProcessEnds } from "@quorate/testkit/own-end";
+import { onProcessExit } from "@quorate/testkit/process-exit";
 import type { LocalQuorate } from "./local-quorate.ts";
 import { onLoopback, REPOSITORY } from "./manual.ts";
 import type { Ended } from "./run-here.ts";
@@ -39,7 +39,7 @@ export class ManualShell {
       this.addProgram(name, `exec "${process.execPath}" "${REPOSITORY}/bin/${name}.js" "$@"`);
     }
     const end = (): void => this.#groups.forEach((group) => signalGroup(group, "SIGKILL"));
-    const callOff = whenThisProcessEnds(end);
+    const callOff = onProcessExit(end);
     context.after(() => {
       callOff();
       end();

@@ -42,7 +42,7 @@ export function programsOf(page: string): string[] {
 /** The tests check each command's exit code themselves, so they drop the subshell around a sequence. */
 const NO_COMMAND: ReadonlySet<string> = new Set(["", "(", "set -e", ")"]);
 
-/** Transcripts come first: the output that they show does not count on the other examples. */
+/** Transcripts come first, because the output that they show assumes that no other example has run. */
 export function shellExamplesOf(page: string): ShellExample[] {
   const transcripts = blocksOf(page, "console", "").flatMap((block) =>
     block

@@ -12,7 +12,7 @@ import { ALL_KEYS, op, QuorateClient } from "@quorate/client/lib";
 import { GENEROUS_MS } from "@quorate/testkit/eventually";
 import { LocalQuorate } from "./local-quorate.ts";
 
-/** All that there are, in the long form. */
+/** Unlimited in the long tests. */
 const PACKAGES_MAX = process.env["QUORATE_LONG_TESTS"] === "1" ? Infinity : 2000;
 const APT = "/usr/bin/apt-cache";
 
@@ -40,7 +40,7 @@ async function readPackages(): Promise<PackageList> {
   return packages;
 }
 
-/** Some packages get a new version, and some are no more. */
+/** Gives some packages a new version, and removes some others. */
 function nextRelease(packages: PackageList): PackageList {
   const next = [...packages].flatMap(([key, text], at) => {
     if (at % 40 === 0) return [];
@@ -89,7 +89,7 @@ async function checkRanges(client: QuorateClient, packages: PackageList): Promis
   return last.revision;
 }
 
-/** What `packages` become by so many events from a revision on. */
+/** Applies the given number of watch events, from `startRevision` on, to a copy of `packages`. */
 async function follow(
   client: QuorateClient,
   packages: PackageList,

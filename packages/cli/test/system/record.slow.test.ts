@@ -10,7 +10,10 @@ import { scaled } from "@quorate/testkit/scale";
 import { LocalQuorate, PROGRAM } from "./local-quorate.ts";
 import { HAS_TMUX, Tmux } from "./tmux.ts";
 
-/** The environment of processes whose core has a bug: one text of it is replaced while it is loaded. */
+/**
+ * Environment variables that inject a bug into the core, by replacing `find` with `replace` at load
+ * time.
+ */
 function withBug(
   { stateHome }: LocalQuorate,
   find: string,

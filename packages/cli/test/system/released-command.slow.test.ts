@@ -13,8 +13,8 @@ import { writeClusterFile } from "../../src/local-cluster/folders/cluster-file.t
 import { LocalQuorate } from "./local-quorate.ts";
 import { type Program, runHere, TODAY } from "./run-here.ts";
 
-/** The command line of a release: one load serves all its commands. */
-async function commandOf(programs: ReleasedPrograms): Promise<Program> {
+/** Loads a release's CLI once, for all its commands. */
+async function loadReleasedCli(programs: ReleasedPrograms): Promise<Program> {
   const modules = join(dirname(programs.quorate), "../dist");
   const { runCommandLine } = (await import(join(modules, "command-line.js"))) as {
     runCommandLine: (...given: [...Parameters<Program>, addCommands: unknown]) => Promise<number>;
@@ -41,7 +41,7 @@ async function run(program: Program, stateHome: string, args: readonly string[])
   return { code, printed: stdout === "" ? stderr : stdout };
 }
 
-/** What stands first in the lines of a help: commands with their other names, and flags. */
+/** The commands, aliases and flags that a help text lists. */
 function offeredIn(help: string): string[] {
   return help
     .split("\n")
@@ -49,7 +49,7 @@ function offeredIn(help: string): string[] {
 }
 
 async function compareHelp(t: TestContext, programs: ReleasedPrograms): Promise<void> {
-  const released = await commandOf(programs);
+  const released = await loadReleasedCli(programs);
   const help = async (program: Program, ...names: string[]): Promise<string[]> =>
     offeredIn((await run(program, "/nowhere", [...names, "--help"])).printed);
   const isCommand = (name: string): boolean => /^[a-z][a-z-]+$/u.test(name);
@@ -107,18 +107,23 @@ const STORE_COMMANDS = [
   ["del", "none", "--prefix"],
 ] as const;
 
-/** Paths of what `then` has and `now` has not, or has as another type. Null stands for any type. */
-function lostIn(then: unknown, now: unknown, path: string): string[] {
+/**
+ * The paths of the fields of `then` that `now` lacks or has with another type. Null matches any
+ * type.
+ */
+function missingFields(then: unknown, now: unknown, path: string): string[] {
   if (then === null || now === null) return [];
   if (Array.isArray(then) && Array.isArray(now)) {
     const [[one], [other]] = [then, now] as [unknown[], unknown[]];
-    return one === undefined || other === undefined ? [] : lostIn(one, other, `${path}[]`);
+    return one === undefined || other === undefined ? [] : missingFields(one, other, `${path}[]`);
   }
   if (typeof then !== typeof now || Array.isArray(then) !== Array.isArray(now)) return [path];
   if (typeof then !== "object") return [];
   const fields = new Map<string, unknown>(Object.entries(now ?? {}));
   return Object.entries(then).flatMap(([name, value]) =>
-    fields.has(name) ? lostIn(value, fields.get(name), `${path}.${name}`) : [`${path}.${name}`],
+    fields.has(name)
+      ? missingFields(value, fields.get(name), `${path}.${name}`)
+      : [`${path}.${name}`],
   );
 }
 
@@ -136,11 +141,11 @@ async function compareJson(
     return answers;
   };
   const now = await answersOf(TODAY);
-  const then = await answersOf(await commandOf(programs));
+  const then = await answersOf(await loadReleasedCli(programs));
   for (const [at, { code, printed }] of then.entries()) {
     const command = `quorate ${commands[at - 1]?.join(" ") ?? "up"}`;
     assert.equal(now[at]?.code, code, command);
-    const lost = lostIn(JSON.parse(printed), JSON.parse(now[at]?.printed ?? ""), "");
+    const lost = missingFields(JSON.parse(printed), JSON.parse(now[at]?.printed ?? ""), "");
     assert.deepEqual(lost, [], command);
   }
 }
@@ -183,7 +188,7 @@ async function useTodaysNodes(t: TestContext, programs: ReleasedPrograms): Promi
   await cluster.client.txn({ success: [op.put("leased", "1", { lease })] });
   await useLibrary(cluster, programs);
 
-  const released = await commandOf(programs);
+  const released = await loadReleasedCli(programs);
   const quorate = (...args: string[]): Promise<Answer> =>
     run(released, cluster.directory, ["--endpoints", cluster.endpoints.join(","), ...args]);
   assert.equal((await quorate("put", "colour", "blue")).code, 0);
@@ -206,7 +211,7 @@ async function takeOverLocalCluster(t: TestContext, programs: ReleasedPrograms):
     assert.equal(code, 0, printed);
     return printed;
   };
-  const released = await commandOf(programs);
+  const released = await loadReleasedCli(programs);
   const file = join(temporaryFolder(t), "export.ndjson");
   await succeed(released, "up", "-n", "1", "--base-port", `${basePort}`);
   await succeed(released, "put", "colour", "blue");
@@ -255,7 +260,7 @@ for (const release of RELEASES) {
         bootstrapped: true,
         secure: true,
       });
-      const released = await commandOf(programs);
+      const released = await loadReleasedCli(programs);
       for (const args of [["start", "n1"], ["status"], ["down", "--purge", "-y"]]) {
         const { code, printed } = await run(released, stateHome, [...args, "--name", "demo"]);
         assert.equal(code, 1, printed);

@@ -33,7 +33,7 @@ class Site {
   static async found(t: TestContext): Promise<Site> {
     let site: Site | null = null;
     t.after(async () => {
-      if (!t.passed) for (const node of site?.nodes ?? []) t.diagnostic(node.lastWords);
+      if (!t.passed) for (const node of site?.nodes ?? []) t.diagnostic(node.outputTail);
       await Promise.all(site?.nodes.map((node) => node.end()) ?? []);
     });
     const quorate = await LocalQuorate.prepare(t);
@@ -137,9 +137,10 @@ test("restore.md: a secure cluster is restored under a running application", asy
 
 /** What a node logs after each durable step. */
 const STEPS: Readonly<Record<string, (node: Daemon) => Promise<unknown>>> = {
-  reserved: (node) => node.logged(({ msg }) => String(msg).includes("is being restored")),
-  prepared: (node) => node.logged(({ msg }) => msg === "has verified the backup"),
-  created: (node) => node.logged(({ msg }) => String(msg).includes("from a backup, at revision")),
+  reserved: (node) => node.waitForLog(({ msg }) => String(msg).includes("is being restored")),
+  prepared: (node) => node.waitForLog(({ msg }) => msg === "has verified the backup"),
+  created: (node) =>
+    node.waitForLog(({ msg }) => String(msg).includes("from a backup, at revision")),
 };
 
 test(

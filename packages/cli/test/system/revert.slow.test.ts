@@ -17,8 +17,8 @@ async function json(quorate: LocalQuorate, ...args: string[]): Promise<Printed> 
   return JSON.parse(await quorate.succeed(...args, "-o", "json")) as Printed;
 }
 
-/** A shell whose `quorate` takes its input for a terminal's, so that it asks. */
-function terminalOf(shell: ManualShell): ManualShell {
+/** Makes the shell's `quorate` treat its input as a terminal, so that it asks for confirmation. */
+function withFakeTty(shell: ManualShell): ManualShell {
   const flag = "--import 'data:text/javascript,process.stdin.isTTY=true'";
   shell.addProgram(
     "quorate",
@@ -29,7 +29,7 @@ function terminalOf(shell: ManualShell): ManualShell {
 
 test("revert: asks after a preview, skips keys changed since the preview, and prints a working undo command", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 1);
-  const shell = terminalOf(new ManualShell(t, quorate));
+  const shell = withFakeTty(new ManualShell(t, quorate));
   await quorate.up("-n", "1");
   const revert = ["revert", "--prefix", "app/", "--to-rev", "2"];
   await quorate.succeed("put", "app/\u001B[2J", "1");
@@ -77,7 +77,7 @@ test("revert: asks after a preview, skips keys changed since the preview, and pr
 
 test("runbooks.md: deleted keys can be restored from the history and from the archive", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 2);
-  const shell = terminalOf(new ManualShell(t, quorate));
+  const shell = withFakeTty(new ManualShell(t, quorate));
   const blocks = blocksOf("docs/guides/runbooks.md#Keys were deleted by mistake", "sh");
   const [find = "", , revert = "", , restore = "", copy = ""] = blocks;
   assert.equal(blocks.length, 6);

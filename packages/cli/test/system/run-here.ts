@@ -5,7 +5,7 @@ import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 
 import { addCommandsFor } from "../../src/commands/index.ts";
 import { runCommandLine } from "../../src/commands/run-command-line.ts";
-import type { Surroundings } from "../../src/input/context.ts";
+import type { ProcessContext } from "../../src/input/context.ts";
 import type { Environment } from "../../src/shell/environment.ts";
 
 /** How a command ended. */
@@ -16,9 +16,9 @@ export interface Ended {
 }
 
 /** The command line of a release, with all its commands. */
-export type Program = (args: readonly string[], surroundings: Surroundings) => Promise<number>;
+export type Program = (args: readonly string[], surroundings: ProcessContext) => Promise<number>;
 
-/** Today's. */
+/** The current CLI. */
 export const TODAY: Program = (args, surroundings) =>
   runCommandLine(args, surroundings, addCommandsFor);
 
@@ -36,13 +36,13 @@ class Collector {
 }
 
 /**
- * Runs a command in this process instead of one of its own, which costs half a second of CPU and shows
- * nothing more where only the answer counts. Nodes are processes of their own in any case.
+ * Runs a command in this process. A separate process costs half a second of CPU, and adds nothing
+ * if only the output matters. Nodes are always separate processes.
  */
 export async function runHere(
   program: Program,
   args: readonly string[],
-  around: Pick<Surroundings, "environment" | "commandPrefix" | "script">,
+  around: Pick<ProcessContext, "environment" | "commandPrefix" | "script">,
   input: string | Uint8Array = "",
 ): Promise<Ended> {
   const [stdout, stderr] = [new Collector(), new Collector()];

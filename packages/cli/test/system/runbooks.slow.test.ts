@@ -1,4 +1,7 @@
-/** Types the monitoring guide, and each runbook on a secure cluster: in its trouble, where a fault can cause that. */
+/**
+ * Runs the commands of the monitoring guide and of each runbook on a secure cluster, during the
+ * runbook's incident if an injected fault can cause it.
+ */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -22,8 +25,8 @@ const SECTIONS = new Map(
     .map((text) => [text.slice(0, text.indexOf("\n")), text]),
 );
 
-interface Trouble {
-  /** The commands that cause it. Troubles follow each other on one cluster. */
+interface Incident {
+  /** The commands that cause it. Incidents follow each other on one cluster. */
   readonly cause: readonly string[];
   /** What the status shows once it has set in. */
   readonly status?: RegExp;
@@ -31,7 +34,7 @@ interface Trouble {
   readonly runbooks: Readonly<Record<string, RegExp>>;
 }
 
-const TROUBLES: readonly Trouble[] = [
+const INCIDENTS: readonly Incident[] = [
   {
     cause: ["disk n3 --full", "put a 1"],
     status: /disk full/u,
@@ -62,7 +65,10 @@ const TROUBLES: readonly Trouble[] = [
   },
 ];
 
-/** The tests need nothing but npm. It knows only the hosts of the pages, and asks their local nodes. */
+/**
+ * A stand-in for curl, so that the tests need nothing but npm. It maps the manual's hosts to local
+ * nodes.
+ */
 const curl = (firstPort: number): string => `exec "${process.execPath}" -e '
   const [, host = 1, path] = /^http:..(?:10.0.0.([123])|127.0.0.1):7081(.*)$/.exec(process.argv[1]);
   fetch("http://127.0.0.1:" + (${firstPort - 1} + Number(host)) + path)
@@ -88,7 +94,7 @@ test("every alert has a runbook, whose commands work as printed", async (t) => {
   await quorate.succeed("user", "add", "shop", "--out", join(shell.folder, "shop.creds"));
   await quorate.succeed("put", "jobs/done/1", "ok");
 
-  const staged = TROUBLES.flatMap(({ runbooks }) => Object.keys(runbooks));
+  const staged = INCIDENTS.flatMap(({ runbooks }) => Object.keys(runbooks));
   const others = [...SECTIONS.keys()].filter((name) => !staged.includes(name));
   const guide = shellExamplesOf("docs/guides/monitoring.md").map(({ command }) =>
     command.replace("--http-listen 7081", `--http-listen ${httpPort}`),
@@ -99,7 +105,7 @@ test("every alert has a runbook, whose commands work as printed", async (t) => {
   await checkNames(httpPort);
 
   if ((await quorate.status()).leader === "n3") await quorate.succeed("move-leader");
-  for (const { cause, status = /^/u, runbooks } of TROUBLES) {
+  for (const { cause, status = /^/u, runbooks } of INCIDENTS) {
     for (const words of cause) await quorate.succeed(...words.split(" "), "--timeout", "1m");
     await until(String(status), async () => status.test(await quorate.succeed("status")));
     for (const [name, expected] of Object.entries(runbooks)) {

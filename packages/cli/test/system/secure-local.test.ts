@@ -7,15 +7,15 @@ import { eventually, until } from "@quorate/testkit/eventually";
 import { LocalQuorate } from "./local-quorate.ts";
 
 const PASSWORD = "correct horse battery";
-const PATIENT = ["--timeout", "60s"];
+const LONG_TIMEOUT = ["--timeout", "60s"];
 
 test("up --secure: local commands run as the admin, and other clients need credentials", async (context) => {
   const quorate = await LocalQuorate.prepare(context, 2);
   const folder = join(quorate.stateHome, "quorate", "demo");
   const [key, shop] = [join(folder, "cluster.key"), join(quorate.stateHome, "shop.creds")];
-  const endpoints = ["--endpoints", `127.0.0.1:${quorate.basePort}`, ...PATIENT];
-  const asAdmin = (...args: string[]): Promise<string> => quorate.succeed(...PATIENT, ...args);
-  const asShop = ["--credentials", shop, ...PATIENT];
+  const endpoints = ["--endpoints", `127.0.0.1:${quorate.basePort}`, ...LONG_TIMEOUT];
+  const asAdmin = (...args: string[]): Promise<string> => quorate.succeed(...LONG_TIMEOUT, ...args);
+  const asShop = ["--credentials", shop, ...LONG_TIMEOUT];
   /** These commands give a node one second to answer, and exit 4 on a machine that is too busy. */
   const onceAnswered = (...args: string[]): Promise<number> =>
     eventually("an answer", async () => {
@@ -113,7 +113,7 @@ test("up --secure: local commands run as the admin, and other clients need crede
     "--user logs in as the given user instead of the admin, and never prints the password",
     async () => {
       const added = await quorate.run(
-        [...PATIENT, "user", "passwd", "shop", "--password-stdin"],
+        [...LONG_TIMEOUT, "user", "passwd", "shop", "--password-stdin"],
         `${PASSWORD}\n`,
       );
       assert.equal(added.code, 0, added.stderr);
@@ -121,7 +121,7 @@ test("up --secure: local commands run as the admin, and other clients need crede
         "--user",
         `shop:${password}`,
         "-v",
-        ...PATIENT,
+        ...LONG_TIMEOUT,
       ];
       assert.equal(await quorate.succeed(...login(PASSWORD), "get", "shop/a"), "1\n");
       const outside = await quorate.fail(10, ...login(PASSWORD), "get", "secret/a");

@@ -12,10 +12,10 @@ import { LocalQuorate } from "./local-quorate.ts";
 
 type Result = Readonly<Record<string, unknown>>;
 
-const PATIENT = ["--timeout", "60s"];
+const LONG_TIMEOUT = ["--timeout", "60s"];
 
 async function resultOf(quorate: LocalQuorate, ...args: readonly string[]): Promise<Result> {
-  return JSON.parse(await quorate.succeed(...args, "-o", "json", ...PATIENT)) as Result;
+  return JSON.parse(await quorate.succeed(...args, "-o", "json", ...LONG_TIMEOUT)) as Result;
 }
 
 function folderIn({ stateHome }: LocalQuorate): string {
@@ -55,13 +55,13 @@ test("snapshot save continues from another node if its source dies, and needs --
   const [killed = "", survivor = ""] = sources;
   assert.deepEqual([header.keys, header.node, sources.size], [8, survivor, 2]);
 
-  const piping = quorate.spawn(["snapshot", "save", "-", ...PATIENT]);
+  const piping = quorate.spawn(["snapshot", "save", "-", ...LONG_TIMEOUT]);
   assert.ok(piping.stdout !== null);
   const [piped, [code]] = await Promise.all([buffer(piping.stdout), once(piping, "close")]);
   assert.equal(code, 0);
   assert.match((await quorate.run(["snapshot", "status", "-"], piped)).stdout, /keys +8\n/u);
 
-  const cut = quorate.spawn(["snapshot", "save", "-", ...PATIENT]);
+  const cut = quorate.spawn(["snapshot", "save", "-", ...LONG_TIMEOUT]);
   cut.stdout?.once("data", () => cut.stdout?.destroy());
   assert.deepEqual(await once(cut, "exit"), [1, null]);
 
@@ -85,8 +85,17 @@ test("on a secure cluster, snapshot save requires the backup role and includes t
   await quorate.up("-n", "1", "--secure");
   const folder = folderIn(quorate);
   const [file, shop, copy] = [join(folder, "a.snap"), join(folder, "shop"), join(folder, "copy")];
-  await quorate.succeed("user", "add", "shop", "--readwrite", "shop/", "--out", shop, ...PATIENT);
-  await quorate.succeed("user", "add", "copy", "--role", "backup", "--out", copy, ...PATIENT);
+  await quorate.succeed(
+    "user",
+    "add",
+    "shop",
+    "--readwrite",
+    "shop/",
+    "--out",
+    shop,
+    ...LONG_TIMEOUT,
+  );
+  await quorate.succeed("user", "add", "copy", "--role", "backup", "--out", copy, ...LONG_TIMEOUT);
   const denied = await quorate.fail(
     10,
     "--credentials",
@@ -94,10 +103,10 @@ test("on a secure cluster, snapshot save requires the backup role and includes t
     "snapshot",
     "save",
     file,
-    ...PATIENT,
+    ...LONG_TIMEOUT,
   );
   assert.match(denied.stderr, /role backup/u);
-  await quorate.succeed("--credentials", copy, "snapshot", "save", file, ...PATIENT);
+  await quorate.succeed("--credentials", copy, "snapshot", "save", file, ...LONG_TIMEOUT);
   assert.equal((await readBackupFile(file)).header.users, 2);
 
   const whole = readFileSync(file);

@@ -8,10 +8,10 @@ import { realTimeMs } from "@quorate/testkit/real-time";
 /** Whether this machine has a terminal emulator for tests. */
 export const HAS_TMUX: boolean = spawnSync("tmux", ["-V"]).status === 0;
 
-/** Each look is a process. */
-const LOOK_EVERY_MS = 100;
+/** Each poll spawns a process. */
+const POLL_INTERVAL_MS = 100;
 
-/** What tmux tells of its pane besides the text. */
+/** The state of a tmux pane, apart from its text. */
 export interface PaneState {
   readonly isAlternate: boolean;
   readonly isCursorShown: boolean;
@@ -95,7 +95,12 @@ export class Tmux {
   async shows(pattern: RegExp, withinMs = GENEROUS_MS): Promise<number> {
     const startedMs = realTimeMs();
     try {
-      await eventually(String(pattern), () => pattern.exec(this.text()), withinMs, LOOK_EVERY_MS);
+      await eventually(
+        String(pattern),
+        () => pattern.exec(this.text()),
+        withinMs,
+        POLL_INTERVAL_MS,
+      );
     } catch (cause) {
       throw new Error(`the terminal did not show ${pattern}:\n${this.text()}`, { cause });
     }

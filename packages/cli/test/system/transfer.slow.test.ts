@@ -17,13 +17,13 @@ import { GENEROUS_MS } from "@quorate/testkit/eventually";
 import { LocalQuorate } from "./local-quorate.ts";
 
 const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";
-/** More than what is on its way between two processes. */
+/** More than the buffers between two processes can hold. */
 const KEYS = IS_LONG ? 1_000_000 : 6000;
 /** A program of Node takes some 60 MiB before it does anything; the keys alone have some 200. */
 const PEAK_MAX_MIB = 220;
 const PROBE = new URL("usage-probe.mjs", import.meta.url).href;
 
-/** What the probe tells of a command. */
+/** A command's resource usage, as reported by the probe. */
 interface Usage {
   readonly peakMebibytes: number;
   readonly cpuSeconds: number;
@@ -34,7 +34,7 @@ interface Pair {
   readonly value: Buffer;
 }
 
-/** Text, text that JSON or an editor may spoil, and bytes that are no text. */
+/** Plain text, text that JSON or an editor may corrupt, and binary data. */
 const VALUES: readonly Buffer[] = [
   Buffer.from("plain ".repeat(35)),
   Buffer.from('\u{FEFF}"quoted"\r\n\\ \0 \u2028 \u{1F600} \xfc'.repeat(6)),
@@ -142,7 +142,7 @@ test(`export and import of ${KEYS} keys can both be interrupted and resumed`, as
     context.diagnostic(`${words[0]} of ${KEYS} keys: ${figures}`);
     return peakMebibytes;
   };
-  /** Resolves with what waits for the first change of the store from now on. */
+  /** Opens a watch, and resolves with a function that waits for the store's next change. */
   const watchStore = async (): Promise<() => Promise<void>> => {
     const watch = client.watch(ALL_KEYS);
     await watch.opened;

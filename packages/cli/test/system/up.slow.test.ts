@@ -139,7 +139,7 @@ test("up, kill and start handle conflicts and failures on a three-node cluster",
       rmSync(join(quorate.nodeDirectory("n3"), "data"), { recursive: true });
       const { stderr } = await quorate.fail(1, "start", "n3");
       assert.match(stderr, /the data of n3 is gone/u);
-      // The others have theirs: nothing that deletes it is advised.
+      // The other nodes still have their data, so no command that deletes it is advised.
       assert.match(stderr, /member replace n3/u);
       assert.doesNotMatch(stderr, /--fresh|--purge/u);
     },
@@ -248,7 +248,7 @@ test("ps and start find a running node whose run.json is lost, and the file is r
   const path = join(quorate.nodeDirectory("n2"), "run.json");
   for (const loseIt of [() => rmSync(path), () => writeFileSync(path, "")]) {
     loseIt();
-    // Elsewhere than on Linux only the node itself can tell: start asks it.
+    // Outside Linux, only the node itself can confirm that it runs, and `start` asks it.
     if (process.platform === "linux") assert.match(await quorate.succeed("ps"), /n2\trunning/u);
     await quorate.succeed("start", "n2");
     const { pid, startTime } = quorate.runFile("n2");
@@ -266,7 +266,8 @@ test("--name overrides QUORATE_ENDPOINTS, which overrides the default local clus
     const [code] = (await once(quorate.spawn(args, environment), "exit")) as [number | null];
     return code;
   };
-  // Nobody is there: it need not wait for long. The others may take their time on a busy machine.
+  // Nothing listens there, so a short timeout is enough. The other calls may be slow on a busy
+  // machine.
   assert.equal(await endOf("status", "--timeout", "300ms"), 4);
   assert.equal(await endOf("status", "--name", "demo"), 0);
   assert.equal(await endOf("status", "--endpoints", `127.0.0.1:${quorate.basePort}`), 0);

@@ -28,7 +28,10 @@ interface Member {
   readonly status: { readonly keyCount: string; readonly faults: readonly unknown[] };
 }
 
-/** Nothing of a run is left: all nodes run, no line is cut, no key is there. */
+/**
+ * Asserts that the run left nothing behind: all nodes are running, no link is cut, and no key
+ * remains.
+ */
 async function assertAsBefore(quorate: LocalQuorate): Promise<void> {
   await quorate.succeed("status", "--wait", "healthy", "--timeout", "20s");
   const { members } = JSON.parse(await quorate.succeed("status", "-o", "json")) as {
@@ -42,8 +45,8 @@ async function assertAsBefore(quorate: LocalQuorate): Promise<void> {
 }
 
 /**
- * With every kind of fault, and longer where the machine is busy: each must have taken effect, and enough
- * writes must have been acknowledged.
+ * Runs `verify` with every kind of fault. On a busy machine it repeats with longer runs, until each
+ * fault has taken effect and enough writes were acknowledged.
  */
 async function verifyLongEnough(quorate: LocalQuorate, history: string): Promise<VerifyResult> {
   const words = "verify --faults kill,pause,partition --clients 8 --seed 3 --rate 200 -o json";
@@ -52,7 +55,7 @@ async function verifyLongEnough(quorate: LocalQuorate, history: string): Promise
     const { stdout, stderr } = await quorate.run(args);
     assert.notEqual(stdout, "", stderr);
     const result = JSON.parse(stdout) as VerifyResult;
-    // Only what a longer run mends is tried again: anything else was found, whatever was missing beside it.
+    // Retry only for problems that a longer run can fix. Any other problem is a real finding.
     const found = result.problems.filter(({ code }) => !["faultMissing", "tooFew"].includes(code));
     assert.deepEqual(found, [], stderr);
     const lacksFaults = result.problems.some(({ code }) => code === "faultMissing");
@@ -64,7 +67,7 @@ async function verifyLongEnough(quorate: LocalQuorate, history: string): Promise
       assert.deepEqual(result.problems, [], stderr);
       return result;
     }
-    // A run that finds a fault, too few of them included, leaves its keys and logs to be looked at.
+    // A failed run keeps its keys and logs for inspection, even if it only had too few faults.
     await quorate.succeed("del", "", "--prefix", "--timeout", "20s");
     rmSync(join(quorate.stateHome, "quorate", "demo", "verify"), { recursive: true, force: true });
   }
@@ -74,8 +77,8 @@ const DURATION_MAX_S = 32;
 const WRITES_MIN = 100;
 const OPERATIONS_MIN = 500;
 
-/** A line of a history, where its outcome is ok. */
-interface Answered {
+/** A history line whose outcome is ok. */
+interface CompletedOperation {
   readonly call: number;
   readonly return: number;
   readonly outcome: string;
@@ -88,10 +91,10 @@ interface Answered {
  * nothing explains that. An absent key would not do: a put or delete beside the read explains it.
  */
 function withStaleRead(lines: readonly string[]): string {
-  const operations = lines.map((line) => JSON.parse(line) as Answered);
+  const operations = lines.map((line) => JSON.parse(line) as CompletedOperation);
   const done = operations.filter(({ outcome }) => outcome === "ok");
   const puts = done.filter(({ op, result }) => op.kind === "put" && "created" in result);
-  const after = (earlier: Answered) => (later: Answered) =>
+  const after = (earlier: CompletedOperation) => (later: CompletedOperation) =>
     later.op.key === earlier.op.key && later.call > earlier.return;
   for (const old of puts) {
     const newer = puts.find(after(old));

@@ -8,10 +8,10 @@ import { Daemons } from "@quorate/testkit/daemons";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { REPOSITORY } from "./manual.ts";
 
-const PRETEND = 'Object.defineProperty(process, "platform", { value: "win32" })';
+const FAKE_PLATFORM = 'Object.defineProperty(process, "platform", { value: "win32" })';
 const WINDOWS = {
   OS: "Windows_NT",
-  NODE_OPTIONS: `--import data:text/javascript,${encodeURIComponent(PRETEND)}`,
+  NODE_OPTIONS: `--import data:text/javascript,${encodeURIComponent(FAKE_PLATFORM)}`,
 };
 
 function run(program: string, args: readonly string[], PATH = "") {

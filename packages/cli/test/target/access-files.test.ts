@@ -45,10 +45,10 @@ async function choose(
   let target: Target | undefined;
   const ended = await runHere(
     (words, surroundings) =>
-      runCommandLine(words, surroundings, ({ program, act }) => {
+      runCommandLine(words, surroundings, ({ program, runAction }) => {
         program
           .command("choose")
-          .action(() => act((context) => void (target = resolveTarget(context))));
+          .action(() => runAction((context) => void (target = resolveTarget(context))));
       }),
     [...args, "choose", "--verbose"],
     { environment: { XDG_STATE_HOME: folder, ...variables }, commandPrefix: "quorate", script: "" },

@@ -7,7 +7,7 @@ import { freePorts } from "@quorate/testkit/free-ports";
 import { steppedPlatform } from "@quorate/testkit/manual-time";
 import { reportCluster } from "../../src/cluster/health/cluster-report.ts";
 import { explainFailure } from "../../src/target/request-failure.ts";
-import { DEFAULT_RULE, noNodeAnswers } from "../../src/target/unreachable.ts";
+import { DEFAULT_RULE, noReplyError } from "../../src/target/unreachable.ts";
 import type { Target } from "../../src/cluster/target.ts";
 
 const targetAt = (port: number, rule: string): Target => ({
@@ -18,9 +18,9 @@ const targetAt = (port: number, rule: string): Target => ({
 
 test("when no node replies, quorate up is suggested only if the default endpoints were used", () => {
   const nobody = reportCluster([]);
-  const begun = noNodeAnswers(targetAt(7001, DEFAULT_RULE), nobody);
+  const begun = noReplyError(targetAt(7001, DEFAULT_RULE), nobody);
   assert.deepEqual(begun.remedies, ["quorate up", "quorate ps -a"]);
-  const named = noNodeAnswers(targetAt(7001, "from --endpoints"), nobody);
+  const named = noReplyError(targetAt(7001, "from --endpoints"), nobody);
   assert.deepEqual(named.remedies, ["check the addresses, and that the nodes are running"]);
 });
 

@@ -8,14 +8,17 @@ import { simBackup } from "../../../sim/src/founding/sim-backup.ts";
 import { CommandError } from "../../src/shell/errors.ts";
 import { openSource, type SourceOptions } from "../../src/transfer/import-source.ts";
 
-interface Read {
+interface ParsedSource {
   readonly format: string;
   /** Values as Latin-1. A leased key ends with `*`. */
   readonly keys: Readonly<Record<string, string>>;
   readonly notes: readonly string[];
 }
 
-async function read(file: string | Buffer, options: Partial<SourceOptions> = {}): Promise<Read> {
+async function read(
+  file: string | Buffer,
+  options: Partial<SourceOptions> = {},
+): Promise<ParsedSource> {
   const bytes = Buffer.from(file);
   const input = Readable.from([bytes.subarray(0, 5), bytes.subarray(5)]);
   const source = await openSource(input, { flatten: false, ...options });

@@ -9,7 +9,7 @@ import { endLine, headLine, keyLine } from "../../src/transfer/record-line.ts";
 const NO_BYTES = new Uint8Array(0);
 const HEAD = headLine({ revision: 7, prefix: NO_BYTES });
 
-/** Key, value and line of what a file has. */
+/** The file's records, as `key=value@line`. */
 async function keysOf(file: string | Uint8Array): Promise<string[]> {
   const keys: string[] = [];
   const bytes = Buffer.from(file);
@@ -20,7 +20,7 @@ async function keysOf(file: string | Uint8Array): Promise<string[]> {
   return keys;
 }
 
-async function faultOf(file: string | Uint8Array): Promise<string> {
+async function importError(file: string | Uint8Array): Promise<string> {
   const keys = keysOf(file).then(
     () => "no fault",
     (error: unknown) => {
@@ -59,18 +59,24 @@ test("values round-trip through export and import byte for byte", async () => {
 
 test("import detects an export that is truncated at any position", async () => {
   const whole = HEAD + keyLine(record("a", "1")) + keyLine(record("b", "2")) + endLine(2);
-  assert.equal(await faultOf(whole.trimEnd()), "no fault");
+  assert.equal(await importError(whole.trimEnd()), "no fault");
   for (let end = HEAD.length; end < whole.length - 2; end++) {
     assert.match(
-      await faultOf(whole.slice(0, end)),
+      await importError(whole.slice(0, end)),
       /^the file is truncated: it ends at line \d$/u,
     );
   }
-  assert.match(await faultOf(whole.slice(HEAD.length)), /^line 3 .*has no header/u);
-  assert.match(await faultOf("\r\n"), /^there is nothing to import/u);
-  assert.match(await faultOf(`${HEAD}{"count":NaN}`), /^line 2 is not valid JSON/u);
-  assert.match(await faultOf(HEAD + endLine(1)), /^line 2 declares 1 keys, but the export has 0/u);
-  assert.match(await faultOf(HEAD + whole), /^line 2 starts a new export, but the previous one/u);
+  assert.match(await importError(whole.slice(HEAD.length)), /^line 3 .*has no header/u);
+  assert.match(await importError("\r\n"), /^there is nothing to import/u);
+  assert.match(await importError(`${HEAD}{"count":NaN}`), /^line 2 is not valid JSON/u);
+  assert.match(
+    await importError(HEAD + endLine(1)),
+    /^line 2 declares 1 keys, but the export has 0/u,
+  );
+  assert.match(
+    await importError(HEAD + whole),
+    /^line 2 starts a new export, but the previous one/u,
+  );
 });
 
 test("import reports an invalid line with its number and the reason", async () => {
@@ -90,14 +96,17 @@ test("import reports an invalid line with its number and the reason", async () =
     [`{"key":"${"k".repeat(4097)}","value":""}`]: /"key" has 4097 bytes, but the limit is 4096/u,
   };
   for (const [line, fault] of Object.entries(faults)) {
-    const message = await faultOf(`${good}${line}\n${good}`);
+    const message = await importError(`${good}${line}\n${good}`);
     assert.match(message, /^line 2:? /u);
     assert.match(message, fault);
-    assert.equal(await faultOf(good + line), message, "the last line is no other");
+    assert.equal(await importError(good + line), message, "the last line is no other");
   }
   const latin1 = Buffer.from('{"key":"a","value":"\xe9"}', "latin1");
-  assert.match(await faultOf(Buffer.concat([Buffer.from(good), latin1])), /^line 2 is not UTF-8/u);
-  assert.match(await faultOf(Buffer.from(good, "utf16le")), /^line 1 is UTF-16 text without/u);
+  assert.match(
+    await importError(Buffer.concat([Buffer.from(good), latin1])),
+    /^line 2 is not UTF-8/u,
+  );
+  assert.match(await importError(Buffer.from(good, "utf16le")), /^line 1 is UTF-16 text without/u);
 });
 
 test("import rejects an overlong line without buffering the whole input", async () => {

@@ -7,7 +7,10 @@ import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { GENEROUS_MS } from "@quorate/testkit/eventually";
 import { checkFile } from "../../src/verify/history-check.ts";
 
-/** Overlapping swaps that go round in seven values: far too many orders to try them all. */
+/**
+ * Overlapping compare-and-sets that cycle through seven values: far too many orders to try them
+ * all.
+ */
 function hardHistory(): string {
   const first = { client: "c", call: 0, return: 1, outcome: "ok", result: {} };
   const swaps = Array.from({ length: 200 }, (_unused, at) => ({

@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import type { HistoryCounts, Verdict } from "@quorate/checker";
 
-import { type Evidence, judge } from "../../src/verify/verify-run.ts";
+import { type Evidence, findProblems } from "../../src/verify/verify-run.ts";
 import type { FaultRecord } from "../../src/verify/nemesis.ts";
 
 const COUNTS: HistoryCounts = {
@@ -30,7 +30,7 @@ const KILLED: FaultRecord = {
   atMs: 1,
   heldMs: 1,
   servedAfterMs: 1,
-  levelAfterMs: 1,
+  caughtUpAfterMs: 1,
 };
 
 const PASSED: Evidence = {
@@ -45,7 +45,7 @@ const PASSED: Evidence = {
 };
 
 function codes(changes: Partial<Evidence>): string[] {
-  return judge({ ...PASSED, ...changes }).map(({ code }) => code);
+  return findProblems({ ...PASSED, ...changes }).map(({ code }) => code);
 }
 
 test("verify: a run without any problem passes", () => assert.deepEqual(codes({}), []));
@@ -83,7 +83,7 @@ test("verify: a run fails if its history is not linearizable or is undecided", (
 
 test("verify: a run fails on lost writes, unreadable keys or diverged nodes", () => {
   const losses = Array.from({ length: 7 }, (_unused, at) => ({ key: `k${at}`, explanation: "e" }));
-  const problems = judge({ ...PASSED, readBack: { losses, unread: ["k9"] } });
+  const problems = findProblems({ ...PASSED, readBack: { losses, unread: ["k9"] } });
   assert.deepEqual(
     problems.map(({ code }) => code),
     [...Array.from({ length: 6 }, () => "lost"), "notServing"],
@@ -100,7 +100,7 @@ test("verify: a run fails with a reason if a requested fault never took effect",
     event: { kind: "missed", shape: "leader", why: "there is currently no leader" },
   } as const;
   const faultsWanted = ["kill", "pause", "partition"];
-  const problems = judge({ ...PASSED, faultsWanted, faults: [KILLED, missed] });
+  const problems = findProblems({ ...PASSED, faultsWanted, faults: [KILLED, missed] });
   assert.deepEqual(
     problems.map(({ code, text }) => `${code}: ${text}`),
     [
@@ -111,7 +111,7 @@ test("verify: a run fails with a reason if a requested fault never took effect",
 });
 
 test("verify: a run fails if nodes do not catch up after a fault, or if too few operations succeed", () => {
-  assert.deepEqual(codes({ faults: [{ ...KILLED, levelAfterMs: null }] }), ["notLevel"]);
+  assert.deepEqual(codes({ faults: [{ ...KILLED, caughtUpAfterMs: null }] }), ["notLevel"]);
   assert.deepEqual(codes({ workloadMs: 10_001 }), ["tooFew"]);
   assert.deepEqual(codes({ workloadMs: 10_000 }), []);
 });

@@ -16,7 +16,7 @@ test("nemesis: a write served while a fault is still being confirmed counts for 
   const monitor = new ClusterMonitor({ endpoints: [], rule: "a test", cluster: null }, 1);
   const client = new QuorateClient({ endpoints: ["127.0.0.1:1"] });
   context.after(() => Promise.all([monitor.close(), client.close()]));
-  /** Served again while it still looks for its proof; the run ends with it. */
+  /** A fault during whose confirmation a write is already served. The run ends after it. */
   const fault: FaultKind = {
     name: "quick",
     holdMs: { min: 1, max: 1 },

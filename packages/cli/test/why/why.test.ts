@@ -122,7 +122,7 @@ test("doctor: gives advice for exactly the timing checks that fail", () => {
     loopDelayMaxMs: 3,
     clock: { aheadMs: 0, errorMs: 1 },
     elections: [{ term: 7, agoMs: 9000 }],
-    rememberedMs: 240_000,
+    eventSpanMs: 240_000,
   };
   const advised = (changes: Partial<NodeTiming>): string =>
     checkTiming([well, { ...well, ...changes }])

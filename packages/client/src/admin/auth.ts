@@ -21,7 +21,7 @@ import {
 } from "../arguments/options-argument.ts";
 import { surveyNodes } from "../connection/survey.ts";
 import { RequestError } from "../runtime/request-error.ts";
-import { limitsLeft, optionsOf } from "../store/call-scope.ts";
+import { limitsLeft, toRequestOptions } from "../store/call-scope.ts";
 import { isUnbounded, type Keys, keysArgument } from "../values/keys.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import type { Fields } from "../arguments/misreadings.ts";
@@ -109,10 +109,10 @@ export class Auth {
   addUser(user: string, options: OrDefault<AddUserOptions> = {}): Promise<AuthChangeResult> {
     return orRejected(() => {
       const password: unknown = options;
-      if (typeof password === "string") throw misuse("options: expected { password }");
+      if (typeof password === "string") throw invalidError("options: expected { password }");
       const passed = new PassedOptions(options, ADD_USER_OPTIONS);
       const roles = passed.get("roles") ?? [];
-      if (!Array.isArray(roles)) throw misuse("roles: expected an array of role names");
+      if (!Array.isArray(roles)) throw invalidError("roles: expected an array of role names");
       const grants = roles.map((role: unknown) => ({ kind: "grantRole", user, role }));
       const add = { kind: "addUser", user, password: passed.get("password") };
       return this.#change([add, ...grants], passed);
@@ -125,8 +125,8 @@ export class Auth {
    */
   async deleteUser(user: string, options?: OrDefault<RequestOptions>): Promise<AuthChangeResult> {
     accessChangesArgument([{ kind: "deleteUser", user }]);
-    const left = this.#optionsLeft(new PassedOptions(options, LIMIT_OPTIONS));
-    return await this.change(userDeletion(await this.info(left()), user), left());
+    const remaining = this.#remainingOptions(new PassedOptions(options, LIMIT_OPTIONS));
+    return await this.change(userDeletion(await this.info(remaining()), user), remaining());
   }
 
   /**
@@ -141,16 +141,16 @@ export class Auth {
     const changes = [{ kind: "revokeCertificate", user, serial }] as const;
     accessChangesArgument(changes);
     const passed = new PassedOptions(options, [...LIMIT_OPTIONS, "ownCa"]);
-    const left = this.#optionsLeft(passed);
+    const remaining = this.#remainingOptions(passed);
     if (!passed.flag("ownCa", false)) {
-      const found = (await this.info(left())).users.find(({ name }) => name === user);
+      const found = (await this.info(remaining())).users.find(({ name }) => name === user);
       if (found !== undefined && certificateStanding(found, serial) === "unknown") {
-        throw misuse(
+        throw invalidError(
           `user ${user} has no certificate ${serial}: pass ownCa if your own CA issued it`,
         );
       }
     }
-    return await this.change(changes, left());
+    return await this.change(changes, remaining());
   }
 
   /** Sets a password, or removes it with null. Connections that used the old one are no longer authenticated. */
@@ -209,9 +209,9 @@ export class Auth {
     return this.change([{ kind: "revokePermission", role, keys }], options);
   }
 
-  #optionsLeft(passed: PassedOptions): () => RequestOptions {
-    const left = limitsLeft(this.#calls.context.platform.stack, this.#calls.limitsOf(passed));
-    return () => optionsOf(left());
+  #remainingOptions(passed: PassedOptions): () => RequestOptions {
+    const remaining = limitsLeft(this.#calls.context.platform.stack, this.#calls.limitsOf(passed));
+    return () => toRequestOptions(remaining());
   }
 
   async #change(changes: unknown, passed: PassedOptions): Promise<AuthChangeResult> {
@@ -223,17 +223,17 @@ export class Auth {
     });
     let limits = this.#calls.limitsOf(passed);
     if (checked.some(({ kind }) => kind === "requireTls") && !passed.flag("force", false)) {
-      const left = limitsLeft(this.#calls.context.platform.stack, limits);
+      const remaining = limitsLeft(this.#calls.context.platform.stack, limits);
       const client = await this.#findPlaintextClient(limits);
       if (client !== null) {
         const who = `plaintext clients, such as ${client}: give them credentials`;
         // Programs written for 0.3 know no `force`, and rely on the change.
         if (passed.get("force") === false) {
-          throw misuse(`requiring TLS would lock out ${who}, or pass force`);
+          throw invalidError(`requiring TLS would lock out ${who}, or pass force`);
         }
         this.#calls.context.platform.warn?.(`requiring TLS locks out ${who}`);
       }
-      limits = left();
+      limits = remaining();
     }
     return await this.#calls.call(0, limits, request);
   }
@@ -248,7 +248,7 @@ export class Auth {
 }
 
 /** Does not quote the argument, which may be a password. */
-function misuse(message: string): RequestError {
+function invalidError(message: string): RequestError {
   return new RequestError("invalid", "notApplied", { message });
 }
 
@@ -257,18 +257,18 @@ function accessChangesArgument(changes: unknown): AccessChange[] {
   if (!Array.isArray(changes) || changes.length === 0) {
     throw invalidArgument("changes", changes, "an array of at least one change");
   }
-  return changes.map((change: unknown) => changeOf(fieldsOf("change", change)));
+  return changes.map((change: unknown) => parseChange(requireObject("change", change)));
 }
 
-function changeOf(fields: Fields): AccessChange {
+function parseChange(fields: Fields): AccessChange {
   const { kind } = fields;
-  const user = (): string => nameOf("user", fields["user"]);
-  const role = (): string => nameOf("role", fields["role"]);
+  const user = (): string => parseName("user", fields["user"]);
+  const role = (): string => parseName("role", fields["role"]);
   switch (kind) {
     case "addUser":
-      return { kind, user: user(), password: passwordOf(fields["password"] ?? null) };
+      return { kind, user: user(), password: parsePassword(fields["password"] ?? null) };
     case "setPassword":
-      return { kind, user: user(), password: passwordOf(fields["password"]) };
+      return { kind, user: user(), password: parsePassword(fields["password"]) };
     case "deleteUser":
       return { kind, user: user() };
     case "grantRole":
@@ -278,13 +278,13 @@ function changeOf(fields: Fields): AccessChange {
     case "deleteRole":
       return { kind, role: role() };
     case "grantPermission":
-      return { kind, role: role(), permission: permissionOf(fields) };
+      return { kind, role: role(), permission: parsePermission(fields) };
     case "revokePermission":
-      return { kind, role: role(), range: rangeOf(fields["keys"]) };
+      return { kind, role: role(), range: parseRange(fields["keys"]) };
     case "addCertificate":
-      return { kind, user: user(), certificate: certificateOf(fields["certificate"]) };
+      return { kind, user: user(), certificate: parseCertificate(fields["certificate"]) };
     case "revokeCertificate":
-      return { kind, user: user(), serial: serialOf(fields["serial"]) };
+      return { kind, user: user(), serial: parseSerial(fields["serial"]) };
     case "requireTls":
     case "enableAuth":
     case "disableAuth":
@@ -294,7 +294,7 @@ function changeOf(fields: Fields): AccessChange {
   }
 }
 
-function nameOf(field: string, name: unknown): string {
+function parseName(field: string, name: unknown): string {
   if (typeof name === "string" && isAccessName(name)) return name;
   const expected = "1 to 64 characters (A-Z a-z 0-9 . _ - @), starting with a letter or digit";
   // As in etcdctl, a password may follow a colon.
@@ -305,7 +305,7 @@ function nameOf(field: string, name: unknown): string {
   );
 }
 
-function passwordOf(password: unknown): string | null {
+function parsePassword(password: unknown): string | null {
   if (password === null) return null;
   if (typeof password === "string" && password !== "" && password.isWellFormed()) return password;
   // Unlike other arguments, the value must not appear in the message.
@@ -313,14 +313,14 @@ function passwordOf(password: unknown): string | null {
   throw new RequestError("invalid", "notApplied", { message });
 }
 
-function permissionOf({ type, keys }: Fields): KeyPermission {
+function parsePermission({ type, keys }: Fields): KeyPermission {
   if (type === "read" || type === "write" || type === "readwrite") {
-    return { type, ...rangeOf(keys) };
+    return { type, ...parseRange(keys) };
   }
   throw invalidArgument("type", type, '"read", "write" or "readwrite"');
 }
 
-function rangeOf(keys: unknown): KeyRange {
+function parseRange(keys: unknown): KeyRange {
   const range = keysArgument(keys);
   const { key, rangeEnd } = range;
   if (rangeEnd.length === 0 || isUnbounded(rangeEnd) || Buffer.compare(key, rangeEnd) < 0) {
@@ -329,24 +329,27 @@ function rangeOf(keys: unknown): KeyRange {
   throw invalidArgument("keys", keys, "a range whose end comes after its start");
 }
 
-function certificateOf(certificate: unknown): UserCertificate {
-  const { serial, expiresAtMs, issuer } = fieldsOf("certificate", certificate);
+function parseCertificate(certificate: unknown): UserCertificate {
+  const { serial, expiresAtMs, issuer } = requireObject("certificate", certificate);
   if (typeof issuer !== "string") throw invalidArgument("certificate.issuer", issuer, "a CA's id");
   return {
-    serial: serialOf(serial),
+    serial: parseSerial(serial),
     expiresAtMs: wholeNumber("certificate.expiresAtMs", expiresAtMs, 0, Number.MAX_SAFE_INTEGER),
     issuer,
   };
 }
 
-/** Also accepts the forms that OpenSSL prints. Another spelling must not leave a certificate valid. */
-function serialOf(serial: unknown): string {
+/**
+ * Also accepts the forms that OpenSSL prints, so that a revocation works however the serial is
+ * formatted.
+ */
+function parseSerial(serial: unknown): string {
   const plain = typeof serial === "string" ? plainSerial(serial) : null;
   if (plain !== null && plain.length <= 64) return plain;
   throw invalidArgument("serial", serial, "a certificate's serial number in hexadecimal");
 }
 
-function fieldsOf(name: string, value: unknown): Fields {
+function requireObject(name: string, value: unknown): Fields {
   if (typeof value === "object" && value !== null && !Array.isArray(value)) return value as Fields;
   throw invalidArgument(name, typeof value === "string" ? "…" : value, "an object");
 }

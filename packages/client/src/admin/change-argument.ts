@@ -6,10 +6,10 @@ import {
   type NodeId,
 } from "@quorate/wire";
 import { endpointArgument } from "../arguments/endpoint-argument.ts";
-import { CHANGE_MISREADINGS } from "../arguments/foreign-options.ts";
+import { CHANGE_RULES } from "../arguments/foreign-options.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
-import { PASS_AS_OPTION, refuseMisplaced } from "../arguments/misplaced-options.ts";
-import { type Fields, refuseMisreadings } from "../arguments/misreadings.ts";
+import { PASS_AS_OPTION, rejectMisplaced } from "../arguments/misplaced-options.ts";
+import { type Fields, enforceOptionRules } from "../arguments/misreadings.ts";
 
 const KINDS = '"add", "promote", "remove", "replace" or "updateAddress"';
 const RULES_MAX = 1024;
@@ -34,20 +34,18 @@ export function clusterIdArgument(id: unknown): string {
  * `invalid`.
  */
 export function changeArgument(change: unknown, options: unknown): MembersChange {
-  const fields = fieldsOf("change", change);
-  refuseMisplaced("change", fields, {
+  const fields = requireObject("change", change);
+  rejectMisplaced("change", fields, {
     names: CHANGE_OPTIONS,
     other: options,
     advice: PASS_AS_OPTION,
   });
-  refuseMisplaced("options", options, {
+  rejectMisplaced("options", options, {
     names: ["asLearner"],
     other: fields,
     advice: "set it in the change",
   });
-  if (fields["kind"] === "add") {
-    refuseMisreadings("change", fields, CHANGE_FIELDS, CHANGE_MISREADINGS);
-  }
+  if (fields["kind"] === "add") enforceOptionRules("change", fields, CHANGE_FIELDS, CHANGE_RULES);
   const { kind } = fields as { readonly kind?: unknown };
   const id = (): NodeId => nodeIdArgument("change.id", fields["id"]);
   const address = (): string => endpointArgument("change.address", fields["address"]);
@@ -79,7 +77,7 @@ export function faultsArgument(rules: unknown): LinkFault[] {
 }
 
 function faultArgument(name: string, rule: unknown): LinkFault {
-  const fields = fieldsOf(name, rule);
+  const fields = requireObject(name, rule);
   const { direction, dropRate, delayMs } = fields as Readonly<Record<keyof LinkFault, unknown>>;
   const peer = nodeIdArgument(`${name}.peer`, fields["peer"]);
   if (direction !== "to" && direction !== "from") {
@@ -101,7 +99,7 @@ export function faultsTtlArgument(ttlMs: unknown): number {
   throw invalidArgument("ttlMs", ttlMs, expected);
 }
 
-function fieldsOf(name: string, value: unknown): Fields {
+function requireObject(name: string, value: unknown): Fields {
   if (typeof value === "object" && value !== null && !Array.isArray(value)) return value as Fields;
   throw invalidArgument(name, value, "an object");
 }

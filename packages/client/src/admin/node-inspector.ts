@@ -21,11 +21,11 @@ type Ask = <Result>(request: CallRequest<Result>) => Promise<Result>;
  * Reads one node's log, trace and timings, and injects faults. No call fails over to another node.
  */
 export class NodeInspector {
-  readonly #ask: Ask;
+  readonly #send: Ask;
 
   /** Use `QuorateClient.inspect` to create one. */
-  constructor(ask: Ask) {
-    this.#ask = ask;
+  constructor(send: Ask) {
+    this.#send = send;
   }
 
   /**
@@ -38,7 +38,7 @@ export class NodeInspector {
         count: checked("count", count, asInteger),
         lastIndex: lastIndex === null ? null : checked("lastIndex", lastIndex, asInteger),
       };
-      return this.#ask(
+      return this.#send(
         callRequest("ReadLog", {
           verb: "log read",
           fields: () => fields,
@@ -56,7 +56,7 @@ export class NodeInspector {
         position: after === null ? 0 : checked("after.position", after.position, asInteger),
       };
       const read = (page: TracePage): TracePage => ({ ...page, line: new Uint8Array(page.line) });
-      return this.#ask(
+      return this.#send(
         callRequest("ReadTrace", { verb: "trace read", fields: () => fields, read }),
       );
     });
@@ -69,7 +69,7 @@ export class NodeInspector {
   measure(durationMs: number): Promise<Measurement> {
     return orRejected(() => {
       const fields = { durationMs: checked("durationMs", durationMs, asMeasure) };
-      return this.#ask(
+      return this.#send(
         callRequest("Measure", {
           verb: "measurement",
           fields: () => fields,
@@ -85,7 +85,7 @@ export class NodeInspector {
    */
   expireTimer(): Promise<void> {
     return orRejected(() =>
-      this.#ask(
+      this.#send(
         callRequest("ExpireTimer", {
           verb: "early timeout",
           fields: () => ({}),
@@ -106,7 +106,7 @@ export class NodeInspector {
         fault: fault === null ? null : checked("fault", fault, asAimedFault),
         ttlMs: checked("ttlMs", ttlMs, asMeasure),
       };
-      return this.#ask(
+      return this.#send(
         callRequest("AimFault", {
           verb: "fault injection",
           fields: () => fields,

@@ -81,7 +81,7 @@ export function handlersArgument(handlers: unknown): SubscriptionHandlers {
 }
 
 /** @throws RequestError `invalid`. */
-export function streamSettingsOf(options: unknown): StreamSettings {
+export function parseStreamSettings(options: unknown): StreamSettings {
   const passed = new PassedOptions(options, ["resume", "eventBacklogMax", "stateRateMaxHz"]);
   return {
     resume: resumeArgument(passed.get("resume")),
@@ -159,7 +159,7 @@ export class LinkSubscription implements Subscription, ClientPart {
         this.#handlers.onDelta(reply.changed);
         break;
       case "StreamEvents":
-        this.#noteResume(reply.events);
+        this.#updateResumePoint(reply.events);
         this.#handlers.onEvents(reply.events);
         break;
       case "StreamTick":
@@ -172,18 +172,18 @@ export class LinkSubscription implements Subscription, ClientPart {
         this.#disconnect(new AnswerError(reply));
         break;
       default:
-        this.#violated(reply);
+        this.#onProtocolViolation(reply);
     }
   }
 
-  #noteResume(events: readonly NodeEvent[]): void {
+  #updateResumePoint(events: readonly NodeEvent[]): void {
     const sequence = events.at(-1)?.sequence;
     if (sequence !== undefined && this.#bootId !== null) {
       this.resume = { bootId: this.#bootId, sequence };
     }
   }
 
-  #violated(reply: ClientReply): void {
+  #onProtocolViolation(reply: ClientReply): void {
     const message = `unexpected ${reply.type} on a subscription`;
     this.#request.abandon();
     this.#disconnect(new ConnectionError("protocol", this.endpoint, { message }));

@@ -2,7 +2,7 @@ import { encodeTypedCall, isCallName, readReplyStatus, readReplyValue } from "@q
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
-import { reasonOf } from "../recipes/decoder.ts";
+import { errorMessage } from "../recipes/decoder.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import type { QueryOptions } from "../store/query.ts";
 import type { ApplicationTypes, CallSignature } from "./application-types.ts";
@@ -66,7 +66,7 @@ function encodeCall(name: string, input: unknown): Uint8Array {
   try {
     return encodeTypedCall(name, input);
   } catch (cause) {
-    const message = `the argument of ${name} is not valid: ${reasonOf(cause)}`;
+    const message = `the argument of ${name} is not valid: ${errorMessage(cause)}`;
     throw new RequestError("invalid", "notApplied", { message, cause });
   }
 }

@@ -1,6 +1,6 @@
 import type { Validator } from "../recipes/decoder.ts";
 
-/** One member's instance of a typed application, with the interface of bytes that a node runs. */
+/** One member's instance of a typed application, with the byte-level interface that a node calls. */
 export interface TypedApplication {
   /** Lets the node call `query`. */
   readonly answersQueries: true;

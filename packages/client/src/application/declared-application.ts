@@ -11,7 +11,7 @@ import {
   unflatten,
   unpackData,
 } from "@quorate/wire";
-import { type Check, isThenable, reasonOf } from "../recipes/decoder.ts";
+import { type Check, isThenable, errorMessage } from "../recipes/decoder.ts";
 import type { HandlerContext, TypedApplication } from "./application-types.ts";
 import { FailureLog } from "./failure-log.ts";
 import { RefusalError } from "./refusal-error.ts";
@@ -103,8 +103,10 @@ export class DeclaredApplication implements TypedApplication {
   }
 
   /**
-   * Replaces an invalid command with its reply, or a later version might accept it in a replay. That still
-   * goes through the log, where a retry's session finds the reply of an earlier leader that applied it.
+   * Runs before a command is proposed. Replaces an invalid command with its error reply, because a
+   * later version might otherwise accept it when replaying the log. The reply still goes through
+   * the log, so that a retry gets the result from its session if an earlier leader has applied the
+   * command.
    */
   #screen(command: Uint8Array): Uint8Array {
     const checked = this.#check("command", command);
@@ -170,7 +172,7 @@ function errorReply(status: "invalid" | "failed", summary: string, error: unknow
   try {
     return error instanceof RefusalError
       ? encodeTypedReply("refused", [error.refusal, error.message])
-      : encodeTypedReply(status, `${summary}: ${reasonOf(error).slice(0, REASON_MAX_UNITS)}`);
+      : encodeTypedReply(status, `${summary}: ${errorMessage(error).slice(0, REASON_MAX_UNITS)}`);
   } catch {
     // Anything can be thrown, including a value that has no text.
     return encodeTypedReply(status, summary);

@@ -3,7 +3,10 @@ import type { HandlerContext } from "./application-types.ts";
 
 const LINES_PER_MINUTE = 20;
 
-/** Reports commands that failed without a refusal. Other members may have applied them, and only the leader's reply is seen. */
+/**
+ * Logs commands that failed other than by a `RefusalError`. Other members may have applied them,
+ * and the client sees only the leader's reply.
+ */
 export class FailureLog {
   #minute = 0;
   #count = 0;

@@ -18,8 +18,8 @@ type Methods = Record<string | symbol, unknown>;
 export function createProxy(target: object, access: StateAccess): object {
   const isCollection = target instanceof Map || target instanceof Set;
   let methods: Methods | undefined;
-  const shape = isCollection ? target : thawed(target);
-  return new Proxy(shape, {
+  const proxyTarget = isCollection ? target : copyIfFrozen(target);
+  return new Proxy(proxyTarget, {
     get(_, key): unknown {
       if (Object.hasOwn(target, key)) return access.view(Reflect.get(target, key));
       // Objects inherit nothing, or a caller's key such as "constructor" would lead out of the state.
@@ -34,7 +34,7 @@ export function createProxy(target: object, access: StateAccess): object {
     has: (_, key) =>
       isCollection || Array.isArray(target) ? key in target : Object.hasOwn(target, key),
     getOwnPropertyDescriptor(_, key) {
-      const property = Reflect.getOwnPropertyDescriptor(shape, key);
+      const property = Reflect.getOwnPropertyDescriptor(proxyTarget, key);
       return property === undefined
         ? undefined
         : { ...property, value: access.view(property.value) };
@@ -57,8 +57,11 @@ export function createProxy(target: object, access: StateAccess): object {
   });
 }
 
-/** A proxy of a frozen object would have to return the very objects inside it. */
-function thawed(target: object): object {
+/**
+ * Copies a frozen object, because its proxy would have to return the nested objects themselves
+ * instead of views.
+ */
+function copyIfFrozen(target: object): object {
   if (!Object.isFrozen(target)) return target;
   return Array.isArray(target) ? target.slice() : { ...target };
 }
@@ -76,7 +79,7 @@ function setInArray(array: unknown[], key: string, value: unknown, access: State
   else access.splice(array, Number(text), 1, [value]);
 }
 
-/** The built-in ones would move every item through the proxy. */
+/** Replaces array methods whose built-in versions would move every item through the proxy. */
 function arrayMethods(array: unknown[], access: StateAccess): Methods {
   const insert = (start: number, items: unknown[]): number => {
     access.splice(array, start, 0, items);

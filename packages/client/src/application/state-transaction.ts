@@ -12,7 +12,10 @@ export class StateTransaction implements StateAccess {
   /** The state's object behind each view. */
   readonly originals: Map<unknown, object> = new Map();
   readonly #views = new Map<unknown, object>();
-  /** The handler's own objects in the state. They stay there until it returns, since it may still change them. */
+  /**
+   * "Foreign" objects: those that the handler supplied and stored in the state. They are not copied
+   * until it returns, since it may still change them.
+   */
   readonly #foreign = new Set<unknown>();
   /** Where those objects may be. */
   readonly #writtenKeys: [container: object, key: unknown][] = [];

@@ -21,7 +21,7 @@ let nextRank = 0;
 /** Changes containers in place, and can restore them exactly, including the order of their keys. */
 export class UndoLog {
   readonly #steps: (() => void)[] = [];
-  readonly #disordered = new Set<object>();
+  readonly #needsReorder = new Set<object>();
 
   set(container: object, key: unknown, value: unknown): void {
     const entries = asEntries(container);
@@ -50,7 +50,7 @@ export class UndoLog {
     this.#steps.push(() => {
       entries.set(key, old);
       ranks.set(key, rank);
-      this.#disordered.add(container);
+      this.#needsReorder.add(container);
     });
     ranks.delete(key);
     return true;
@@ -70,7 +70,7 @@ export class UndoLog {
 
   rollBack(): void {
     for (const step of this.#steps.toReversed()) step();
-    for (const container of this.#disordered) {
+    for (const container of this.#needsReorder) {
       const entries = asEntries(container);
       for (const [key] of [...rankKeys(container)].toSorted((a, b) => a[1] - b[1])) {
         const value = entries.get(key);

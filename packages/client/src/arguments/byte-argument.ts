@@ -15,7 +15,7 @@ const EXPECTED = "text or bytes (a string, a Buffer, a typed array, a DataView o
 
 /** The bytes of a key. @throws RequestError `invalid`, or `tooLarge`. */
 export function keyArgument(key: unknown): Uint8Array {
-  const bytes = bytesOf("key", key, KEY_MAX_BYTES);
+  const bytes = copyBytes("key", key, KEY_MAX_BYTES);
   if (typeof bytes !== "number" && bytes.byteLength > 0) return bytes;
   const size = typeof bytes === "number" ? bytes : 0;
   const message = `a key has 1 to ${KEY_MAX_BYTES} bytes, this one has ${size}`;
@@ -24,7 +24,7 @@ export function keyArgument(key: unknown): Uint8Array {
 
 /** The bytes of a key prefix, which may be empty. @throws RequestError `invalid`, or `tooLarge`. */
 export function prefixArgument(name: string, prefix: unknown): Uint8Array {
-  const bytes = bytesOf(name, prefix, KEY_MAX_BYTES);
+  const bytes = copyBytes(name, prefix, KEY_MAX_BYTES);
   if (typeof bytes !== "number") return bytes;
   const message = `a key has at most ${KEY_MAX_BYTES} bytes, ${name} has ${bytes}`;
   throw new RequestError("tooLarge", "notApplied", { message });
@@ -33,8 +33,8 @@ export function prefixArgument(name: string, prefix: unknown): Uint8Array {
 /** The bytes of a range's bound, which may be empty, or longer than a key. @throws RequestError `invalid`. */
 export function boundArgument(name: string, bound: unknown): Uint8Array {
   return typeof bound === "string"
-    ? (utf8Of(name, bound, Infinity) as Uint8Array)
-    : Buffer.from(viewOf(name, bound));
+    ? (encodeUtf8(name, bound, Infinity) as Uint8Array)
+    : Buffer.from(toByteView(name, bound));
 }
 
 /**
@@ -45,20 +45,20 @@ export function valueArgument(
   value: unknown,
   name: "value" | "command" | "query" = "value",
 ): Uint8Array {
-  const bytes = bytesOf(name, value, VALUE_MAX_BYTES);
+  const bytes = copyBytes(name, value, VALUE_MAX_BYTES);
   if (typeof bytes !== "number") return bytes;
   const message = `a ${name} has at most ${VALUE_MAX_BYTES} bytes, this one has ${bytes}`;
   throw new RequestError("tooLarge", "notApplied", { message });
 }
 
 /** Returns a copy of the bytes, or only their count if it exceeds `maxBytes`. */
-function bytesOf(name: string, source: unknown, maxBytes: number): Uint8Array | number {
-  if (typeof source === "string") return utf8Of(name, source, maxBytes);
-  const view = viewOf(name, source);
+function copyBytes(name: string, source: unknown, maxBytes: number): Uint8Array | number {
+  if (typeof source === "string") return encodeUtf8(name, source, maxBytes);
+  const view = toByteView(name, source);
   return view.byteLength > maxBytes ? view.byteLength : Buffer.from(view);
 }
 
-function utf8Of(name: string, text: string, maxBytes: number): Uint8Array | number {
+function encodeUtf8(name: string, text: string, maxBytes: number): Uint8Array | number {
   // A UTF-16 code unit encodes to at most three bytes, so a short string need not be measured.
   if (3 * text.length > maxBytes) {
     const sizeBytes = Buffer.byteLength(text, "utf8");
@@ -69,7 +69,7 @@ function utf8Of(name: string, text: string, maxBytes: number): Uint8Array | numb
   throw invalidArgument(name, text, "text without unpaired surrogates (pass its bytes instead)");
 }
 
-function viewOf(name: string, source: unknown): Uint8Array {
+function toByteView(name: string, source: unknown): Uint8Array {
   if (source instanceof Uint8Array && ArrayBuffer.isView(source) && source.length > 0) {
     return source;
   }

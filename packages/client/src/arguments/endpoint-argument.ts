@@ -14,12 +14,12 @@ export function endpointArgument(name: string, endpoint: unknown, portMin = 0): 
     const address = parseAddress(endpoint.trim());
     if (address !== null && address.port >= portMin) return formatAddress(address);
   }
-  const hint = typeof endpoint === "string" ? hintOf(endpoint.trim()) : "";
+  const hint = typeof endpoint === "string" ? endpointHint(endpoint.trim()) : "";
   throw invalidArgument(name, endpoint, `host:port or [ipv6]:port${hint}`);
 }
 
 /** A hint for the most common mistakes. */
-function hintOf(text: string): string {
+function endpointHint(text: string): string {
   if (isIPv6(text)) return ` (as in [${text}]:${PORT})`;
   if (/^[a-z][a-z\d+.-]*:\/\//iu.test(text)) return " (no URL)";
   if (text.includes(",")) return " (one in each entry of the list)";

@@ -3,7 +3,7 @@
  * here only if ignoring it changes what the call does. Programs may pass their own properties beside
  * the options, so names such as `id`, `name`, `version` or `retries` do not.
  */
-import { ANY_VALUE, type Misreading, spelled, unsupported } from "./misreadings.ts";
+import { ANY_VALUE, type Misreading, aliasRule, unsupported } from "./misreadings.ts";
 
 const TTL_NAMES =
   "ttl ttlSeconds ttlSecs ttlSec ttlMillis timeToLive ex px exAt pxAt expire expires expiry " +
@@ -16,14 +16,14 @@ const isTrue = (value: unknown): boolean => value === true;
 const isFalse = (value: unknown): boolean => value === false;
 const has = (field: string) => (value: unknown) => field in Object(value);
 
-function spellings(
-  ...rows: readonly Parameters<typeof spelled>[]
+function aliasRules(
+  ...rows: readonly Parameters<typeof aliasRule>[]
 ): ReadonlyMap<string, Misreading> {
-  return new Map(rows.map((row) => [row[0], spelled(...row)]));
+  return new Map(rows.map((row) => [row[0], aliasRule(...row)]));
 }
 
 /** Other names of an option, by that option. They apply to every call that has it. */
-export const SPELLINGS: ReadonlyMap<string, Misreading> = spellings(
+export const ALIAS_RULES: ReadonlyMap<string, Misreading> = aliasRules(
   ["timeoutMs", "deadline deadlineMs timeoutMillis timeoutSeconds timeoutSecs commandTimeout"],
   ["signal", "abortSignal abortController"],
   ["ttlMs", TTL_NAMES, { unless: ["lease"] }],
@@ -49,21 +49,25 @@ export const SPELLINGS: ReadonlyMap<string, Misreading> = spellings(
   ["endpoints", "hosts host servers nodes urls url addresses address"],
 );
 
-export const CLIENT_MISREADINGS: readonly Misreading[] = [
-  spelled("timeoutMs", "dialTimeout"),
+export const CLIENT_RULES: readonly Misreading[] = [
+  aliasRule("timeoutMs", "dialTimeout"),
   unsupported("keyPrefix", "call client.namespace(prefix)"),
-  // Without a separator at its end it is more likely the program's own, such as that of its pod.
+  // Without a trailing separator, `namespace` is more likely the program's own property, such as
+  // its pod's namespace.
   unsupported("namespace", "call client.namespace(prefix)", {
     when: (value) => typeof value === "string" && /.[/:]$/u.test(value),
   }),
-  spelled("tls", "ssl"),
-  spelled("credentials", "creds credentialsFile credentialsPath"),
+  aliasRule("tls", "ssl"),
+  aliasRule("credentials", "creds credentialsFile credentialsPath"),
   unsupported("auth", "pass user and password", { when: has("username") }),
   unsupported("defaultCallOptions", "set timeoutMs, or pass options to each call"),
 ];
 
-/** A text `prefix` is left alone: it may be the program's own, and already be part of the key. */
-function severalKeys(method: string): Misreading[] {
+/**
+ * A string `prefix` is allowed: it may be the program's own property, and already be part of the
+ * key.
+ */
+function multiKeyRules(method: string): Misreading[] {
   const advice = `for several keys, call ${method}({ prefix }) or ${method}({ from, to })`;
   return [
     unsupported("prefix", advice, { when: isTrue }),
@@ -75,11 +79,11 @@ const FRESHNESS: readonly Misreading[] = [
   unsupported(STALE_NAMES, 'pass { consistency: "stale" }', {
     unless: ["consistency", "maxStalenessMs"],
   }),
-  spelled("maxStalenessMs", "maxStale maxStaleMs maxAgeMs"),
+  aliasRule("maxStalenessMs", "maxStale maxStaleMs maxAgeMs"),
 ];
 
-export const GET_MISREADINGS: readonly Misreading[] = [
-  ...severalKeys("list"),
+export const GET_RULES: readonly Misreading[] = [
+  ...multiKeyRules("list"),
   ...FRESHNESS,
   unsupported(`revision ${REVISION_NAMES}`, "for an earlier value, call list(key, { revision })"),
   unsupported("keys", "call list({ prefix }, { keysOnly: true })", { when: isTrue }),
@@ -88,15 +92,15 @@ export const GET_MISREADINGS: readonly Misreading[] = [
 ];
 
 /** For every call that takes a selection of keys. */
-const SELECTION_MISREADINGS: readonly Misreading[] = [
+const SELECTION_RULES: readonly Misreading[] = [
   unsupported("withPrefix recurse recursive", "select the keys with { prefix } in place of a key"),
   unsupported("fromKey rangeEnd endKey", "select the keys with { from, to } in place of a key"),
   unsupported("match pattern glob", "keys are selected by { prefix } or { from, to } only"),
 ];
 
 /** For every read of a selection, also one inside a transaction. */
-export const SELECT_MISREADINGS: readonly Misreading[] = [
-  ...SELECTION_MISREADINGS,
+export const SELECT_RULES: readonly Misreading[] = [
+  ...SELECTION_RULES,
   unsupported("reverse desc descending", 'call list with { order: "descend" }', {
     unless: ["order"],
   }),
@@ -104,27 +108,27 @@ export const SELECT_MISREADINGS: readonly Misreading[] = [
   unsupported("separator delimiter", "a prefix selects the keys at every depth"),
 ];
 
-export const LIST_MISREADINGS: readonly Misreading[] = [...SELECT_MISREADINGS, ...FRESHNESS];
+export const LIST_RULES: readonly Misreading[] = [...SELECT_RULES, ...FRESHNESS];
 
 const IN_KEY_ORDER = "range streams records in ascending key order, so call list";
 
-export const RANGE_MISREADINGS: readonly Misreading[] = [
-  ...LIST_MISREADINGS,
+export const RANGE_RULES: readonly Misreading[] = [
+  ...LIST_RULES,
   unsupported("order sortOrder", IN_KEY_ORDER, { when: (order) => /^desc/iu.test(String(order)) }),
   unsupported("sort sortBy sortTarget", IN_KEY_ORDER, { when: (target) => target !== "key" }),
   unsupported("countOnly", "call list(keys, { countOnly: true })"),
 ];
 
-export const WATCH_MISREADINGS: readonly Misreading[] = [
-  ...SELECTION_MISREADINGS,
+export const WATCH_RULES: readonly Misreading[] = [
+  ...SELECTION_RULES,
   unsupported("filter filters only events", "pass noPut or noDelete, or filter in your loop"),
   unsupported("once", "leave the for await loop after the first change"),
   unsupported("onChange onPut onDelete callback handler", "read the watch with for await"),
 ];
 
-export const MIRROR_MISREADINGS: readonly Misreading[] = [
-  ...SELECTION_MISREADINGS,
-  spelled("json", "validator validate schema decode decoder parse"),
+export const MIRROR_RULES: readonly Misreading[] = [
+  ...SELECTION_RULES,
+  aliasRule("json", "validator validate schema decode decoder parse"),
   unsupported("onChange onPut onDelete callback handler", "read the changes with for await"),
   unsupported(
     `revision startRevision ${REVISION_NAMES}`,
@@ -136,8 +140,8 @@ export const MIRROR_MISREADINGS: readonly Misreading[] = [
   ),
 ];
 
-export const REGISTER_MISREADINGS: readonly Misreading[] = [
-  spelled("id", "instance instanceId serviceId"),
+export const REGISTER_RULES: readonly Misreading[] = [
+  aliasRule("id", "instance instanceId serviceId"),
   unsupported("lease", "a registration has a lease of its own, whose TTL is ttlMs"),
   unsupported("keepAlive autoRenew", "call put(key, value, { ttlMs })", { when: isFalse }),
   unsupported("tags meta metadata", "store it in the value, with json({ … })"),
@@ -152,18 +156,18 @@ const COMPARED_NAMES = "xx ifExists ifPresent ifValue ifVersion expectedValue ex
 const IN_TRANSACTION = "use txn with a condition from compare()";
 
 /** For a write that has no `ifRevision`. */
-export const UNCONDITIONAL_MISREADINGS: readonly Misreading[] = [
+export const UNCONDITIONAL_RULES: readonly Misreading[] = [
   unsupported(`ifRevision ${CONDITION_NAMES}`, IN_TRANSACTION, ANY_VALUE),
   unsupported(`${ABSENT_NAMES} ${COMPARED_NAMES}`, IN_TRANSACTION),
 ];
 
 const CONDITIONS: readonly Misreading[] = [
-  spelled("ifRevision", CONDITION_NAMES, ANY_VALUE),
+  aliasRule("ifRevision", CONDITION_NAMES, ANY_VALUE),
   unsupported(COMPARED_NAMES, IN_TRANSACTION, { when: (value) => value !== false }),
 ];
 
 /** For every put, whatever its conditions. */
-export const VALUE_MISREADINGS: readonly Misreading[] = [
+export const VALUE_RULES: readonly Misreading[] = [
   unsupported("acquire", "call lock(name)"),
   unsupported("ephemeral", "pass { lease }", { unless: ["lease", "ttlMs"] }),
   unsupported("flags", "a key has no flags, so store them in its value", {
@@ -171,10 +175,10 @@ export const VALUE_MISREADINGS: readonly Misreading[] = [
   }),
 ];
 
-export const PUT_MISREADINGS: readonly Misreading[] = [
-  ...VALUE_MISREADINGS,
+export const PUT_RULES: readonly Misreading[] = [
+  ...VALUE_RULES,
   ...CONDITIONS,
-  spelled("prevKv", "get", { when: isTrue }),
+  aliasRule("prevKv", "get", { when: isTrue }),
   unsupported(ABSENT_NAMES, "call putIfAbsent(key, value)", { unless: ["ifRevision"] }),
   unsupported("overwrite prevExist", "call putIfAbsent(key, value)", {
     when: isFalse,
@@ -182,58 +186,58 @@ export const PUT_MISREADINGS: readonly Misreading[] = [
   }),
 ];
 
-export const PUT_STEP_MISREADINGS: readonly Misreading[] = [
+export const PUT_STEP_RULES: readonly Misreading[] = [
   unsupported(`ttlMs ${TTL_NAMES}`, "pass { lease }, with a lease from grantLease(ttlMs)", {
     unless: ["lease"],
   }),
-  ...VALUE_MISREADINGS,
-  ...UNCONDITIONAL_MISREADINGS,
+  ...VALUE_RULES,
+  ...UNCONDITIONAL_RULES,
 ];
 
-export const DELETE_MISREADINGS: readonly Misreading[] = [
-  ...severalKeys("deleteRange"),
-  ...CONDITIONS,
-];
+export const DELETE_RULES: readonly Misreading[] = [...multiKeyRules("deleteRange"), ...CONDITIONS];
 
-export const DELETE_RANGE_MISREADINGS: readonly Misreading[] = [
-  ...SELECTION_MISREADINGS,
-  ...UNCONDITIONAL_MISREADINGS,
+export const DELETE_RANGE_RULES: readonly Misreading[] = [
+  ...SELECTION_RULES,
+  ...UNCONDITIONAL_RULES,
   unsupported(
     "limit minModRevision maxModRevision minCreateRevision maxCreateRevision",
     "deleteRange deletes every selected key, so list the keys first and delete those",
   ),
 ];
 
-export const GRANT_MISREADINGS: readonly Misreading[] = [spelled("leaseId", "leaseId")];
+export const GRANT_RULES: readonly Misreading[] = [aliasRule("leaseId", "leaseId")];
 
-export const LOCK_MISREADINGS: readonly Misreading[] = [
-  spelled("ttlMs", "sessionTtl duration"),
-  spelled("timeoutMs", "waitMs waitTime lockWaitTime maxWait maxWaitMs acquireTimeout"),
+export const LOCK_RULES: readonly Misreading[] = [
+  aliasRule("ttlMs", "sessionTtl duration"),
+  aliasRule("timeoutMs", "waitMs waitTime lockWaitTime maxWait maxWaitMs acquireTimeout"),
   unsupported("wait blocking", "call tryLock(name)", { when: isFalse }),
   unsupported("tryOnce lockTryOnce noWait ifAvailable", "call tryLock(name)"),
   unsupported("shared", "a lock is exclusive; for several holders, use a semaphore"),
 ];
 
 /** For the properties of `{ from, to }`. */
-export const BOUND_MISREADINGS: readonly Misreading[] = [
-  spelled("from", "start startKey begin fromKey key gte"),
-  spelled("to", `${END_NAMES} toKey stop lt`),
+export const BOUND_RULES: readonly Misreading[] = [
+  aliasRule("from", "start startKey begin fromKey key gte"),
+  aliasRule("to", `${END_NAMES} toKey stop lt`),
   unsupported("gt lte inclusive exclusive after", '"from" is inclusive and "to" is exclusive'),
 ];
 
-/** For the properties of a transaction. An empty list also shows what its writer believes. */
-export const BRANCH_MISREADINGS: readonly Misreading[] = [
-  spelled("compare", "if when compares comparisons condition conditions cmp and"),
-  spelled("success", "then onSuccess ops operations steps requests actions commands do"),
-  spelled("failure", "else otherwise onFailure fail"),
+/**
+ * For the properties of a transaction. Even an empty list is rejected, because it shows that the
+ * caller expects that name to work.
+ */
+export const BRANCH_RULES: readonly Misreading[] = [
+  aliasRule("compare", "if when compares comparisons condition conditions cmp and"),
+  aliasRule("success", "then onSuccess ops operations steps requests actions commands do"),
+  aliasRule("failure", "else otherwise onFailure fail"),
 ];
 
 /** For the properties of a membership change. */
-export const CHANGE_MISREADINGS: readonly Misreading[] = [
-  spelled("asLearner", "learner isLearner nonVoter"),
+export const CHANGE_RULES: readonly Misreading[] = [
+  aliasRule("asLearner", "learner isLearner nonVoter"),
   unsupported("voter", "pass asLearner: true", { when: isFalse, unless: ["asLearner"] }),
 ];
 
-export const CHANGE_OPTION_MISREADINGS: readonly Misreading[] = [
+export const CHANGE_OPTION_RULES: readonly Misreading[] = [
   unsupported("learner isLearner", 'set asLearner in the change, beside kind: "add"'),
 ];

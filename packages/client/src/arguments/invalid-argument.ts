@@ -1,7 +1,7 @@
 import { visibleText } from "@quorate/wire/text";
 import { RequestError } from "../runtime/request-error.ts";
 
-const SHOWN_UNITS = 60;
+const SHOWN_MAX_LENGTH = 60;
 
 /** The error for an invalid argument. Nothing has been sent, so the outcome is `notApplied`. */
 export function invalidArgument(name: string, given: unknown, expected: string): RequestError {
@@ -27,12 +27,15 @@ function describeValue(value: unknown): string {
   }
 }
 
-/** A connection string may hold a password, and credentials may be passed in the wrong place. */
+/**
+ * Redacts secrets: a connection string may hold a password, and credentials may be passed in the
+ * wrong place.
+ */
 function quote(given: string): string {
   if (given.includes("-----BEGIN ")) return "PEM text";
   const text = given.replace(/^([a-z+]+:\/\/)?[^:]*:.*@|(pass(?:word)?\W+)\S.*/isu, "$1$2…");
   return visibleText(
-    JSON.stringify(text.length > SHOWN_UNITS ? `${text.slice(0, SHOWN_UNITS)}…` : text),
+    JSON.stringify(text.length > SHOWN_MAX_LENGTH ? `${text.slice(0, SHOWN_MAX_LENGTH)}…` : text),
   );
 }
 

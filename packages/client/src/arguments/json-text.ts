@@ -4,12 +4,12 @@ import { visibleText } from "@quorate/wire/text";
 import { invalidArgument } from "./invalid-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
 
-/** Returns what was expected instead of `value`, which is the result of any `toJSON`, or null. */
-type Objection = (value: unknown, holder: object, name: string) => string | null;
+/** Checks `value`, after any `toJSON`. Returns what was expected instead, or null if it is valid. */
+type ValueCheck = (value: unknown, holder: object, name: string) => string | null;
 
-const AWAITED = "the result of the promise (await it)";
+const EXPECTED_AWAIT = "the result of the promise (await it)";
 /** Any other kind of object keeps its content where `JSON.stringify` does not look. */
-const CARRIED_KINDS = /^\[object (?:Object|Array|Module|String|Number|Boolean)\]$/u;
+const SERIALIZABLE_KINDS = /^\[object (?:Object|Array|Module|String|Number|Boolean)\]$/u;
 
 /**
  * Serializes `value` without loss, except that undefined properties are left out.
@@ -18,8 +18,8 @@ const CARRIED_KINDS = /^\[object (?:Object|Array|Module|String|Number|Boolean)\]
  */
 export function losslessJson(value: unknown): string {
   return serialize(value, (part, holder, name) => {
-    if (isPromise(part)) return AWAITED;
-    if (isCarried(part, holder, name)) return null;
+    if (isPromise(part)) return EXPECTED_AWAIT;
+    if (isSerializable(part, holder, name)) return null;
     return "what JSON can carry (a plain object, an array, a string, a finite number, a boolean or null)";
   });
 }
@@ -29,39 +29,41 @@ export function lenientJson(value: unknown): string {
   const text = serialize(value, null);
   // A promise becomes `{}`. Other values are spared the slower pass.
   return text.includes("{}")
-    ? serialize(value, (part) => (isPromise(part) ? AWAITED : null))
+    ? serialize(value, (part) => (isPromise(part) ? EXPECTED_AWAIT : null))
     : text;
 }
 
-function isCarried(part: unknown, holder: object, name: string): boolean {
+function isSerializable(part: unknown, holder: object, name: string): boolean {
   if (part === undefined) return !Array.isArray(holder);
   // An invalid date has turned into null.
   if (part === null) return !isDate(Reflect.get(holder, name));
-  if (typeof part === "object") return CARRIED_KINDS.test(Object.prototype.toString.call(part));
+  if (typeof part === "object") {
+    return SERIALIZABLE_KINDS.test(Object.prototype.toString.call(part));
+  }
   return typeof part === "string" || typeof part === "boolean" || Number.isFinite(part);
 }
 
-function serialize(value: unknown, objection: Objection | null): string {
+function serialize(value: unknown, check: ValueCheck | null): string {
   let text: string | undefined;
   try {
-    text = JSON.stringify(value, objection === null ? undefined : replacerOf(objection));
+    text = JSON.stringify(value, check === null ? undefined : createReplacer(check));
   } catch (error) {
     // Otherwise a bigint, or an object that contains itself.
-    if (objection !== null && error instanceof RequestError) throw error;
+    if (check !== null && error instanceof RequestError) throw error;
   }
   if (text === undefined) throw invalidArgument("value", value, "a JSON-serializable value");
   return text;
 }
 
-function replacerOf(objection: Objection): (this: object, name: string, part: unknown) => unknown {
+function createReplacer(check: ValueCheck): (this: object, name: string, part: unknown) => unknown {
   const paths = new Map<unknown, string>();
   const pathOf = (holder: object, name: string): string => {
-    const above = paths.get(holder);
-    if (above === undefined) return "value";
-    return Array.isArray(holder) ? `${above}[${name}]` : `${above}.${name}`;
+    const parentPath = paths.get(holder);
+    if (parentPath === undefined) return "value";
+    return Array.isArray(holder) ? `${parentPath}[${name}]` : `${parentPath}.${name}`;
   };
   return function (name, part) {
-    const expected = objection(part, this, name);
+    const expected = check(part, this, name);
     if (expected !== null) {
       throw invalidArgument(visibleText(pathOf(this, name)), Reflect.get(this, name), expected);
     }

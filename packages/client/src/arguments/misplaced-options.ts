@@ -7,7 +7,7 @@ import { type Fields, unsupported } from "./misreadings.ts";
  *
  * @throws RequestError `invalid`, which ends with `advice`.
  */
-export function refuseMisplaced(
+export function rejectMisplaced(
   argument: string,
   fields: unknown,
   { names, other, advice }: { names: readonly string[]; other: unknown; advice: string },
@@ -25,7 +25,7 @@ export function refuseMisplaced(
 export const PASS_AS_OPTION = "pass it in the options, which are the next argument";
 
 /** For a method without options, to which a JavaScript program may pass some. */
-export function refuseSurplus(options: unknown, advice: string): void {
+export function rejectOptions(options: unknown, advice: string): void {
   if (options === undefined || options === null) return;
   throw invalidArgument("options", options, `none; ${advice}`);
 }

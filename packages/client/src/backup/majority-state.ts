@@ -1,16 +1,20 @@
 import { hashComparisonKey, hashVersionOf, type NodeStatus } from "@quorate/wire";
 
-/** `disputed`: its state differs from another member's, and no majority shows which is right. */
-export type Standing = "sound" | "disputed" | "outvoted";
+/**
+ * `sound`: no sign of divergence. `outvoted`: a majority has another state. `disputed`: its state
+ * differs from another member's, and no majority shows which is right.
+ */
+export type StateAgreement = "sound" | "disputed" | "outvoted";
 
 /**
- * Judges a node's state by the statuses of all that answered. Its own alarm is not enough: followers
- * compare themselves with the leader, so under a diverged leader, the sound ones raise the alarm.
+ * Classifies a node's state by the statuses of all nodes that replied. Its own divergence alarm is
+ * not enough: followers compare themselves with the leader, so under a diverged leader, the correct
+ * nodes raise the alarm.
  */
-export function standingOf(node: NodeStatus, answers: readonly NodeStatus[]): Standing {
+export function classifyState(node: NodeStatus, statuses: readonly NodeStatus[]): StateAgreement {
   // One node may have answered at several endpoints.
   const peers = node.members
-    .flatMap(({ id }) => answers.find(({ nodeId }) => nodeId === id) ?? [])
+    .flatMap(({ id }) => statuses.find(({ nodeId }) => nodeId === id) ?? [])
     .filter((other) => hashVersionOf(other) === hashVersionOf(node));
   const hasMajority = (one: NodeStatus): boolean =>
     peers.filter((other) => !differ(one, other)).length > node.members.length / 2;
@@ -19,9 +23,9 @@ export function standingOf(node: NodeStatus, answers: readonly NodeStatus[]): St
     const equals = peers.filter((other) => isComparable(node, other) && !differ(node, other));
     return !hasAlarm(node) || equals.length > node.members.length / 2 ? "sound" : "disputed";
   }
-  const opponents = peers.filter((other) => differ(node, other));
-  if (opponents.some(hasMajority)) return "outvoted";
-  return opponents.length > 0 || hasAlarm(node) ? "disputed" : "sound";
+  const differing = peers.filter((other) => differ(node, other));
+  if (differing.some(hasMajority)) return "outvoted";
+  return differing.length > 0 || hasAlarm(node) ? "disputed" : "sound";
 }
 
 /** An idle cluster runs no checks, so its alarms may be out of date. But its hashes are comparable. */

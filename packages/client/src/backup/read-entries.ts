@@ -6,7 +6,7 @@ import type { ClientCalls } from "../connection/client-calls.ts";
 import { BackupSaver, type SaveBackupOptions } from "./save-backup.ts";
 
 /** Each client's calls. Log entries are an internal format, so the published API has no method for them. */
-export const CALLS_OF: WeakMap<object, ClientCalls> = new WeakMap();
+export const CALLS_BY_CLIENT: WeakMap<object, ClientCalls> = new WeakMap();
 
 export interface ReadEntriesOptions extends Partial<RequestLimits> {
   /** The only node to ask. Default: any that is in contact with a quorum. */
@@ -40,7 +40,7 @@ export function saveBackupWithHistory(
 }
 
 function callsOf(client: object): ClientCalls {
-  const calls = CALLS_OF.get(client);
+  const calls = CALLS_BY_CLIENT.get(client);
   if (calls === undefined) throw new TypeError("an archive needs a QuorateClient");
   return calls;
 }

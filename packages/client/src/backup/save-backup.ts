@@ -13,7 +13,7 @@ import {
   LIMIT_OPTIONS,
   PassedOptions,
   type RequestLimits,
-  timeoutOf,
+  effectiveTimeoutMs,
 } from "../arguments/options-argument.ts";
 import { type ClientErrorCode, RequestError } from "../runtime/request-error.ts";
 import { limitsLeft } from "../store/call-scope.ts";
@@ -21,11 +21,11 @@ import { surveyNodes } from "../connection/survey.ts";
 import { type CallRequest, callRequest } from "../connection/call-request.ts";
 import { JoinedSignal } from "../runtime/joined-signal.ts";
 import { atDeadline } from "../runtime/long-timer.ts";
-import { standingOf } from "./majority-state.ts";
+import { classifyState } from "./majority-state.ts";
 
 /** Chunks in flight. They hide the round trip, and bound the memory of both sides. */
 const WINDOW = 4;
-/** Closing is a courtesy: the node also drops a backup with its connection, or after a minute. */
+/** Closing is best effort: the node also drops a backup with its connection, or after a minute. */
 const CLOSE_TIMEOUT_MS = 1000;
 
 /** A file's path, or a function that takes each chunk. A promise that it returns is awaited. */
@@ -64,7 +64,7 @@ const LAST_ROUND_MS = 250;
 const ROUND_PAUSE_MS = 100;
 
 /** No other node would answer differently. */
-const FINAL: ReadonlySet<ClientErrorCode> = new Set([
+const FINAL_CODES: ReadonlySet<ClientErrorCode> = new Set([
   "canceled",
   "closed",
   "permissionDenied",
@@ -126,10 +126,10 @@ export class BackupSaver {
         return summary;
       } catch (error) {
         const endpoint = await this.#close(false);
-        // What a function has been given cannot be taken back.
+        // Chunks that were already passed to a callback cannot be taken back.
         const mayRestart = typeof target === "string" && this.#failed.length < RESTARTS_MAX;
-        const isOfNode = error instanceof RequestError && !FINAL.has(error.code);
-        if (endpoint === null || !mayRestart || !isOfNode) throw error;
+        const isNodeFailure = error instanceof RequestError && !FINAL_CODES.has(error.code);
+        if (endpoint === null || !mayRestart || !isNodeFailure) throw error;
         this.#failed.push(endpoint);
       }
     }
@@ -158,12 +158,12 @@ export class BackupSaver {
     const transfer = await this.#open();
     this.#transfer = transfer;
     const { endpoint, estimatedBytes } = transfer;
-    const doubt = this.#disputed.includes(endpoint) ? { isDisputed: true as const } : {};
+    const disputedField = this.#disputed.includes(endpoint) ? { isDisputed: true as const } : {};
     let bytes = 0;
     for await (const chunk of transfer.chunks()) {
       bytes += chunk.length;
       const totalBytes = Math.max(bytes, estimatedBytes);
-      this.#onProgress({ stage: "receiving", endpoint, bytes, totalBytes, ...doubt });
+      this.#onProgress({ stage: "receiving", endpoint, bytes, totalBytes, ...disputedField });
       yield chunk;
     }
   }
@@ -189,19 +189,21 @@ export class BackupSaver {
           const fields = { isStale: this.#isStale, ...this.#content };
           return await BackupTransfer.open(this.#calls, this.#limits, endpoint, fields);
         } catch (error) {
-          if (!(error instanceof RequestError) || FINAL.has(error.code)) throw error;
+          if (!(error instanceof RequestError) || FINAL_CODES.has(error.code)) throw error;
           refusals.push(error);
         }
       }
       const errors = [...refusals, ...failures];
-      const final = errors.find(({ code }) => FINAL.has(code));
+      const final = errors.find(({ code }) => FINAL_CODES.has(code));
       if (final !== undefined) throw final;
       // Every round would call an application's failing `save` again.
       const cannotSave = refusals.length > 0 && refusals.every(({ code }) => code === "conflict");
-      const isHopeless =
+      const isPermanent =
         cannotSave || errors.every(({ code }) => ["notUpgraded", "untrustedNode"].includes(code));
-      const deadlineMs = beganMs + timeoutOf(this.#limits);
-      if ((isHopeless && errors.length > 0) || stack.nowMs() >= deadlineMs) throw noSource(errors);
+      const deadlineMs = beganMs + effectiveTimeoutMs(this.#limits);
+      if ((isPermanent && errors.length > 0) || stack.nowMs() >= deadlineMs) {
+        throw noSourceError(errors);
+      }
       await new Promise<void>((resolve) => void stack.after(ROUND_PAUSE_MS, resolve));
     }
   }
@@ -215,10 +217,10 @@ export class BackupSaver {
     const { statuses, failures } = await surveyNodes(this.#calls, limits, "backup");
     const answers = statuses.map(([, status]) => status);
     this.#disputed = statuses
-      .filter(([, status]) => standingOf(status, answers) === "disputed")
+      .filter(([, status]) => classifyState(status, answers) === "disputed")
       .map(([endpoint]) => endpoint);
     const endpoints = statuses
-      .filter(([, status]) => standingOf(status, answers) !== "outvoted")
+      .filter(([, status]) => classifyState(status, answers) !== "outvoted")
       .toSorted(([, a], [, b]) => compareSources(a, b, this.#isStale))
       .map(([endpoint]) => endpoint);
     const failedAt = (endpoint: string): number => this.#failed.lastIndexOf(endpoint);
@@ -227,7 +229,7 @@ export class BackupSaver {
 }
 
 /** Has the code of the first error, which is that of the most suitable node. */
-function noSource(errors: readonly RequestError[]): RequestError {
+function noSourceError(errors: readonly RequestError[]): RequestError {
   const [first] = errors;
   return new RequestError(first?.code ?? "unreachable", "notApplied", {
     message: `no node can send a backup: ${first?.message ?? "none belongs to this client's cluster"}`,
@@ -254,18 +256,20 @@ interface BackupSources {
  */
 function compareSources(a: NodeStatus, b: NodeStatus, isStale: boolean): number {
   // Of two disputed states, prefer the leader's: its replies were the acknowledged ones.
-  const bySoundness = Number(isSuspect(a)) - Number(isSuspect(b));
+  const byDivergence = Number(hasDivergenceAlarm(a)) - Number(hasDivergenceAlarm(b));
   const byProgress = b.lastApplied - a.lastApplied;
-  const byRole = rankOf(a) - rankOf(b);
-  const criteria = isStale ? [bySoundness, byProgress, byRole] : [bySoundness, byRole, byProgress];
+  const byRole = roleRank(a) - roleRank(b);
+  const criteria = isStale
+    ? [byDivergence, byProgress, byRole]
+    : [byDivergence, byRole, byProgress];
   return criteria.find((order) => order !== 0) ?? 0;
 }
 
-function isSuspect({ differsFrom }: NodeStatus): boolean {
+function hasDivergenceAlarm({ differsFrom }: NodeStatus): boolean {
   return (differsFrom ?? null) !== null;
 }
 
-function rankOf({ role, leaderId, storageState }: NodeStatus): number {
+function roleRank({ role, leaderId, storageState }: NodeStatus): number {
   if (role === "leader") return 1;
   return leaderId !== null && storageState === "ok" ? 0 : 2;
 }
@@ -316,7 +320,7 @@ class BackupTransfer {
         while (pending.length < WINDOW) pending.push(this.#read(reads.signal));
         const next = pending.shift();
         if (next === undefined) return;
-        const reply = await this.#unlessSilent(next);
+        const reply = await this.#withIdleTimeout(next);
         yield reply.data;
         if (reply.isLast) return;
       }
@@ -339,7 +343,7 @@ class BackupTransfer {
   }
 
   /** On a slow link a chunk may take any time, so only silence counts against the timeout. */
-  async #unlessSilent(reading: Promise<ReadBackupReply>): Promise<ReadBackupReply> {
+  async #withIdleTimeout(reading: Promise<ReadBackupReply>): Promise<ReadBackupReply> {
     const { nodes, platform } = this.#calls.context;
     const { timeoutMs } = this.#limits;
     const silence = deferred<never>();

@@ -25,7 +25,10 @@ export interface CallRequest<Result> {
   readonly pinnedTo: string | null;
   /** The per-attempt timeout is a fraction of this. Default: the call's timeout. */
   readonly attemptBaseMs?: number;
-  /** How long a node may hold the next attempt on purpose. Its silence counts only after that. */
+  /**
+   * How long a node may deliberately delay its reply to the next attempt. The idle timeout starts
+   * only after that.
+   */
   readonly holdMs?: () => number;
   /** It is for an application, so the sessions of an older cluster do not deduplicate it. */
   readonly isCommand?: true;

@@ -20,7 +20,7 @@ import {
 } from "../runtime/request-error.ts";
 import { retryPauseMs } from "../runtime/retry-pause.ts";
 import type { RequestTrace } from "./tracing.ts";
-import { denialOf } from "../security/denial.ts";
+import { denialCode } from "../security/denial.ts";
 
 /** Fraction of a read's timeout that one node gets before the read moves to another. */
 const READ_ATTEMPT_FRACTION = 0.25;
@@ -97,7 +97,7 @@ export interface CallSpec<Result> {
   readonly effect: CallRequest<Result>["effect"];
   readonly limits: RequestLimits;
   readonly owner: CallOwner<Result>;
-  /** Null: nobody has subscribed. */
+  /** Null if tracing has no subscribers. */
   readonly trace: RequestTrace | null;
 }
 
@@ -240,7 +240,8 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   }
 
   #send(endpoint: string, nowMs: number = this.#context.platform.stack.nowMs()): void {
-    // Asking a lock's signal may abort it, and so end this call.
+    // Reading `aborted` on a lock's signal checks its deadline, which may abort it and so end this
+    // call.
     if (this.#options.signal?.aborted === true) return;
     const { nodes, inFlight } = this.#context;
     const link = nodes.link(endpoint);
@@ -272,7 +273,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   replied(endpoint: string, reply: ClientReply): void {
     this.#endAttempt();
     if (reply.type === "ErrorReply") {
-      this.#refused(endpoint, reply);
+      this.#onErrorReply(endpoint, reply);
       return;
     }
     const result = this.#request.read(reply);
@@ -286,7 +287,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     this.connectionFailed(endpoint, error, true);
   }
 
-  #refused(endpoint: string, reply: ErrorReply): void {
+  #onErrorReply(endpoint: string, reply: ErrorReply): void {
     const error = new AnswerError(reply);
     this.#lastAnswer = error;
     this.#log.add(endpoint, this.#context.nodes.nodeIdAt(endpoint), error);
@@ -297,7 +298,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     this.#trace?.retry(endpoint, reply.code);
     if (reply.outcome === "unknown") this.#mayHaveEffect = true;
     (this.#visited ??= []).push(endpoint);
-    const redirect = this.#redirectOf(reply) ?? this.#otherReader(reply);
+    const redirect = this.#redirectTarget(reply) ?? this.#nextReadEndpoint(reply);
     if (redirect !== null) {
       this.#send(redirect);
       return;
@@ -325,7 +326,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   /**
    * Follows the leader hint at once, but never back to a node that was just tried, to avoid loops.
    */
-  #redirectOf({ leaderId, leaderAddress }: ErrorReply): string | null {
+  #redirectTarget({ leaderId, leaderAddress }: ErrorReply): string | null {
     if (leaderAddress === null || this.#request.need === "any") return null;
     const endpoint = this.#context.nodes.leaderNamed(leaderId, leaderAddress);
     if (endpoint === null) return null;
@@ -336,7 +337,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   }
 
   /** During an upgrade, another member may support the read. Each retry begins with a different one. */
-  #otherReader({ code }: ErrorReply): string | null {
+  #nextReadEndpoint({ code }: ErrorReply): string | null {
     if (code !== "notUpgraded" || this.#effect !== "read" || this.#request.need === "leader") {
       return null;
     }
@@ -360,15 +361,15 @@ export class Call<Result> implements TimedCall, AttemptOwner {
       this.#trace?.retry(endpoint, error.kind);
       this.#retry();
     } else {
-      this.#fail(denialOf(error) ?? "unreachable", "notApplied", describe(this.#log), error);
+      this.#fail(denialCode(error) ?? "unreachable", "notApplied", describe(this.#log), error);
     }
   }
 
   #checkSilence(attempt: CurrentAttempt, nowMs: number): void {
-    const silentMs = this.#silenceOf(attempt);
-    const limitMs = this.#limitOf(attempt);
+    const silentMs = this.#silenceMs(attempt);
+    const limitMs = this.#silenceLimitMs(attempt);
     if (silentMs >= limitMs) {
-      this.#tooSlow(attempt, limitMs);
+      this.#onAttemptTimeout(attempt, limitMs);
       return;
     }
     const isSuspect = silentMs >= SUSPECT_AFTER_MS;
@@ -385,7 +386,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
    * A second copy of a large write would be replicated behind the first and delay both. So it is
    * resent only if the leader changes, the connection breaks or {@link ATTEMPT_MAX_MS} passes.
    */
-  #limitOf({ endpoint }: CurrentAttempt): number {
+  #silenceLimitMs({ endpoint }: CurrentAttempt): number {
     const isLarge = this.#effect === "once" && this.#context.nodes.link(endpoint).hasLargeWrites;
     return isLarge ? ATTEMPT_MAX_MS : (this.#attemptLimitMs() ?? Infinity);
   }
@@ -394,7 +395,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
    * Replies to other requests of the same type count as progress: the node is busy, not stuck, and
    * failing over would only restart the wait.
    */
-  #silenceOf({ endpoint, beganMs, request }: CurrentAttempt): number {
+  #silenceMs({ endpoint, beganMs, request }: CurrentAttempt): number {
     const waitedMs = this.#context.platform.stack.nowMs() - beganMs;
     const type = request?.message.type;
     return type === undefined
@@ -410,27 +411,27 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     const { stack } = this.#context.platform;
     const check = (): void => {
       // The status may be queued behind a large reply that has begun to arrive.
-      if (this.#silenceOf(attempt) < SUSPECT_AFTER_MS) {
+      if (this.#silenceMs(attempt) < SUSPECT_AFTER_MS) {
         timer = afterTurns(stack, SUSPECT_AFTER_MS, check);
         return;
       }
-      this.#giveUp(attempt, "no answer to the request or to a status probe");
+      this.#abandonAttempt(attempt, "no answer to the request or to a status probe");
       this.#retry();
     };
     const { roundTripMs } = this.#context.nodes.link(attempt.endpoint).timing;
     let timer = afterTurns(stack, SUSPECT_AFTER_MS + roundTripMs, check);
-    const isAlive = (): void => timer.cancel();
+    const cancelTimer = (): void => timer.cancel();
     const probe = this.#context.nodes
       .link(attempt.endpoint)
       .request((requestId) => ({ type: "Status", requestId }), {
         onReply: (reply) => {
-          isAlive();
+          cancelTimer();
           if (reply.type === "StatusReply") {
             this.#context.search.leaveIfStuck(attempt.endpoint, reply.status);
           }
         },
         // The read has its own handler for a broken connection.
-        onFailure: isAlive,
+        onFailure: cancelTimer,
       });
     return () => {
       timer.cancel();
@@ -443,7 +444,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     return this.#context.search.wait({
       need: "leader",
       avoid: endpoint,
-      // The attempt in flight decides.
+      // Ignored: the attempt in flight determines the outcome.
       onDenied: () => undefined,
       onFound: (found) => {
         attempt.stopProbing = null;
@@ -451,7 +452,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
           this.#scheduleRecheck(attempt);
           return;
         }
-        this.#giveUp(attempt, `no answer, and the leader is now at ${found}`);
+        this.#abandonAttempt(attempt, `no answer, and the leader is now at ${found}`);
         (this.#visited ??= []).push(endpoint);
         this.#send(found);
       },
@@ -465,13 +466,13 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     this.#context.inFlight.expect(attempt.checkAtMs, nowMs);
   }
 
-  #tooSlow(attempt: CurrentAttempt, limitMs: number): void {
-    this.#giveUp(attempt, `no answer within ${Math.round(limitMs)} ms`);
+  #onAttemptTimeout(attempt: CurrentAttempt, limitMs: number): void {
+    this.#abandonAttempt(attempt, `no answer within ${Math.round(limitMs)} ms`);
     this.#retry();
   }
 
   /** Only for requests that are safe to resend. */
-  #giveUp(attempt: CurrentAttempt, message: string): void {
+  #abandonAttempt(attempt: CurrentAttempt, message: string): void {
     const { endpoint, request } = attempt;
     if (request?.sent === true) this.#mayHaveEffect = true;
     request?.abandon();

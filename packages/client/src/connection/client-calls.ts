@@ -7,7 +7,7 @@ import {
   limitsAfter,
   type PassedOptions,
   type RequestLimits,
-  timeoutOf,
+  effectiveTimeoutMs,
 } from "../arguments/options-argument.ts";
 import { historyChangedError, RequestError } from "../runtime/request-error.ts";
 import { type OpenedSession, Sessions, type Slot } from "./sessions.ts";
@@ -17,7 +17,10 @@ import { rejectionForCaller } from "../runtime/caller-stack.ts";
 
 const OUTSTANDING_MAX = 4096;
 const OUTSTANDING_MAX_BYTES: number = 256 * 1024 * 1024;
-/** Far shorter than a computation that can cost a lease. */
+/**
+ * The minimum interval between checks of lease deadlines. Far shorter than an event loop stall that
+ * could expire a lease.
+ */
 const DEADLINE_CHECK_MS = 250;
 
 export interface ClientCallsOptions {
@@ -50,9 +53,9 @@ export type ClientCalls = Omit<CallRunner, "close" | "finishParts" | "historyCha
  */
 export class CallRunner {
   readonly context: CallContext;
-  readonly #usualMs: number;
-  readonly #isPaced: boolean;
-  readonly #parts: Set<ClientPart> = new Set();
+  readonly #baseTimeoutMs: number;
+  readonly #isDefaultTimeout: boolean;
+  readonly #resources: Set<ClientPart> = new Set();
   #sessions: Sessions | null;
   /** The lineage changed while nothing was in flight: the next request or watch reports it. */
   #unreported: RequestError | null = null;
@@ -63,14 +66,14 @@ export class CallRunner {
 
   constructor(context: CallContext, { timeoutMs, isPaced = false, sessions }: ClientCallsOptions) {
     this.context = context;
-    this.#usualMs = timeoutMs;
-    this.#isPaced = isPaced;
+    this.#baseTimeoutMs = timeoutMs;
+    this.#isDefaultTimeout = isPaced;
     this.#sessions = sessions ? this.#createSessions() : null;
   }
 
   /** Default request timeout, in ms. */
   get timeoutMs(): number {
-    return pacedMs(this.#usualMs, this.#isPaced && this.context.nodes.isSlow);
+    return pacedMs(this.#baseTimeoutMs, this.#isDefaultTimeout && this.context.nodes.isSlow);
   }
 
   /** The highest store revision in any reply. No read may return an older one. */
@@ -88,12 +91,14 @@ export class CallRunner {
    */
   historyChanged(why: string): void {
     const error = historyChangedError(why);
-    const parts = [...this.#parts].filter((part) => part.historyChanged !== undefined);
-    this.#unreported = parts.length === 0 ? error : null;
+    const resources = [...this.#resources].filter(
+      (resource) => resource.historyChanged !== undefined,
+    );
+    this.#unreported = resources.length === 0 ? error : null;
     this.#sessions?.abandon(error);
     this.#sessions &&= this.#createSessions();
     this.context.inFlight.historyChanged(why);
-    for (const part of parts) part.historyChanged?.(error);
+    for (const resource of resources) resource.historyChanged?.(error);
   }
 
   /** Returns and clears a `historyChanged` error that the application has not seen yet, if any. */
@@ -106,9 +111,9 @@ export class CallRunner {
   /** The timeout and signal of a request with these options. */
   limitsOf(options: PassedOptions): RequestLimits {
     const limits = options.limits(this.timeoutMs);
-    const isFinal = !this.#isPaced || this.context.nodes.isSlow !== undefined;
+    const isFinal = !this.#isDefaultTimeout || this.context.nodes.isSlow !== undefined;
     if (isFinal || options.get("timeoutMs") !== null) return limits;
-    return { ...limits, extraMs: () => this.timeoutMs - this.#usualMs };
+    return { ...limits, extraMs: () => this.timeoutMs - this.#baseTimeoutMs };
   }
 
   /** `build` gets the write's session id and serial number, or null if sessions are off. */
@@ -126,18 +131,18 @@ export class CallRunner {
         const request = build(() => null);
         this.#begin({ request, effect: request.effect, limits, owner, trace });
       } else {
-        const send: SendWrite<Result> = (operation, left, writer) => {
+        const send: SendWrite<Result> = (operation, remaining, writer) => {
           const request = build(operation);
-          const isCovered = request.isCommand !== true || sessions.coversCommands;
+          const isDeduplicated = request.isCommand !== true || sessions.coversCommands;
           this.#begin({
-            request: isCovered
+            request: isDeduplicated
               ? request
-              : uncovered(
+              : withoutDeduplication(
                   build(() => null),
                   sessions,
                 ),
-            effect: isCovered ? "once" : "write",
-            limits: left,
+            effect: isDeduplicated ? "once" : "write",
+            limits: remaining,
             owner: writer,
             trace,
           });
@@ -167,31 +172,31 @@ export class CallRunner {
     return this.#start(limits, request).promise;
   }
 
-  /** Registers `part` to be ended when the client closes. @throws RequestError `closed`. */
-  add(part: ClientPart): void {
+  /** Registers `resource` to be ended when the client closes. @throws RequestError `closed`. */
+  add(resource: ClientPart): void {
     if (this.#closed) throw closedError();
-    this.#parts.add(part);
+    this.#resources.add(resource);
   }
 
-  remove(part: ClientPart): void {
-    this.#parts.delete(part);
+  remove(resource: ClientPart): void {
+    this.#resources.delete(resource);
   }
 
-  /** Stops the parts that need the client for that. Null if there are none. */
+  /** Stops the resources that need an open client in order to stop. Null if there are none. */
   finishParts(): Promise<unknown> | null {
-    const finishing = [...this.#parts].flatMap((part) => part.finish?.() ?? []);
+    const finishing = [...this.#resources].flatMap((resource) => resource.finish?.() ?? []);
     return finishing.length === 0 ? null : Promise.allSettled(finishing);
   }
 
   /**
-   * Ends every request and part with a RequestError `closed`. Also closes the sessions if the
+   * Ends every request and resource with a RequestError `closed`. Also closes the sessions if the
    * leader is connected.
    */
   close(): void {
     this.#closed = true;
     this.#unreported = null;
-    for (const part of this.#parts) part.end(closedError());
-    this.#parts.clear();
+    for (const resource of this.#resources) resource.end(closedError());
+    this.#resources.clear();
     this.#sessions?.close();
     this.context.members.stop();
     this.context.inFlight.close("the client was closed");
@@ -202,7 +207,7 @@ export class CallRunner {
     const nowMs = this.context.platform.stack.nowMs();
     if (nowMs - this.#checkedAtMs < DEADLINE_CHECK_MS) return;
     this.#checkedAtMs = nowMs;
-    for (const part of this.#parts) part.checkDeadline?.(nowMs);
+    for (const resource of this.#resources) resource.checkDeadline?.(nowMs);
   }
 
   #createSessions(): Sessions {
@@ -221,9 +226,9 @@ export class CallRunner {
             attemptBaseMs: this.timeoutMs,
           },
         ),
-      keep: (sessionId) =>
+      keepAlive: (sessionId) =>
         this.#start(
-          { timeoutMs: pacedMs(this.#usualMs, this.context.nodes.isSlow), signal: null },
+          { timeoutMs: pacedMs(this.#baseTimeoutMs, this.context.nodes.isSlow), signal: null },
           callRequest("KeepSession", {
             verb: "session keep-alive",
             fields: () => ({ sessionId }),
@@ -252,7 +257,7 @@ export class CallRunner {
     trace: RequestTrace | null,
     begin: (owner: CallOwner<Result>) => void,
   ): Promise<Result> {
-    const refusal = this.#refusal(sizeBytes);
+    const refusal = this.#checkAdmission(sizeBytes);
     if (refusal !== null) return rejected(refusal, trace);
     this.#outstanding += 1;
     this.#outstandingBytes += sizeBytes;
@@ -323,7 +328,7 @@ export class CallRunner {
     return call;
   }
 
-  #refusal(sizeBytes: number): RequestError | null {
+  #checkAdmission(sizeBytes: number): RequestError | null {
     if (this.#closed) return closedError();
     const isFull =
       this.#outstanding >= OUTSTANDING_MAX ||
@@ -357,7 +362,10 @@ function sessionOf({ sessionId, ttlMs, coversCommands }: SessionReply): OpenedSe
 }
 
 /** A command that the cluster cannot deduplicate yet. Its reply shows when the upgrade is finished. */
-function uncovered<Result>(request: CallRequest<Result>, sessions: Sessions): CallRequest<Result> {
+function withoutDeduplication<Result>(
+  request: CallRequest<Result>,
+  sessions: Sessions,
+): CallRequest<Result> {
   return {
     ...request,
     read: (reply) => {
@@ -427,7 +435,10 @@ class SessionWrite<Result> implements CallOwner<Result> {
     if (isExpired && this.#slot !== null) this.#sessions.forget(this.#slot.session);
     this.#end();
     const mayRepeat = isExpired && error.outcome !== "unknown";
-    if (!mayRepeat || this.#stack.nowMs() >= this.#beganMs + timeoutOf(this.#spec.limits)) {
+    if (
+      !mayRepeat ||
+      this.#stack.nowMs() >= this.#beganMs + effectiveTimeoutMs(this.#spec.limits)
+    ) {
       this.#spec.owner.failed(error);
       return;
     }

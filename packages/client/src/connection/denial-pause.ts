@@ -8,21 +8,24 @@ const PAUSE_MIN_MS = 1000;
 const PAUSE_MS_PER_RETRY = 2;
 const PAUSE_MAX_MS = 10_000;
 
-/** A loop over a watch or an observer cannot show a state, so it fails after being denied for this long. */
+/**
+ * A watch or an observer has no way to report a denial to its loop, so it fails after being denied
+ * for this long.
+ */
 export const DENIED_MAX_MS = 60_000;
 
-interface Pause {
+interface Backoff {
   readonly retries: Set<() => void>;
   timer: StackTimer | null;
 }
 
-const pauses = new WeakMap<CallContext, Pause>();
+const pauses = new WeakMap<CallContext, Backoff>();
 
 /**
  * Calls `retry` after a pause, for background work that was denied. All such work of a client resumes
  * at once, so that it shares one handshake and one login at each node. The returned function cancels it.
  */
-export function afterDenial(context: CallContext, retry: () => void): () => void {
+export function retryAfterDenial(context: CallContext, retry: () => void): () => void {
   const { stack, random } = context.platform;
   const pause = pauses.get(context) ?? { retries: new Set(), timer: null };
   const { retries } = pause;
@@ -45,7 +48,7 @@ export function afterDenial(context: CallContext, retry: () => void): () => void
   };
 }
 
-/** Like {@link afterDenial}. Also resolves when `signal` aborts. */
+/** Like {@link retryAfterDenial}. Also resolves when `signal` aborts. */
 export function denialPause(context: CallContext, signal: AbortSignal): Promise<void> {
   if (signal.aborted) return Promise.resolve();
   return new Promise((resolve) => {
@@ -54,7 +57,7 @@ export function denialPause(context: CallContext, signal: AbortSignal): Promise<
       removeAbortListener(signal, finish);
       resolve();
     };
-    const cancel = afterDenial(context, finish);
+    const cancel = retryAfterDenial(context, finish);
     addAbortListener(signal, finish);
   });
 }

@@ -52,7 +52,7 @@ export class EndpointCheck {
     return this.#hasPassed;
   }
 
-  /** Whether requests must wait for {@link judge}. */
+  /** Whether requests must wait for {@link evaluate}. */
   get isPending(): boolean {
     return !this.#hasPassed && this.#configured.length > 1;
   }
@@ -74,7 +74,8 @@ export class EndpointCheck {
   }
 
   /**
-   * Passes, stays pending, or returns the refusal.
+   * Compares the statuses so far. Returns an error if the endpoints lead to different clusters, and
+   * null if the check has passed or is still pending.
    *
    * @param hasWaited the caller has already given every endpoint time to reply.
    */
@@ -94,12 +95,14 @@ export class EndpointCheck {
     }
     const groups = this.#clustersAt(eligible);
     const endpoints = this.#configured.map(({ endpoint }) => endpoint);
-    const candidates = groups.filter((group) => !isStray(group, groups.flat(), endpoints));
+    const candidates = groups.filter((group) => !isMisplacedGroup(group, groups.flat(), endpoints));
     const isMixed = candidates.length > 1;
     this.#wasMixed ||= groups.length > 1;
     // A disagreement waits too, because the nodes of a new cluster learn its origin one by one.
-    const isOpen = isMixed || this.unheard.some(({ isUnreachable }) => !isUnreachable);
-    if (this.isPending && isOpen && !hasWaited && this.#hasTime(eligible.length)) return null;
+    const isUndecided = isMixed || this.unheard.some(({ isUnreachable }) => !isUnreachable);
+    if (this.isPending && isUndecided && !hasWaited && this.#mayKeepWaiting(eligible.length)) {
+      return null;
+    }
     if (isMixed) {
       const message = `${describeClusters(groups)}: keep only the endpoints of the cluster that you mean`;
       return new RequestError("mixedClusters", "notApplied", { message });
@@ -107,11 +110,11 @@ export class EndpointCheck {
     this.#hasPassed = true;
     const working = candidates.flat().filter(hasLeader);
     if (this.#wasMixed) this.#onResolved(working.map(({ address }) => address));
-    this.#warnOnce(this.#describeMixed() ?? this.#describeSilentStrangers());
+    this.#warnOnce(this.#describeMixed() ?? this.#describeSilentNonMembers());
     return null;
   }
 
-  #hasTime(replies: number): boolean {
+  #mayKeepWaiting(replies: number): boolean {
     const { platform, timeoutMs } = this.#options;
     const nowMs = platform.stack.nowMs();
     this.#beganMs ??= nowMs;
@@ -146,16 +149,16 @@ export class EndpointCheck {
   }
 
   /** While the right cluster is down or slow, a wrong endpoint is the only one that replies. */
-  #describeSilentStrangers(): string | null {
+  #describeSilentNonMembers(): string | null {
     for (const [{ endpoint, mismatch }, { members, replaces = [] }] of this.#statuses) {
       const addresses = new Set(members.map(({ address }) => address));
       // Addresses prove nothing behind a proxy, or after a recovery has dropped most members.
       if (mismatch !== null || !addresses.has(endpoint) || replaces.length > 0) continue;
-      const strangers = this.unheard
+      const nonMembers = this.unheard
         .map((link) => link.endpoint)
         .filter((one) => !addresses.has(one));
-      if (2 * strangers.length <= this.#configured.length) return null;
-      return `using the cluster at ${endpoint}, but ${strangers.join(", ")} have not replied and are not its members: check the endpoints`;
+      if (2 * nonMembers.length <= this.#configured.length) return null;
+      return `using the cluster at ${endpoint}, but ${nonMembers.join(", ")} have not replied and are not its members: check the endpoints`;
     }
     return null;
   }
@@ -175,22 +178,22 @@ function hasLeader({ status }: StatusAt): boolean {
  * Whether these nodes have no leader, and only occupy members' addresses in a cluster that has one. The
  * endpoints are then right, and a host has started with the wrong volume.
  */
-function isStray(
+function isMisplacedGroup(
   group: readonly StatusAt[],
   all: readonly StatusAt[],
   endpoints: readonly string[],
 ): boolean {
   if (group.some(hasLeader)) return false;
   // An endpoint that only they list suggests that their cluster is meant, and is mostly down.
-  const theirs = endpoints.filter((endpoint) =>
+  const groupEndpoints = endpoints.filter((endpoint) =>
     group.some(({ status }) => hasMemberAt(status, endpoint)),
   );
   return all
     .filter(hasLeader)
     .some(
       ({ status }) =>
-        group.every((node) => occupiesMember(node, status)) &&
-        theirs.every((endpoint) => hasMemberAt(status, endpoint)),
+        group.every((node) => usesMemberAddress(node, status)) &&
+        groupEndpoints.every((endpoint) => hasMemberAt(status, endpoint)),
     );
 }
 
@@ -198,8 +201,11 @@ function hasMemberAt({ members }: NodeStatus, endpoint: string): boolean {
   return members.some(({ address }) => address === endpoint);
 }
 
-/** Two networks may use the same addresses, so an advertised one counts only if the cluster is refused there. */
-function occupiesMember(node: StatusAt, { members, peers }: NodeStatus): boolean {
+/**
+ * Two networks may use the same addresses, so an advertised address counts only if the cluster
+ * reports a refused handshake with that member.
+ */
+function usesMemberAddress(node: StatusAt, { members, peers }: NodeStatus): boolean {
   return members.some(
     ({ id, address }) =>
       address === node.address ||

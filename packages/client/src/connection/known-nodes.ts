@@ -32,7 +32,7 @@ export class KnownNodes {
   readonly #nodeIds: Map<string, NodeId> = new Map();
   readonly #guard: LineageGuard;
   /** Connections whose node has been asked to prove its membership. */
-  readonly #asked: WeakSet<Hello> = new WeakSet();
+  readonly #statusRequested: WeakSet<Hello> = new WeakSet();
   #voters: readonly MemberStatus[] = [];
   #configurationIndex: LogIndex = 0;
   #leader: string | null = null;
@@ -42,7 +42,7 @@ export class KnownNodes {
   #leaderTerm: Term = 0;
   /** The latest epoch of the nodes that `#leaderTerm` was learned from. */
   #leaderEpoch = 0;
-  #turn = 0;
+  #roundRobinIndex = 0;
 
   constructor(options: KnownNodesOptions) {
     this.#options = options;
@@ -107,7 +107,7 @@ export class KnownNodes {
       endpoint,
       onHello: () => this.#onHello(link),
       admitsReply: (reply, request) => this.#guard.checkReply(link, reply, request),
-      onLost: () => this.#lost(endpoint),
+      onLost: () => this.#onConnectionLost(endpoint),
     });
     this.#links.set(endpoint, link);
     this.#inOrder.push(link);
@@ -122,8 +122,8 @@ export class KnownNodes {
     const links = this.#inOrder;
     let avoided: string | null = null;
     for (let left = links.length; left > 0; left -= 1) {
-      this.#turn = (this.#turn + 1) % links.length;
-      const link = links[this.#turn];
+      this.#roundRobinIndex = (this.#roundRobinIndex + 1) % links.length;
+      const link = links[this.#roundRobinIndex];
       if (link?.isConnected !== true || link.mismatch !== null) continue;
       if (link.endpoint !== avoid) return link.endpoint;
       avoided = avoid;
@@ -141,30 +141,33 @@ export class KnownNodes {
    * lineage, returns the mismatch instead.
    */
   learn(endpoint: string, status: NodeStatus): Mismatch | null {
-    const found = this.#guard.checkStatus(this.link(endpoint), status);
-    if (found === null) this.#learnOwn(endpoint, status);
-    this.#compare(this.link(endpoint), status);
-    return found;
+    const mismatch = this.#guard.checkStatus(this.link(endpoint), status);
+    if (mismatch === null) this.#applyStatus(endpoint, status);
+    this.#recordForCheck(this.link(endpoint), status);
+    return mismatch;
   }
 
-  /** A program may ask any other address for its status, whatever cluster is there. */
-  #compare(link: NodeLink, status: NodeStatus): void {
+  /**
+   * Only voters and configured endpoints are checked: a program may request the status of any other
+   * address, whatever cluster is there.
+   */
+  #recordForCheck(link: NodeLink, status: NodeStatus): void {
     const isVoter = this.#voters.some(({ address }) => address === link.endpoint);
     if (isVoter || this.#options.endpoints.includes(link.endpoint)) this.check.note(link, status);
   }
 
-  #learnOwn(endpoint: string, status: NodeStatus): void {
+  #applyStatus(endpoint: string, status: NodeStatus): void {
     this.lineage.noteProgress(status.nodeId, status.revision);
     for (const member of status.members) this.link(this.#endpointOf(member.id, member.address));
     if (status.configurationIndex >= this.#configurationIndex) {
-      this.#learnMoves(status.members);
+      this.#learnAddressChanges(status.members);
       this.#configurationIndex = status.configurationIndex;
       this.#voters = status.members.filter(({ voter }) => voter);
     }
     this.#guard.recheckUnproven();
-    for (const link of this.#inOrder) this.#askIfUnproven(link);
-    const isLed = status.role === "leader" || status.leaderId !== null;
-    if (isLed) this.#learnTerm(this.link(endpoint), status.currentTerm);
+    for (const link of this.#inOrder) this.#probeIfUnproven(link);
+    const hasLeader = status.role === "leader" || status.leaderId !== null;
+    if (hasLeader) this.#learnTerm(this.link(endpoint), status.currentTerm);
     const isLeader = status.role === "leader" && status.currentTerm >= this.#leaderTerm;
     if (isLeader) this.#setLeader(endpoint, null);
     else if (!this.#stillForwards(endpoint, status)) this.forgetLeader(endpoint);
@@ -216,7 +219,7 @@ export class KnownNodes {
   }
 
   /** An idle client would not notice that a voter's old address has stopped working. */
-  #learnMoves(members: readonly MemberStatus[]): void {
+  #learnAddressChanges(members: readonly MemberStatus[]): void {
     for (const { id, address } of members) {
       if (!this.#voters.some((voter) => voter.id === id && voter.address !== address)) continue;
       this.#nodeIds.set(address, id);
@@ -248,10 +251,10 @@ export class KnownNodes {
       this.isSlow = link.nodeHello.isSlow === true;
       if (this.isSlow) this.#options.platform.onSlow?.();
     }
-    this.#askIfUnproven(link);
+    this.#probeIfUnproven(link);
     // Its status is needed for the warning, and the search that dialed it may be over.
     if (link.mismatch?.kind === "foreign" && this.check.hasPassed) {
-      this.#askStatus(link, (status) => this.#compare(link, status));
+      this.#requestStatus(link, (status) => this.#recordForCheck(link, status));
     }
     if (link.mismatch !== null) return;
     if (link.nodeHello?.from === this.#forwardsTo) this.#setLeader(link.endpoint, null);
@@ -262,16 +265,16 @@ export class KnownNodes {
    * Without an origin, only the data directory of an accepted node can reveal a rebuild. So a voter is
    * checked as soon as it is connected, although no request needs it yet.
    */
-  #askIfUnproven(link: NodeLink): void {
+  #probeIfUnproven(link: NodeLink): void {
     const { nodeHello: hello, mismatch } = link;
-    if (mismatch?.kind !== "unproven" || hello === null || this.#asked.has(hello)) return;
+    if (mismatch?.kind !== "unproven" || hello === null || this.#statusRequested.has(hello)) return;
     if (hello.origin !== undefined || !hello.capabilities.includes(HISTORY_CAPABILITY)) return;
     if (!this.#voters.some(({ id }) => id === hello.from)) return;
-    this.#asked.add(hello);
-    this.#askStatus(link, (status) => this.learn(link.endpoint, status));
+    this.#statusRequested.add(hello);
+    this.#requestStatus(link, (status) => this.learn(link.endpoint, status));
   }
 
-  #askStatus(link: NodeLink, onStatus: (status: NodeStatus) => void): void {
+  #requestStatus(link: NodeLink, onStatus: (status: NodeStatus) => void): void {
     link.request((requestId) => ({ type: "Status", requestId }), {
       onReply: (reply) => {
         if (reply.type === "StatusReply") onStatus(reply.status);
@@ -315,7 +318,7 @@ export class KnownNodes {
   }
 
   /** When the leader's connection is lost, connects to the other nodes ahead of the failover. */
-  #lost(endpoint: string): void {
+  #onConnectionLost(endpoint: string): void {
     this.check.forget(this.link(endpoint));
     if (this.#leader !== endpoint) return;
     this.#setLeader(null, null);

@@ -48,7 +48,7 @@ export class LineageGuard {
   /** Endpoints that the caller has read from explicitly. They may decide it too. */
   readonly #trusted = new Set<string>();
   /** Boot ids of the nodes that were asked for a second hello. */
-  readonly #renewed = new Set<string>();
+  readonly #reconnectedBootIds = new Set<string>();
   #lineage: PinnedLineage;
 
   constructor(options: LineageGuardOptions, view: ClusterView) {
@@ -93,9 +93,9 @@ export class LineageGuard {
   checkStatus(link: NodeLink, status: NodeStatus): Mismatch | null {
     this.#followSuccessor(link);
     if (link.mismatch?.refusal.code === "otherHistory") this.#proveByStatus(link, status);
-    if (status.leaderId !== null && link.nodeHello !== null && this.#mayHaveMetMore(link)) {
+    if (status.leaderId !== null && link.nodeHello !== null && this.#mayHaveStaleHello(link)) {
       const { mismatch: unproven } = link;
-      this.#renewed.add(link.nodeHello.bootId);
+      this.#reconnectedBootIds.add(link.nodeHello.bootId);
       link.reconnect();
       return unproven;
     }
@@ -126,7 +126,7 @@ export class LineageGuard {
   #check(link: NodeLink, hasOwnMembers = false): void {
     const { endpoint, nodeHello } = link;
     if (nodeHello === null) return;
-    const found = this.#mismatchOf(endpoint, nodeHello, hasOwnMembers);
+    const found = this.#findMismatch(endpoint, nodeHello, hasOwnMembers);
     if (found === null) {
       this.#lineage.accept(nodeHello);
       this.#view.onAccepted(endpoint, nodeHello.from);
@@ -136,9 +136,9 @@ export class LineageGuard {
     link.setMismatch(found);
   }
 
-  #mismatchOf(endpoint: string, hello: Hello, hasOwnMembers: boolean): Mismatch | null {
+  #findMismatch(endpoint: string, hello: Hello, hasOwnMembers: boolean): Mismatch | null {
     const lineage = this.#lineage;
-    if (lineage.isOpen && !this.#mayDecide(endpoint)) {
+    if (lineage.isOpen && !this.#mayPinLineage(endpoint)) {
       return mismatch("unproven", `none of the client's own endpoints has confirmed ${hello.from}`);
     }
     const found = lineage.compare(hello);
@@ -151,7 +151,7 @@ export class LineageGuard {
     return mismatch("unproven", `${hello.from} has not shown that it has this cluster's members`);
   }
 
-  #mayDecide(endpoint: string): boolean {
+  #mayPinLineage(endpoint: string): boolean {
     return (
       this.#configured.size === 0 || this.#configured.has(endpoint) || this.#trusted.has(endpoint)
     );
@@ -168,16 +168,19 @@ export class LineageGuard {
       !this.#looksRebuilt()
     ) {
       this.#check(link, true);
-    } else if (mayRepin && status.leaderId !== null && this.#mayDecide(link.endpoint)) {
+    } else if (mayRepin && status.leaderId !== null && this.#mayPinLineage(link.endpoint)) {
       // The node that replied first may be waiting to join, or may have been removed long ago.
       this.#repin(link);
     }
   }
 
-  /** Whether a new hello might prove the node. Its first may be older than its contact with its peers. */
-  #mayHaveMetMore({ nodeHello: hello, mismatch: found }: NodeLink): boolean {
+  /**
+   * Whether a new hello might prove the node's membership. Its first hello may predate its contact
+   * with its peers.
+   */
+  #mayHaveStaleHello({ nodeHello: hello, mismatch: found }: NodeLink): boolean {
     if (found?.kind !== "unproven" || hello?.acquaintances === undefined) return false;
-    return !this.#lineage.recognizes(hello) && !this.#renewed.has(hello.bootId);
+    return !this.#lineage.recognizes(hello) && !this.#reconnectedBootIds.has(hello.bootId);
   }
 
   #repin(link: NodeLink): void {
@@ -193,9 +196,9 @@ export class LineageGuard {
   #followSuccessor(link: NodeLink): void {
     const { nodeHello: hello, endpoint } = link;
     if (hello === null || !this.#lineage.isReplacedBy(hello)) return;
-    const mayDecide = this.#mayDecide(endpoint);
-    if (!mayDecide && !this.#view.voterLinks().includes(link)) return;
-    if (mayDecide && this.#lineage.revision === 0 && !this.#view.hasSeenLeader()) {
+    const mayPinLineage = this.#mayPinLineage(endpoint);
+    if (!mayPinLineage && !this.#view.voterLinks().includes(link)) return;
+    if (mayPinLineage && this.#lineage.revision === 0 && !this.#view.hasSeenLeader()) {
       // A former member merely replied first.
       this.#repin(link);
       return;
@@ -238,15 +241,15 @@ export class LineageGuard {
     if (next.compare(nodeHello) !== null) return;
     next.accept(nodeHello);
     const hasOwnNode = this.#hasOwnNode();
-    const taken = voterLinks.filter((one) => {
+    const replacedLinks = voterLinks.filter((one) => {
       const { nodeHello: hello, mismatch: other } = one;
-      if (hello === null || other === null || this.#mayHaveMetMore(one)) return false;
+      if (hello === null || other === null || this.#mayHaveStaleHello(one)) return false;
       if (other.kind === "unproven" && hasOwnNode) return false;
       const isMember = members.some(({ id }) => id === hello.from);
       return isMember && next.compare(hello)?.kind !== "foreign";
     });
     // Members reject a node that was restored alone, so if it has a leader, they all share its lineage.
-    if (found.kind === "superseded" || 2 * taken.length > voterLinks.length) {
+    if (found.kind === "superseded" || 2 * replacedLinks.length > voterLinks.length) {
       this.#follow(next, found.refusal.message);
     } else {
       for (const one of voterLinks) one.warm();

@@ -4,7 +4,7 @@ import type { ClientRequest, RequestId } from "@quorate/wire";
 /** A node closes a connection whose handshake takes longer. */
 const CONNECT_MAX_MS = 5000;
 
-/** Adapts a client's patience with one node to how far away that node is. */
+/** Adapts a client's timeouts for one node to the measured round trip time. */
 export class LinkTiming {
   /** The limit of the next dial, including TLS and the hellos. */
   connectTimeoutMs: number;
@@ -13,7 +13,7 @@ export class LinkTiming {
   readonly #stack: NetworkStack;
   readonly #baseMs: number;
   #dialedAtMs = 0;
-  #timed: { readonly requestId: RequestId; readonly sentAtMs: number } | null = null;
+  #timedRequest: { readonly requestId: RequestId; readonly sentAtMs: number } | null = null;
 
   constructor(stack: NetworkStack, connectTimeoutMs: number) {
     this.#stack = stack;
@@ -31,18 +31,24 @@ export class LinkTiming {
     this.connectTimeoutMs = Math.min(Math.max(this.#baseMs, 2 * this.roundTripMs), CONNECT_MAX_MS);
   }
 
-  /** A host that never accepted gets no more time: it would delay noticing that it is back. */
+  /**
+   * Doubles the timeout, but not for a host that never accepted the connection: that would delay
+   * noticing that it is back.
+   */
   notConnected({ kind, accepted }: ConnectionError): void {
     if (kind !== "timeout" || !accepted) return;
     this.connectTimeoutMs = Math.min(2 * this.connectTimeoutMs, CONNECT_MAX_MS);
   }
 
   sent({ type, requestId }: ClientRequest): void {
-    if (type === "Status") this.#timed = { requestId, sentAtMs: this.#stack.nowMs() };
+    if (type === "Status") this.#timedRequest = { requestId, sentAtMs: this.#stack.nowMs() };
   }
 
   replied(requestId: RequestId): void {
-    if (this.#timed?.requestId !== requestId) return;
-    this.roundTripMs = Math.min(this.roundTripMs, this.#stack.nowMs() - this.#timed.sentAtMs);
+    if (this.#timedRequest?.requestId !== requestId) return;
+    this.roundTripMs = Math.min(
+      this.roundTripMs,
+      this.#stack.nowMs() - this.#timedRequest.sentAtMs,
+    );
   }
 }

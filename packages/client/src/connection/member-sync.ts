@@ -13,7 +13,7 @@ export class MemberSync {
   readonly #nodes: KnownNodes;
   readonly #stack: NetworkStack;
   /** Endpoints with a status request in flight. */
-  readonly #asked: Set<string> = new Set();
+  readonly #inFlight: Set<string> = new Set();
   #timer: StackTimer | null = null;
 
   constructor(nodes: KnownNodes, stack: NetworkStack) {
@@ -23,40 +23,40 @@ export class MemberSync {
 
   /** Idempotent. */
   start(): void {
-    if (this.#timer === null) this.#askLater();
+    if (this.#timer === null) this.#schedulePoll();
   }
 
   stop(): void {
     this.#timer?.cancel();
   }
 
-  #askLater(): void {
+  #schedulePoll(): void {
     this.#timer = this.#stack.after(INTERVAL_MS, () => {
-      this.#askLater();
+      this.#schedulePoll();
       // Dial other nodes only if necessary, so that a client given one nearby node keeps reading
       // from it.
       const endpoint = this.#nodes.leader ?? this.#nodes.anyConnected();
-      if (endpoint === null) this.#askAll();
-      else this.#ask(endpoint, () => this.#askAll());
+      if (endpoint === null) this.#pollAll();
+      else this.#poll(endpoint, () => this.#pollAll());
       // An endpoint that was down at first may lead to another cluster.
-      for (const link of this.#nodes.check.unheard) this.#ask(link.endpoint);
+      for (const link of this.#nodes.check.unheard) this.#poll(link.endpoint);
     });
     this.#timer.unref();
   }
 
-  #askAll(): void {
-    for (const endpoint of this.#nodes.endpoints) this.#ask(endpoint);
+  #pollAll(): void {
+    for (const endpoint of this.#nodes.endpoints) this.#poll(endpoint);
   }
 
   /** Calls `onUnreliable` if the request fails or the node's member list may be out of date. */
-  #ask(endpoint: string, onUnreliable?: () => void): void {
-    if (this.#asked.has(endpoint)) return;
-    this.#asked.add(endpoint);
+  #poll(endpoint: string, onUnreliable?: () => void): void {
+    if (this.#inFlight.has(endpoint)) return;
+    this.#inFlight.add(endpoint);
     const end = (status: NodeStatus | null): void => {
       // Another cluster may have taken the address of a former member.
       const isOurs = status !== null && this.#nodes.learn(endpoint, status) === null;
       if (!isOurs || status.retired || status.leaderId === null) onUnreliable?.();
-      this.#asked.delete(endpoint);
+      this.#inFlight.delete(endpoint);
     };
     this.#nodes.link(endpoint).request((requestId) => ({ type: "Status", requestId }), {
       onReply: (reply) => end(reply.type === "StatusReply" ? reply.status : null),

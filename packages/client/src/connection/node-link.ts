@@ -42,7 +42,7 @@ const LARGE_VALUE_BYTES = 16 * 1024;
  * A node stops reading a connection with 4 MiB of uncommitted puts, and would then not see its
  * keep-alives. So a client that holds a lease has less than that in flight.
  */
-const HOLDER_IN_FLIGHT_MAX_BYTES = 3.5 * 1024 * 1024;
+const LEASE_HOLDER_IN_FLIGHT_MAX_BYTES = 3.5 * 1024 * 1024;
 
 export interface LinkRequestHandlers {
   /**
@@ -105,7 +105,7 @@ export class NodeLink {
   /** When the node last replied to a request of each type. */
   readonly #answeredAtMs: Map<ClientRequest["type"], number> = new Map();
   /** The type last timestamped in this batch of replies. Saves reading the clock for each reply. */
-  #notedType: ClientRequest["type"] | null = null;
+  #lastTimestampedType: ClientRequest["type"] | null = null;
   #connection: Connection | null = null;
   #nodeHello: Hello | null = null;
   #mismatch: Mismatch | null = null;
@@ -119,7 +119,7 @@ export class NodeLink {
   /** Whether the peer had accepted the socket in the last failed connection attempt. */
   #wasAccepted = false;
   /** The dial that made the current connection. */
-  #dialed: Dialing | null = null;
+  #lastDial: Dialing | null = null;
   /** Types of request that have caused a renewal, and have not succeeded since. */
   readonly #renewedFor: Set<ClientRequest["type"]> = new Set();
   /** The node no longer accepts the connection's credentials, but may accept a new connection's. */
@@ -175,7 +175,7 @@ export class NodeLink {
     const inFlight = this.#requests
       .values()
       .filter(({ sent, message }) => sent && isForStore(message));
-    for (const request of inFlight) this.#reject(request, mismatch);
+    for (const request of inFlight) this.#failWithMismatch(request, mismatch);
   }
 
   /**
@@ -247,12 +247,12 @@ export class NodeLink {
       handlers: {
         onMessage: (message) => this.#receive(message),
         onBatchEnd: () => {
-          this.#notedType = null;
+          this.#lastTimestampedType = null;
           if (this.#isRenewing) this.#renewIfIdle();
           else if (this.#unsent.size > 0) this.#sendUnsent();
         },
         onDrain: () => this.#drained(),
-        onClose: (error) => this.#lost(error),
+        onClose: (error) => this.#onClose(error),
       },
     });
     this.#dialing = dialing;
@@ -281,7 +281,7 @@ export class NodeLink {
   }
 
   #connected(connection: Connection): void {
-    this.#dialed = this.#dialing;
+    this.#lastDial = this.#dialing;
     this.#dialing = null;
     if (this.#closed) {
       connection.close();
@@ -313,7 +313,7 @@ export class NodeLink {
     this.#failAll(error);
   }
 
-  #lost(error: ConnectionError | null): void {
+  #onClose(error: ConnectionError | null): void {
     if (this.#nodeHello !== null) this.#trace("disconnected", error);
     this.#connection = null;
     this.#nodeHello = null;
@@ -340,13 +340,13 @@ export class NodeLink {
     if (this.#isRenewing) return;
     const mismatch = this.#mismatch;
     if (mismatch !== null && isForStore(request.message)) {
-      this.#options.stack.soon(() => this.#reject(request, mismatch));
+      this.#options.stack.soon(() => this.#failWithMismatch(request, mismatch));
       return;
     }
     if (!isSupportedBy(connection, request.message)) {
       // The node would close the connection on an unknown request, failing all the others too.
       const message = `this node runs a release that does not support ${request.message.type}`;
-      this.#options.stack.soon(() => this.#refuse(request, "notUpgraded", message));
+      this.#options.stack.soon(() => this.#failUnsent(request, "notUpgraded", message));
       return;
     }
     const isLarge = writtenBytesOf(request.message) >= LARGE_VALUE_BYTES;
@@ -367,7 +367,7 @@ export class NodeLink {
       const code =
         error instanceof EncodeError && error.code === "tooLarge" ? "tooLarge" : "invalid";
       const message = `the request cannot be sent: ${error.message}`;
-      this.#options.stack.soon(() => this.#refuse(request, code, message));
+      this.#options.stack.soon(() => this.#failUnsent(request, code, message));
     }
     // The application may block the event loop before this turn ends, while the lease runs out.
     if (request.message.type === "LeaseKeepAlive") connection.flush();
@@ -382,10 +382,12 @@ export class NodeLink {
     for (const { sent, message } of this.#requests.values()) {
       if (sent) bytes += writtenBytesOf(message);
     }
-    return bytes === 0 || bytes + writtenBytesOf(request.message) <= HOLDER_IN_FLIGHT_MAX_BYTES;
+    return (
+      bytes === 0 || bytes + writtenBytesOf(request.message) <= LEASE_HOLDER_IN_FLIGHT_MAX_BYTES
+    );
   }
 
-  #reject(request: LinkRequest, { refusal }: Mismatch): void {
+  #failWithMismatch(request: LinkRequest, { refusal }: Mismatch): void {
     if (this.#requests.get(request.requestId) !== request) return;
     this.abandon(request);
     const message = `${refusal.message}; ${refusal.remedy}`;
@@ -395,7 +397,7 @@ export class NodeLink {
     );
   }
 
-  #update({ origin, epochs, replaces }: HistoryUpdate): void {
+  #updateHello({ origin, epochs, replaces }: HistoryUpdate): void {
     if (this.#nodeHello === null) return;
     // A follower that forwards also relays its leader's updates, which may be ahead of its own.
     const isOutdated = lastNumberOf(epochs) < lastNumberOf(this.#nodeHello.epochs);
@@ -409,7 +411,7 @@ export class NodeLink {
   }
 
   /** Fails a request that never left this process. */
-  #refuse({ requestId, handlers }: LinkRequest, code: RequestErrorCode, message: string): void {
+  #failUnsent({ requestId, handlers }: LinkRequest, code: RequestErrorCode, message: string): void {
     if (!this.#requests.delete(requestId)) return;
     handlers.onReply({
       type: "ErrorReply",
@@ -438,7 +440,7 @@ export class NodeLink {
 
   #receive(message: WireMessage): void {
     if (message.type === "HistoryUpdate") {
-      this.#update(message);
+      this.#updateHello(message);
       return;
     }
     if (!isClientReply(message)) {
@@ -473,14 +475,16 @@ export class NodeLink {
     }
     if (message.type === "ErrorReply" || !isStream(type)) {
       this.#requests.delete(requestId);
-      if (type !== this.#notedType) this.#answeredAtMs.set(type, this.#options.stack.nowMs());
-      this.#notedType = type;
+      if (type !== this.#lastTimestampedType) {
+        this.#answeredAtMs.set(type, this.#options.stack.nowMs());
+      }
+      this.#lastTimestampedType = type;
     }
     request.handlers.onReply(message);
   }
 
   #startRenewing(type: ClientRequest["type"]): boolean {
-    const dialed = this.#dialed;
+    const dialed = this.#lastDial;
     const isRepeated = this.#renewedFor.has(type);
     this.#renewedFor.add(type);
     this.#isRenewing ||= dialed !== null && this.#options.dialer.mayRenew(dialed, isRepeated);

@@ -6,7 +6,7 @@ import type { ClientPlatform } from "../runtime/client-platform.ts";
 import type { KnownNodes } from "./known-nodes.ts";
 import type { LinkRequest } from "./node-link.ts";
 import { AnswerError, type Attempt, type RequestError } from "../runtime/request-error.ts";
-import { deniedError, denialOf } from "../security/denial.ts";
+import { deniedError, denialCode } from "../security/denial.ts";
 
 /**
  * Which node a request needs: the leader, a node that knows the leader, or any node that answers.
@@ -42,7 +42,7 @@ const RECONNECT_AFTER_MS = 1000;
 
 /** After a refused login, which costs the node a password hash, or a refused certificate. */
 const DENIED_PAUSE_MS = 500;
-/** A single endpoint may be a load balancer, whose next connection leads to a sound node. */
+/** A single endpoint may be a load balancer, whose next connection may lead to a healthy node. */
 const BALANCER_TRIES = 3;
 
 /** A request that waits for a node. */
@@ -76,7 +76,7 @@ export class NodeSearch {
   readonly #probes: Map<string, Probe> = new Map();
   readonly #log: AttemptLog = new AttemptLog();
   /** Usable nodes that have replied while the endpoints are being compared, the quickest first. */
-  readonly #held: Map<string, NodeStatus> = new Map();
+  readonly #deferredStatuses: Map<string, NodeStatus> = new Map();
   #startedAt = 0;
   #reconnectedAt = -Infinity;
 
@@ -124,7 +124,7 @@ export class NodeSearch {
       probe.pause?.cancel();
     }
     this.#probes.clear();
-    this.#held.clear();
+    this.#deferredStatuses.clear();
   }
 
   #probeNew(): void {
@@ -132,7 +132,7 @@ export class NodeSearch {
       if (this.#probes.has(endpoint)) continue;
       const probe: Probe = { request: null, pause: null, denials: 0 };
       this.#probes.set(endpoint, probe);
-      this.#ask(endpoint, probe);
+      this.#poll(endpoint, probe);
     }
   }
 
@@ -140,60 +140,66 @@ export class NodeSearch {
    * The first request to a node is not a long poll: its reply may name the leader, or be all that
    * is needed.
    */
-  #ask(endpoint: string, probe: Probe, poll: PollOptions = {}): void {
+  #poll(endpoint: string, probe: Probe, poll: PollOptions = {}): void {
     const { stack } = this.#platform;
-    const askedMs = stack.nowMs();
+    const sentMs = stack.nowMs();
     probe.pause = null;
     probe.request = this.#nodes
       .link(endpoint)
       .request((requestId) => ({ type: "Status", requestId, ...poll }), {
         onReply: (reply) => {
-          if (reply.type === "ErrorReply" && denialOf(new AnswerError(reply)) !== null) {
-            this.#notReached(endpoint, probe, new AnswerError(reply));
+          if (reply.type === "ErrorReply" && denialCode(new AnswerError(reply)) !== null) {
+            this.#onPollFailure(endpoint, probe, new AnswerError(reply));
             return;
           }
           probe.denials = 0;
           if (reply.type === "StatusReply") {
             this.#learn(endpoint, reply.status);
             this.#checkEndpoints();
-            this.#leaveIfUseless(endpoint, reply.status);
+            this.#reconnectIfUnusable(endpoint, reply.status);
           } else if (reply.type === "ErrorReply") {
-            this.#failed(endpoint, new AnswerError(reply));
+            this.#logFailure(endpoint, new AnswerError(reply));
           }
           const isFirst = poll.leadWaitMs === undefined;
-          const pauseMs = isFirst ? 0 : this.#pauseMs(BURST_PAUSE_MS) - (stack.nowMs() - askedMs);
-          this.#askAgain(endpoint, probe, pauseMs, { leadWaitMs: LEAD_WAIT_MS });
+          const pauseMs = isFirst ? 0 : this.#pauseMs(BURST_PAUSE_MS) - (stack.nowMs() - sentMs);
+          this.#schedulePoll(endpoint, probe, pauseMs, { leadWaitMs: LEAD_WAIT_MS });
         },
-        onFailure: (error) => this.#notReached(endpoint, probe, error),
+        onFailure: (error) => this.#onPollFailure(endpoint, probe, error),
       });
   }
 
-  #notReached(endpoint: string, probe: Probe, error: ConnectionError | AnswerError): void {
-    this.#failed(endpoint, error);
+  #onPollFailure(endpoint: string, probe: Probe, error: ConnectionError | AnswerError): void {
+    this.#logFailure(endpoint, error);
     const isTls = error instanceof ConnectionError && error.tlsFailure !== null;
-    probe.denials = denialOf(error) === null ? 0 : probe.denials + 1;
-    const mayDiffer = isTls && this.#probes.size === 1 && probe.denials < BALANCER_TRIES;
-    const isCostly = !mayDiffer && (probe.denials > 0 || error.cause instanceof AnswerError);
+    probe.denials = denialCode(error) === null ? 0 : probe.denials + 1;
+    const mayReachOtherNode = isTls && this.#probes.size === 1 && probe.denials < BALANCER_TRIES;
+    const isCostly =
+      !mayReachOtherNode && (probe.denials > 0 || error.cause instanceof AnswerError);
     // A node that is down will not lead soon, and redialing costs more than polling another.
-    this.#askAgain(endpoint, probe, this.#pauseMs(isCostly ? DENIED_PAUSE_MS : FAST_PAUSE_MS), {});
-    const denied = !mayDiffer && this.#isDenied() ? deniedError(this.answers()) : null;
-    this.#held.delete(endpoint);
+    this.#schedulePoll(
+      endpoint,
+      probe,
+      this.#pauseMs(isCostly ? DENIED_PAUSE_MS : FAST_PAUSE_MS),
+      {},
+    );
+    const denied = !mayReachOtherNode && this.#isDenied() ? deniedError(this.answers()) : null;
+    this.#deferredStatuses.delete(endpoint);
     if (denied === null) this.#checkEndpoints();
-    else this.#refuse(denied);
+    else this.#failWaiters(denied);
   }
 
   /** Runs after every poll, so it needs no timer. */
   #checkEndpoints(): void {
     const refusal = this.#nodes.check.judge();
-    if (refusal !== null) this.#refuse(refusal);
+    if (refusal !== null) this.#failWaiters(refusal);
     if (this.#nodes.check.isPending) return;
-    for (const [endpoint, status] of this.#held) {
-      this.#held.delete(endpoint);
+    for (const [endpoint, status] of this.#deferredStatuses) {
+      this.#deferredStatuses.delete(endpoint);
       if (this.#nodes.link(endpoint).isConnected) this.#learn(endpoint, status);
     }
   }
 
-  #refuse(error: RequestError): void {
+  #failWaiters(error: RequestError): void {
     const waiters = [...this.#waiters];
     this.#waiters.clear();
     this.#stop();
@@ -202,7 +208,7 @@ export class NodeSearch {
 
   /**
    * Whether no node serves this client, and most deny it. A minority may just be misconfigured,
-   * while the sound nodes restart.
+   * while the correctly configured nodes restart.
    */
   #isDenied(): boolean {
     const { endpoints } = this.#nodes;
@@ -222,15 +228,15 @@ export class NodeSearch {
     return Math.max(minMs, pauseAfter(stack.nowMs() - this.#startedAt)) * (1 + random());
   }
 
-  #askAgain(endpoint: string, probe: Probe, pauseMs: number, poll: PollOptions): void {
+  #schedulePoll(endpoint: string, probe: Probe, pauseMs: number, poll: PollOptions): void {
     probe.request = null;
     if (this.#probes.get(endpoint) !== probe) return;
-    const ask = (): void => this.#ask(endpoint, probe, poll);
-    if (pauseMs > 0) probe.pause = this.#platform.stack.after(pauseMs, ask);
-    else ask();
+    const send = (): void => this.#poll(endpoint, probe, poll);
+    if (pauseMs > 0) probe.pause = this.#platform.stack.after(pauseMs, send);
+    else send();
   }
 
-  #failed(endpoint: string, error: ConnectionError | AnswerError): void {
+  #logFailure(endpoint: string, error: ConnectionError | AnswerError): void {
     this.#log.add(endpoint, this.#nodes.nodeIdAt(endpoint), error);
   }
 
@@ -241,12 +247,12 @@ export class NodeSearch {
       const error = new ConnectionError("helloRefused", endpoint, { message, refusal });
       // A node without data cannot show any lineage, and its status says why.
       const isBlank = (status.waiting ?? null) !== null && refusal.code === "otherHistory";
-      this.#failed(endpoint, isBlank ? notLeading(status) : error);
+      this.#logFailure(endpoint, isBlank ? notLeaderError(status) : error);
       return;
     }
     if (this.#nodes.check.isPending) {
-      this.#held.set(endpoint, status);
-      if (status.role !== "leader") this.#failed(endpoint, notLeading(status));
+      this.#deferredStatuses.set(endpoint, status);
+      if (status.role !== "leader") this.#logFailure(endpoint, notLeaderError(status));
       this.#probeNew();
     } else this.#offer(endpoint, status);
   }
@@ -255,11 +261,13 @@ export class NodeSearch {
   #offer(endpoint: string, status: NodeStatus): void {
     if (this.#shouldForward(status)) this.#nodes.forwardThrough(endpoint, status.leaderId);
     const isLeader = this.#nodes.leader === endpoint;
-    if (!isLeader) this.#failed(endpoint, notLeading(status, !this.#nodes.mayWriteTo(endpoint)));
+    if (!isLeader) {
+      this.#logFailure(endpoint, notLeaderError(status, !this.#nodes.mayWriteTo(endpoint)));
+    }
     const hasChoice = this.#searchedMs() < CONNECT_GRACE_MS || this.#reachesOther(endpoint);
     for (const waiter of this.#waiters) {
       const isAvoided = hasChoice && waiter.avoid === endpoint;
-      if (!isLeader && (isAvoided || !meets(waiter.need, status))) continue;
+      if (!isLeader && (isAvoided || !meetsNeed(waiter.need, status))) continue;
       this.#waiters.delete(waiter);
       waiter.onFound(endpoint);
     }
@@ -276,13 +284,16 @@ export class NodeSearch {
   }
 
   /** A load balancer may have picked a node that is partitioned or removed. */
-  #leaveIfUseless(endpoint: string, status: NodeStatus): void {
-    const isFutile = this.#waiters.size > 0 && this.#searchedMs() >= RECONNECT_AFTER_MS;
-    if (isFutile) this.#reconnect(endpoint, status);
+  #reconnectIfUnusable(endpoint: string, status: NodeStatus): void {
+    const isSearchOverdue = this.#waiters.size > 0 && this.#searchedMs() >= RECONNECT_AFTER_MS;
+    if (isSearchOverdue) this.#reconnect(endpoint, status);
     else this.leaveIfStuck(endpoint, status);
   }
 
-  /** Gives a load balancer the chance to pick another node. A member's own address has no other. */
+  /**
+   * Gives a load balancer the chance to pick another node. Skipped for a member's own address,
+   * which always leads to the same node.
+   */
   #reconnect(endpoint: string, { members }: NodeStatus): void {
     const nowMs = this.#platform.stack.nowMs();
     if (nowMs - this.#reconnectedAt < RECONNECT_AFTER_MS) return;
@@ -318,7 +329,7 @@ function pauseAfter(searchedMs: number): number {
 }
 
 /** Whether a node that is not the leader meets the need. */
-function meets(need: NodeNeed, { leaderId, nodeId }: NodeStatus): boolean {
+function meetsNeed(need: NodeNeed, { leaderId, nodeId }: NodeStatus): boolean {
   switch (need) {
     case "leader":
       return false;
@@ -330,7 +341,7 @@ function meets(need: NodeNeed, { leaderId, nodeId }: NodeStatus): boolean {
 }
 
 /** Explains why a node cannot serve a request that needs the leader. */
-function notLeading(status: NodeStatus, isBehind = false): AnswerError {
+function notLeaderError(status: NodeStatus, isBehind = false): AnswerError {
   const { leaderId, members, role, nodeId, currentTerm, waiting } = status;
   const leaderAddress = members.find(({ id }) => id === leaderId)?.address ?? null;
   const knowsOther = leaderId !== null && leaderId !== nodeId;

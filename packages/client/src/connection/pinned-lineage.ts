@@ -43,7 +43,7 @@ export class PinnedLineage {
   #epochs: readonly Epoch[] = [];
   readonly #directories = new Map<NodeId, Directory>();
   /** `id/incarnation` of each accepted node, and of each peer that one of them has admitted. */
-  readonly #acquaintances = new Set<string>();
+  readonly #knownIncarnations = new Set<string>();
   /** By boot id, the last epoch of each node whose reply has shown that it is on another branch. */
   readonly #forkedIn = new Map<string, number>();
   /** The revision that each node must still reach: the client's, when it first met that boot. */
@@ -78,7 +78,7 @@ export class PinnedLineage {
   reopen(clusterId: ClusterId | null = this.#clusterId): void {
     this.#clusterId = clusterId;
     this.#directories.clear();
-    this.#acquaintances.clear();
+    this.#knownIncarnations.clear();
     this.#origin = null;
     this.#epochs = [];
   }
@@ -96,7 +96,7 @@ export class PinnedLineage {
    */
   recognizes(node: Hello): boolean {
     if (this.isOpen || this.#origin !== null) return true;
-    return directoriesKnownTo(node).some((known) => this.#acquaintances.has(known));
+    return directoriesKnownTo(node).some((known) => this.#knownIncarnations.has(known));
   }
 
   /** Whether the client has accepted a node of this name with another data directory. */
@@ -118,7 +118,7 @@ export class PinnedLineage {
       return { kind: "foreign", refusal: { ...mismatch("foreign", message).refusal, remedy } };
     }
     if (this.#origin !== null && origin !== undefined && origin !== this.#origin) {
-      return mismatch("foreign", hasOtherData(node));
+      return mismatch("foreign", otherDataMessage(node));
     }
     return this.#compareDirectory(node) ?? this.#compareEpochs(node);
   }
@@ -131,7 +131,7 @@ export class PinnedLineage {
     this.#origin ??= origin ?? null;
     if (this.#directories.get(from)?.bootId !== bootId) this.#catchUpTo.set(from, this.revision);
     this.#directories.set(from, { incarnation, bootNumber, bootId });
-    for (const known of directoriesKnownTo(node)) this.#acquaintances.add(known);
+    for (const known of directoriesKnownTo(node)) this.#knownIncarnations.add(known);
     if (lastNumberOf(epochs) > lastNumberOf(this.#epochs)) this.#epochs = epochs;
   }
 
@@ -178,7 +178,7 @@ export class PinnedLineage {
     if (known.incarnation !== incarnation) {
       // The client may have seen a lineage that had no origin yet, and learned the origin from its
       // successor.
-      return mismatch(origin === this.#origin ? "superseded" : "foreign", hasOtherData(node));
+      return mismatch(origin === this.#origin ? "superseded" : "foreign", otherDataMessage(node));
     }
     // Epochs are better evidence: the boot seen earlier may have been a copy that the members refused.
     const hasEpochs = this.#epochs.length > 0 && lastNumberOf(node.epochs) > 0;
@@ -209,7 +209,7 @@ export class PinnedLineage {
   }
 }
 
-function hasOtherData({ from, clusterId }: Hello): string {
+function otherDataMessage({ from, clusterId }: Hello): string {
   return `${from} has the data of another cluster named ${clusterId ?? "?"}`;
 }
 

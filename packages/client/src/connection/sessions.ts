@@ -18,7 +18,7 @@ export interface SessionsOptions {
   /** Opens a session. The call has no timeout, and ends when its last waiter gives up. */
   readonly open: () => StartedCall<OpenedSession>;
   /** Sends a keep-alive for the session. */
-  readonly keep: (sessionId: number) => Promise<OpenedSession>;
+  readonly keepAlive: (sessionId: number) => Promise<OpenedSession>;
   /** Closes the session in the cluster. */
   readonly end: (sessionId: number) => void;
   readonly stack: NetworkStack;
@@ -86,7 +86,7 @@ export class Sessions {
    */
   async take(limits: () => RequestLimits): Promise<Slot> {
     if (this.#open.length === 0) await this.#sharedOpening().wait(limits());
-    if (this.#open.length === 0) throw neverSent("sessionExpired", "the session expired");
+    if (this.#open.length === 0) throw notSentError("sessionExpired", "the session expired");
     return await (this.takeNow() ?? this.#wait(limits));
   }
 
@@ -101,7 +101,7 @@ export class Sessions {
 
   /** Drops a session that has ended. */
   forget(session: Session): void {
-    session.stopKeeping();
+    session.stopKeepAlive();
     if (!this.#open.includes(session)) return;
     this.#open = this.#open.filter((other) => other !== session);
     if (this.#open.length === 0) this.#failWaiters("sessionExpired", "the session expired");
@@ -129,7 +129,7 @@ export class Sessions {
     const { promise, resolve, reject } = deferred<Slot>();
     const waiter: Waiter = { limits, resolve, reject };
     const fail = (code: "timeout" | "canceled", message: string): void => {
-      if (this.#waiters.delete(waiter)) reject(neverSent(code, message));
+      if (this.#waiters.delete(waiter)) reject(notSentError(code, message));
     };
     const timer = atDeadline(this.#options.stack, timeoutMs, () =>
       fail("timeout", `the write was not sent: it waited ${timeoutMs} ms behind earlier writes`),
@@ -155,7 +155,7 @@ export class Sessions {
   }
 
   #failWaiters(code: RequestError["code"], message: string): void {
-    for (const { reject } of this.#waiters) reject(neverSent(code, message));
+    for (const { reject } of this.#waiters) reject(notSentError(code, message));
     this.#waiters.clear();
   }
 
@@ -188,16 +188,16 @@ export class Sessions {
     if (this.#isClosed) return;
     this.coversCommands = coversCommands;
     const session = new Session(sessionId);
-    session.keepEvery(this.#options.stack, ttlMs * KEEP_ALIVE_FRACTION, (wasUsed) => {
-      if (wasUsed || session === this.#open[0]) this.#keep(session);
+    session.startKeepAlive(this.#options.stack, ttlMs * KEEP_ALIVE_FRACTION, (wasUsed) => {
+      if (wasUsed || session === this.#open[0]) this.#keepAlive(session);
       else this.#end(session);
     });
     this.#open.push(session);
     this.#serveWaiters();
   }
 
-  #keep(session: Session): void {
-    this.#options.keep(session.sessionId).then(
+  #keepAlive(session: Session): void {
+    this.#options.keepAlive(session.sessionId).then(
       ({ coversCommands = false }) => (this.coversCommands = coversCommands),
       (error: unknown) => {
         if (error instanceof RequestError && error.code === "sessionExpired") this.forget(session);
@@ -211,7 +211,7 @@ export class Sessions {
   }
 }
 
-function neverSent(code: RequestError["code"], message: string): RequestError {
+function notSentError(code: RequestError["code"], message: string): RequestError {
   return new RequestError(code, "notApplied", { message });
 }
 
@@ -235,17 +235,17 @@ export class Session {
     return this.#lastSerial + 1 < this.#ackedBelow + WINDOW;
   }
 
-  /** Calls `keep` periodically, with whether any write was in flight since the previous call. */
-  keepEvery(stack: NetworkStack, keepMs: number, keep: (wasUsed: boolean) => void): void {
+  /** Calls `keepAlive` periodically, with whether any write was in flight since the previous call. */
+  startKeepAlive(stack: NetworkStack, intervalMs: number, keep: (wasUsed: boolean) => void): void {
     const firstUnanswered = this.#ackedBelow;
-    this.#timer = afterLong(stack, keepMs, () => {
-      this.keepEvery(stack, keepMs, keep);
+    this.#timer = afterLong(stack, intervalMs, () => {
+      this.startKeepAlive(stack, intervalMs, keep);
       keep(this.#lastSerial >= firstUnanswered);
     });
     this.#timer.unref();
   }
 
-  stopKeeping(): void {
+  stopKeepAlive(): void {
     this.#timer?.cancel();
   }
 

@@ -2,7 +2,7 @@ import { deferred, type NetworkStack } from "@quorate/wire/net";
 import { addAbortListener, removeAbortListener } from "../runtime/abort-listeners.ts";
 import type { Interruptible } from "./in-flight-calls.ts";
 import { atTimeout } from "../runtime/long-timer.ts";
-import { type RequestLimits, timeoutOf } from "../arguments/options-argument.ts";
+import { type RequestLimits, effectiveTimeoutMs } from "../arguments/options-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
 
 /** A running call, with a handle to interrupt it. */
@@ -39,7 +39,7 @@ export class SharedCall<Result> {
   /** @throws RequestError if the call fails, or this caller times out or is canceled. */
   async wait(limits: RequestLimits): Promise<Result> {
     const { signal } = limits;
-    const timeoutMs = (): number => timeoutOf(limits);
+    const timeoutMs = (): number => effectiveTimeoutMs(limits);
     const { call, promise } = this.#started;
     const { promise: gaveUp, reject } = deferred<never>();
     const onAbort = (): void => reject(canceledError());

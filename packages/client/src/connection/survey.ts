@@ -24,7 +24,7 @@ export async function surveyNodes(
   const { nodes } = calls.context;
   const statuses = new Map<string, NodeStatus>();
   const failures: RequestError[] = [];
-  const ask = async (endpoint: string): Promise<void> => {
+  const fetchStatus = async (endpoint: string): Promise<void> => {
     const request = callRequest("Status", {
       verb,
       fields: () => ({}),
@@ -40,8 +40,10 @@ export async function surveyNodes(
     }
   };
   const given = nodes.endpoints;
-  await Promise.all(given.map(ask));
-  await Promise.all(nodes.endpoints.filter((endpoint) => !given.includes(endpoint)).map(ask));
+  await Promise.all(given.map(fetchStatus));
+  await Promise.all(
+    nodes.endpoints.filter((endpoint) => !given.includes(endpoint)).map(fetchStatus),
+  );
   const refusal = nodes.check.judge(true);
   if (refusal !== null) throw refusal;
   const own = [...statuses].filter(([endpoint]) => nodes.link(endpoint).mismatch === null);

@@ -86,11 +86,11 @@ export class Contenders {
     const rest = Buffer.from(key).toString("latin1", this.#prefix.length);
     const digits = ID_START.exec(rest)?.[0] ?? "";
     if (digits.length === rest.length) return this.keyOf(`${digits}0`);
-    const stray = rest.charAt(digits.length);
-    if (digits.length === 16 || stray > "f") {
+    const nextCharacter = rest.charAt(digits.length);
+    if (digits.length === 16 || nextCharacter > "f") {
       return this.keyOf(`${digits.slice(0, -1)}${successorOf(digits)}`);
     }
-    return this.keyOf(`${digits}${stray < "0" ? "0" : "a"}`);
+    return this.keyOf(`${digits}${nextCharacter < "0" ? "0" : "a"}`);
   }
 }
 

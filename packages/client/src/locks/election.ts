@@ -1,6 +1,6 @@
 import { type ByteSource, keyArgument, valueArgument } from "../arguments/byte-argument.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
-import { LOCK_MISREADINGS } from "../arguments/foreign-options.ts";
+import { LOCK_RULES } from "../arguments/foreign-options.ts";
 import {
   LIMIT_OPTIONS,
   listenerOption,
@@ -11,7 +11,7 @@ import { printable } from "../runtime/printable.ts";
 import { historyChangedError, RequestError } from "../runtime/request-error.ts";
 import { compare } from "../store/compare.ts";
 import { Contenders, isCompacted } from "./contenders.ts";
-import { LOCK_OPTIONS, type LockOptions, ttlOf } from "./lock.ts";
+import { LOCK_OPTIONS, type LockOptions, readLenientTtl } from "./lock.ts";
 import { put } from "../store/operations.ts";
 import type { StoredRecord } from "../values/stored-record.ts";
 import { acquire, type Holder, type LockParts } from "./holder.ts";
@@ -57,20 +57,20 @@ export interface Leadership extends AsyncDisposable {
 
 /** Resolves when this client is the leader. */
 export async function campaign(
-  parts: LockParts,
+  deps: LockParts,
   name: ByteSource,
   value: ByteSource,
   options: OrDefault<LockOptions>,
 ): Promise<Leadership> {
-  const passed = new PassedOptions(options, LOCK_OPTIONS, LOCK_MISREADINGS);
-  const holder = await acquire(parts, {
+  const passed = new PassedOptions(options, LOCK_OPTIONS, LOCK_RULES);
+  const holder = await acquire(deps, {
     kind: "leadership",
     name: keyArgument(name),
     value: valueArgument(value),
-    ttlMs: ttlOf(passed),
+    ttlMs: readLenientTtl(passed),
     limits: passed.limits(Infinity),
   });
-  return new HeldLeadership(parts.writes, holder);
+  return new HeldLeadership(deps.writes, holder);
 }
 
 export class HeldLeadership implements Leadership {
@@ -115,7 +115,7 @@ export class HeldLeadership implements Leadership {
 printable(HeldLeadership.prototype);
 
 /** The leader's key with its latest proclaimed value, or null if there is no leader. */
-export async function leaderOf(
+export async function getLeader(
   { calls, reads }: LockParts,
   name: ByteSource,
   options: OrDefault<RequestOptions>,
@@ -124,7 +124,7 @@ export async function leaderOf(
   const left = limitsLeft(calls.context.platform.stack, limits);
   const { leader } = await readLeader(reads, new Contenders(name), {
     ...options,
-    // Each read gets what the earlier ones have left.
+    // Each read gets the time that remains of the timeout.
     get timeoutMs(): number {
       return left().timeoutMs;
     },
@@ -155,7 +155,7 @@ async function readLeader(
  * no leader.
  */
 export class ElectionObserver extends LoopStream<StoredRecord> {
-  readonly #parts: LockParts;
+  readonly #deps: LockParts;
   readonly #queue: Contenders;
   readonly #onDisconnect: (error: RequestError) => void;
   #yieldedRevision = 0;
@@ -164,19 +164,19 @@ export class ElectionObserver extends LoopStream<StoredRecord> {
   #deniedSinceMs: number | null = null;
 
   constructor(
-    parts: LockParts,
+    deps: LockParts,
     name: ByteSource,
     options: OrDefault<Pick<WatchOptions, "signal" | "onDisconnect">>,
   ) {
     const passed = new PassedOptions(options, [...LIMIT_OPTIONS, "onDisconnect"]);
     super(passed.limits(Infinity).signal);
     this.#onDisconnect = listenerOption(passed, "onDisconnect");
-    this.#parts = parts;
+    this.#deps = deps;
     this.#queue = new Contenders(name);
   }
 
   protected override async *read(signal: AbortSignal): AsyncGenerator<StoredRecord, undefined> {
-    const { context } = this.#parts.calls;
+    const { context } = this.#deps.calls;
     const { lineage } = context.nodes;
     for (;;) {
       try {
@@ -199,7 +199,7 @@ export class ElectionObserver extends LoopStream<StoredRecord> {
     lineage: PinnedLineage,
     signal: AbortSignal,
   ): AsyncGenerator<StoredRecord, undefined> {
-    const { calls, reads, watches } = this.#parts;
+    const { calls, reads, watches } = this.#deps;
     const queue = this.#queue;
     const requireLineage = (): void => {
       if (lineage.endedBy === null) return;

@@ -1,6 +1,7 @@
 /*
- * A grant and a revocation each take a log entry of their own, while a delete shares one with other
- * writes. So a client that takes a lock in a loop passes its lease from one turn to the next.
+ * A lease grant and a revocation each take a log entry of their own, while a delete shares one with
+ * other writes. So a client that takes a lock in a loop reuses its lease from one acquisition to
+ * the next.
  */
 import type { StackTimer } from "@quorate/wire/net";
 import type { LeaseId } from "@quorate/wire";
@@ -20,10 +21,13 @@ import type { LeaseCalls } from "../store/lease-calls.ts";
 import type { Writes } from "../store/writes.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
-/** A turn that begins this soon after a release is part of a loop. A lease waits this long for one. */
-const REPEAT_MS = 100;
+/**
+ * An acquisition this soon after a release counts as part of a loop. An unused lease is kept for
+ * this long.
+ */
+const REUSE_WINDOW_MS = 100;
 
-interface LeaseParts {
+interface LeaseDependencies {
   readonly calls: ClientCalls;
   readonly writes: Writes;
   readonly leases: LeaseCalls;
@@ -35,7 +39,7 @@ interface Spare {
   readonly timer: StackTimer;
 }
 
-/** The leases that one client's turns have left behind, with no keys attached. */
+/** One client's pool of leases from released locks. They have no keys attached. */
 class SpareLeases {
   readonly #calls: ClientCalls;
   readonly #spares = new Set<Spare>();
@@ -46,7 +50,7 @@ class SpareLeases {
   }
 
   get isLooping(): boolean {
-    return this.#calls.context.platform.stack.nowMs() - this.#releasedAtMs < REPEAT_MS;
+    return this.#calls.context.platform.stack.nowMs() - this.#releasedAtMs < REUSE_WINDOW_MS;
   }
 
   released(): void {
@@ -55,9 +59,10 @@ class SpareLeases {
 
   /** `ttlMs` is the TTL that was asked for, which the cluster may have raised. */
   add(lease: ClientLease, ttlMs: number): void {
-    const timer = this.#calls.context.platform.stack.after(REPEAT_MS, () => {
+    const timer = this.#calls.context.platform.stack.after(REUSE_WINDOW_MS, () => {
       this.#spares.delete(spare);
-      // A request after a restore would use up the error that notifies the program of it.
+      // After a restore, this request would consume the `historyChanged` error that is meant for
+      // the application.
       if (!lease.signal.aborted) void lease[Symbol.asyncDispose]();
     });
     timer.unref();
@@ -76,43 +81,46 @@ class SpareLeases {
   }
 }
 
-const sparesOf = new WeakMap<LeaseParts, SpareLeases>();
+const sparesByClient = new WeakMap<LeaseDependencies, SpareLeases>();
 
-/** One turn's use of a lease. Its signal aborts when the turn ends, even if the lease lives on. */
+/**
+ * The use of a lease for one acquisition. Its signal aborts when the lock is released or lost, even
+ * if the lease is reused.
+ */
 export class HolderLease {
   readonly id: LeaseId;
-  readonly #parts: LeaseParts;
+  readonly #deps: LeaseDependencies;
   readonly #spares: SpareLeases;
   readonly #lease: ClientLease;
   readonly #ttlMs: number;
   readonly #controller: AbortController = expiringAbortController(
     () => void this.#lease.signal.aborted,
   );
-  #mayPassOn: boolean;
+  #mayReuse: boolean;
   #released: Promise<void> | null = null;
 
   static async take(
-    parts: LeaseParts,
+    deps: LeaseDependencies,
     ttlMs: number,
     options: OrDefault<RequestOptions>,
   ): Promise<HolderLease> {
-    const spares = sparesOf.get(parts) ?? new SpareLeases(parts.calls);
-    sparesOf.set(parts, spares);
+    const spares = sparesByClient.get(deps) ?? new SpareLeases(deps.calls);
+    sparesByClient.set(deps, spares);
     const { isLooping } = spares;
-    const lease = spares.take(ttlMs) ?? (await parts.leases.grant(ttlMs, options));
-    return new HolderLease(parts, { spares, lease, ttlMs, isLooping });
+    const lease = spares.take(ttlMs) ?? (await deps.leases.grant(ttlMs, options));
+    return new HolderLease(deps, { spares, lease, ttlMs, isLooping });
   }
 
   private constructor(
-    parts: LeaseParts,
+    deps: LeaseDependencies,
     use: { spares: SpareLeases; lease: ClientLease; ttlMs: number; isLooping: boolean },
   ) {
     this.id = use.lease.id;
-    this.#parts = parts;
+    this.#deps = deps;
     this.#spares = use.spares;
     this.#lease = use.lease;
     this.#ttlMs = use.ttlMs;
-    this.#mayPassOn = use.isLooping;
+    this.#mayReuse = use.isLooping;
     const { signal } = use.lease;
     if (signal.aborted) this.#onLeaseEnd();
     else addAbortListener(signal, this.#onLeaseEnd);
@@ -132,39 +140,39 @@ export class HolderLease {
    * the key may rely on it never coming back, or may have attached keys of its own.
    */
   preventReuse(): void {
-    this.#mayPassOn = false;
+    this.#mayReuse = false;
   }
 
-  /** Ends the turn and its lease. Does nothing once the turn is being released. */
+  /** Marks the lock as lost, and ends its lease. Does nothing once a release has begun. */
   async lose(reason: RequestError): Promise<void> {
     if (this.#released !== null) return;
     this.#lease.end(reason);
     await this.#lease[Symbol.asyncDispose]();
   }
 
-  /** Ends the turn, whose key may or may not exist. */
+  /** Revokes the lease, whether or not the contender's key exists. */
   revoke(options: OrDefault<RequestOptions> = {}): Promise<void> {
     return this.#lease.revoke(options);
   }
 
-  /** Like {@link revoke}, but outlasts an outage, and never rejects. */
+  /** Like {@link revoke}, but retries through an outage, and never rejects. */
   async abandon(): Promise<void> {
     // Then its revocation is already in flight.
     if (this.hasTimedOut) return;
     await this.revoke().catch(() => this.#revokeOnceReachable());
   }
 
-  /** Waits briefly for a request that ends the turn. Never rejects. */
+  /** Waits briefly for a release request. Never rejects. */
   awaitDisposal(release: Promise<void>): Promise<void> {
-    return awaitDisposal(this.#parts.calls.context, release);
+    return awaitDisposal(this.#deps.calls.context, release);
   }
 
-  /** Ends the turn, whose key is `key`. If this fails, the lease is no longer kept alive. */
+  /** Releases the lock, whose key is `key`. If this fails, the lease is no longer kept alive. */
   release(key: Uint8Array, options: OrDefault<RequestOptions> = {}): Promise<void> {
     if (this.#released !== null) return this.#released;
-    const isPassedOn = this.#mayPassOn && !this.signal.aborted;
+    const isReused = this.#mayReuse && !this.signal.aborted;
     const reason = leaseLost(`the key ${Buffer.from(key).toString()} was released by this client`);
-    const request = isPassedOn ? this.#passOn(key, options, reason) : this.revoke(options);
+    const request = isReused ? this.#releaseForReuse(key, options, reason) : this.revoke(options);
     const released = request.then(
       () => this.#spares.released(),
       (error: unknown) => {
@@ -178,7 +186,7 @@ export class HolderLease {
     return released;
   }
 
-  async #passOn(
+  async #releaseForReuse(
     key: Uint8Array,
     options: OrDefault<RequestOptions>,
     reason: RequestError,
@@ -186,7 +194,7 @@ export class HolderLease {
     removeAbortListener(this.#lease.signal, this.#onLeaseEnd);
     try {
       void new PassedOptions(options, REQUEST_OPTIONS);
-      const { deleted } = await this.#parts.writes.delete(key, options);
+      const { deleted } = await this.#deps.writes.delete(key, options);
       // If the key was gone, somebody may have revoked the lease.
       if (deleted) this.#spares.add(this.#lease, this.#ttlMs);
       else void this.#lease[Symbol.asyncDispose]();
@@ -202,8 +210,9 @@ export class HolderLease {
   };
 
   /**
-   * The cluster keeps a lease through an outage, so a turn that was given up meanwhile would block the
-   * queue afterwards. Unlike a program's requests, this one does not use up the report of a new lineage.
+   * The cluster keeps a lease through an outage, so a contender that gave up meanwhile would block
+   * the queue afterwards. Unlike an application's requests, this one does not consume a pending
+   * `historyChanged` error.
    */
   async #revokeOnceReachable(): Promise<void> {
     const request = callRequest("LeaseRevoke", {
@@ -212,7 +221,7 @@ export class HolderLease {
       read: () => true,
     });
     try {
-      await this.#parts.calls.callUnthrottled({ timeoutMs: Infinity, signal: null }, request);
+      await this.#deps.calls.callUnthrottled({ timeoutMs: Infinity, signal: null }, request);
     } catch {
       // The lease has already ended, or will expire.
     }

@@ -1,6 +1,6 @@
 /*
- * etcd's recipe for locks and elections: the contender with the oldest key has its turn. In a semaphore,
- * the `limit` oldest do.
+ * etcd's recipe for locks and elections: the contender with the oldest key is the holder. In a
+ * semaphore, the `limit` oldest are.
  */
 import type { ClientCalls } from "../connection/client-calls.ts";
 import { JoinedSignal } from "../runtime/joined-signal.ts";
@@ -8,21 +8,21 @@ import { atDeadline } from "../runtime/long-timer.ts";
 import type { RequestLimits } from "../arguments/options-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import { retryPauseMs } from "../runtime/retry-pause.ts";
-import { denialOf } from "../security/denial.ts";
-import { limitsLeft, optionsOf } from "../store/call-scope.ts";
+import { denialCode } from "../security/denial.ts";
+import { limitsLeft, toRequestOptions } from "../store/call-scope.ts";
 import { Contenders } from "./contenders.ts";
 import { leaseLost } from "../store/lease.ts";
 import type { LeaseCalls } from "../store/lease-calls.ts";
-import { type Admission, WaitQueue, type Ticket, type Verdict } from "./wait-queue.ts";
+import { type Admission, WaitQueue, type Ticket, type WaitResult } from "./wait-queue.ts";
 import type { Reads } from "../store/reads.ts";
 import { HolderLease } from "./holder-lease.ts";
 import { waitInQueue } from "./queue-watcher.ts";
 import type { Watches } from "../store/watch.ts";
-import { guard } from "./withdrawal.ts";
+import { monitorHolderKey } from "./withdrawal.ts";
 import type { Writes } from "../store/writes.ts";
 import { rethrowToCaller } from "../runtime/caller-stack.ts";
 
-/** The parts of the client that locks and elections use. */
+/** The client components that a key space and its locks, elections and recipes use. */
 export interface LockParts {
   readonly calls: ClientCalls;
   readonly reads: Reads;
@@ -44,19 +44,19 @@ export interface AcquireOptions {
    * Called with each failure after which the contender starts again. With it, the requests that join the
    * queue have a timeout, so that they cannot be retried silently for ever.
    */
-  readonly onSetback?: (error: RequestError) => void;
+  readonly onRetry?: (error: RequestError) => void;
   /** Called each time the contender's key has been stored. */
   readonly onQueued?: () => void;
   /** Called when the contender gives up a lease. `revoked` resolves once its key is gone. */
   readonly onAbandoned?: (revoked: Promise<void>) => void;
 }
 
-/** A contender that keeps its turn for as long as its lease lives. Earlier ones had lower tokens. */
+/** A contender that holds the lock for as long as its lease lives. Earlier holders had lower tokens. */
 export interface Holder extends Ticket {
   readonly lease: HolderLease;
 }
 
-/** One call's way into a queue. */
+/** One attempt to acquire a lock, a leadership or a permit. */
 interface Attempt {
   readonly parts: LockParts;
   readonly options: AcquireOptions;
@@ -66,66 +66,68 @@ interface Attempt {
   readonly limits: { readonly timeoutMs: number; readonly signal: AbortSignal };
 }
 
-type Act<Result> = (attempt: Attempt, lease: HolderLease) => Promise<Result>;
+type AttemptBody<Result> = (attempt: Attempt, lease: HolderLease) => Promise<Result>;
 
-const ENDS_THE_WAIT: ReadonlySet<string> = new Set(["canceled", "closed", "historyChanged"]);
+const FINAL_CODES: ReadonlySet<string> = new Set(["canceled", "closed", "historyChanged"]);
 
 /**
  * A lock that is released sooner needs no watch on its own key. The delayed watch misses nothing.
  */
 const GUARD_DELAY_MS = 50;
 
-/** Resolves when it is this client's turn. */
-export function acquire(parts: LockParts, options: AcquireOptions): Promise<Holder> {
-  return contend(parts, options, async (attempt, lease) => {
+/** Resolves when this client is a holder. */
+export function acquire(deps: LockParts, options: AcquireOptions): Promise<Holder> {
+  return contend(deps, options, async (attempt, lease) => {
     const holder = await enqueue(attempt, lease);
-    const onUnwatched = (revision: number): void => guardLater(parts, holder, revision);
+    const onUnwatched = (revision: number): void => guardLater(deps, holder, revision);
     const ticket = { key: holder.key, token: holder.token, onUnwatched };
-    return judge(attempt, holder, await waitInQueue(parts, attempt, ticket, attempt.limits.signal));
+    return requireAdmitted(
+      attempt,
+      holder,
+      await waitInQueue(deps, attempt, ticket, attempt.limits.signal),
+    );
   }).catch(rethrowToCaller);
 }
 
 /** Null if this client would have to wait. Its key is gone by then, if it created one. */
-export async function tryAcquire(
-  parts: LockParts,
-  options: AcquireOptions,
-): Promise<Holder | null> {
-  const left = limitsLeft(parts.calls.context.platform.stack, options.limits);
+export async function tryAcquire(deps: LockParts, options: AcquireOptions): Promise<Holder | null> {
+  const left = limitsLeft(deps.calls.context.platform.stack, options.limits);
   // A read is enough to refuse, so polling a held lock writes nothing.
   const before = await WaitQueue.read(
-    parts.reads,
+    deps.reads,
     new Contenders(options.name),
     admissionOf(options),
-    optionsOf(options.limits),
+    toRequestOptions(options.limits),
   );
-  if (before.otherValue !== null) throw disagreementError(options, before.otherValue);
-  if (!before.hasRoom) return null;
-  const tried = await contend(parts, { ...options, limits: left() }, async (attempt, lease) => {
+  if (before.otherValue !== null) throw limitMismatchError(options, before.otherValue);
+  if (!before.hasCapacity) return null;
+  const tried = await contend(deps, { ...options, limits: left() }, async (attempt, lease) => {
     const { contenders, admission, limits } = attempt;
     const holder = await enqueue(attempt, lease);
-    const queue = await WaitQueue.read(parts.reads, contenders, admission, limits);
-    const verdict = queue.verdictFor(holder, true);
-    if (verdict?.kind === "admitted") guardLater(parts, holder, queue.revision);
-    return { lease, holder: verdict === null ? null : judge(attempt, holder, verdict) };
+    const queue = await WaitQueue.read(deps.reads, contenders, admission, limits);
+    const result = queue.resultFor(holder, true);
+    if (result?.kind === "admitted") guardLater(deps, holder, queue.revision);
+    return { lease, holder: result === null ? null : requireAdmitted(attempt, holder, result) };
   });
   // The result is known, so a revocation that does not finish in time goes on in the background.
   if (tried.holder === null) {
-    await tried.lease.revoke(optionsOf(left())).catch(() => void tried.lease.abandon());
+    await tried.lease.revoke(toRequestOptions(left())).catch(() => void tried.lease.abandon());
   }
   return tried.holder;
 }
 
 /**
- * Runs `act` with a lease of its own. A client that gives up revokes it, so it blocks no others. If an
- * outage costs it the lease or the outcome of a write, it starts again at the end of the queue.
+ * Runs `body` with a lease of its own. A client that gives up revokes it, so it blocks no others.
+ * If an outage ends the lease or leaves a write's outcome unknown, it starts again at the end of
+ * the queue.
  */
 async function contend<Result>(
-  parts: LockParts,
+  deps: LockParts,
   options: AcquireOptions,
-  act: Act<Result>,
+  body: AttemptBody<Result>,
 ): Promise<Result> {
   const { limits, ttlMs } = options;
-  const { stack, random } = parts.calls.context.platform;
+  const { stack, random } = deps.calls.context.platform;
   const contenders = new Contenders(options.name);
   const admission = admissionOf(options);
   const endMs = stack.nowMs() + limits.timeoutMs;
@@ -133,18 +135,23 @@ async function contend<Result>(
   for (let retry = 1; ; retry++) {
     let lease: HolderLease | null = null;
     try {
-      lease = await HolderLease.take(parts, ttlMs, {
-        ...optionsOf(left()),
-        ...joinTimeout(parts, options),
+      lease = await HolderLease.take(deps, ttlMs, {
+        ...toRequestOptions(left()),
+        ...joinTimeout(deps, options),
       });
-      return await actWithin({ parts, options, contenders, admission }, left(), lease, act);
+      return await runWithLimits(
+        { parts: deps, options, contenders, admission },
+        left(),
+        lease,
+        body,
+      );
     } catch (error) {
-      const isRepeatable = isOfOutage(error, lease) && limits.signal?.aborted !== true;
+      const isRepeatable = isOutageError(error, lease) && limits.signal?.aborted !== true;
       const revoked = lease?.abandon();
       if (revoked !== undefined) options.onAbandoned?.(revoked);
-      if (!isRepeatable) throw explained(error, options);
-      if (stack.nowMs() >= endMs) throw overdueError(options, error);
-      options.onSetback?.(error);
+      if (!isRepeatable) throw explainDenied(error, options);
+      if (stack.nowMs() >= endMs) throw acquireTimeoutError(options, error);
+      options.onRetry?.(error);
     }
     const pauseMs = retryPauseMs(retry, random());
     if (pauseMs > 0) await new Promise<void>((resolve) => void stack.after(pauseMs, resolve));
@@ -152,21 +159,23 @@ async function contend<Result>(
 }
 
 function joinTimeout({ calls }: LockParts, options: AcquireOptions): { timeoutMs?: number } {
-  if (options.onSetback === undefined) return {};
+  if (options.onRetry === undefined) return {};
   return { timeoutMs: Math.min(calls.timeoutMs, options.ttlMs) };
 }
 
-async function actWithin<Result>(
+async function runWithLimits<Result>(
   attempt: Omit<Attempt, "limits">,
   { timeoutMs, signal }: RequestLimits,
   lease: HolderLease,
-  act: Act<Result>,
+  body: AttemptBody<Result>,
 ): Promise<Result> {
   const { stack } = attempt.parts.calls.context.platform;
   const waiting = new JoinedSignal(signal, lease.signal);
-  const timer = atDeadline(stack, timeoutMs, () => waiting.abort(overdueError(attempt.options)));
+  const timer = atDeadline(stack, timeoutMs, () =>
+    waiting.abort(acquireTimeoutError(attempt.options)),
+  );
   try {
-    return await act(
+    return await body(
       { ...attempt, limits: { timeoutMs: Infinity, signal: waiting.signal } },
       lease,
     );
@@ -180,15 +189,15 @@ async function actWithin<Result>(
 }
 
 /** Whether the cluster was out of reach. A lease that somebody has revoked ends the wait instead. */
-function isOfOutage(error: unknown, lease: HolderLease | null): error is RequestError {
+function isOutageError(error: unknown, lease: HolderLease | null): error is RequestError {
   if (!(error instanceof RequestError)) return false;
   if (error.code === "leaseNotFound") return lease?.hasTimedOut === true;
-  if (ENDS_THE_WAIT.has(error.code) || denialOf(error) !== null) return false;
+  if (FINAL_CODES.has(error.code) || denialCode(error) !== null) return false;
   return error.outcome === "unknown" || error.code === "unreachable" || error.code === "noLeader";
 }
 
 /** Keeps the code of `cause`, which tells an unreachable cluster from a lock that stayed held. */
-function overdueError(options: AcquireOptions, cause?: RequestError): RequestError {
+function acquireTimeoutError(options: AcquireOptions, cause?: RequestError): RequestError {
   const overdue = `${describeHolder(options)} was not acquired within ${options.limits.timeoutMs} ms`;
   if (cause === undefined) return new RequestError("timeout", "notApplied", { message: overdue });
   const code = cause.code === "leaseNotFound" ? "timeout" : cause.code;
@@ -196,8 +205,11 @@ function overdueError(options: AcquireOptions, cause?: RequestError): RequestErr
   return new RequestError(code, "notApplied", details);
 }
 
-/** The cluster names a key or a range that the program has never seen. */
-function explained(error: unknown, options: AcquireOptions): unknown {
+/**
+ * Rewords `permissionDenied`, because the cluster's message names an internal key or range that the
+ * application has never seen.
+ */
+function explainDenied(error: unknown, options: AcquireOptions): unknown {
   if (!(error instanceof RequestError) || error.code !== "permissionDenied") return error;
   const prefix = `"${Buffer.from(options.name).toString()}/"`;
   const message = `${describeHolder(options)} needs readwrite permission on the prefix ${prefix}: ${error.message}`;
@@ -205,31 +217,34 @@ function explained(error: unknown, options: AcquireOptions): unknown {
 }
 
 async function enqueue(attempt: Attempt, lease: HolderLease): Promise<Holder> {
-  const { parts, options, contenders, limits } = attempt;
+  const { parts: deps, options, contenders, limits } = attempt;
   const key = contenders.keyOf(lease.id);
-  const { revision: token } = await parts.writes.put(key, options.value, {
+  const { revision: token } = await deps.writes.put(key, options.value, {
     ...limits,
-    ...joinTimeout(parts, options),
+    ...joinTimeout(deps, options),
     lease,
   });
   options.onQueued?.();
   return { key, token, lease };
 }
 
-function guardLater(parts: LockParts, holder: Holder, seenRevision: number): void {
-  const { stack } = parts.calls.context.platform;
-  stack.after(GUARD_DELAY_MS, () => void guard(parts, holder, seenRevision)).unref();
+function guardLater(deps: LockParts, holder: Holder, seenRevision: number): void {
+  const { stack } = deps.calls.context.platform;
+  stack.after(GUARD_DELAY_MS, () => void monitorHolderKey(deps, holder, seenRevision)).unref();
 }
 
-/** The key, for the program. It never comes back once the turn has ended. */
+/**
+ * Returns the key to the application, and prevents the lease's reuse, so that the key never
+ * reappears after the release.
+ */
 export function revealKey({ key, lease }: Holder): Uint8Array {
   lease.preventReuse();
   return key;
 }
 
-function judge({ options }: Attempt, holder: Holder, verdict: Verdict): Holder {
-  if (verdict.kind === "disagrees") throw disagreementError(options, verdict.otherValue);
-  if (verdict.kind === "admitted" && !holder.lease.signal.aborted) return holder;
+function requireAdmitted({ options }: Attempt, holder: Holder, result: WaitResult): Holder {
+  if (result.kind === "disagrees") throw limitMismatchError(options, result.otherValue);
+  if (result.kind === "admitted" && !holder.lease.signal.aborted) return holder;
   throw leaseLost(
     `this client's lease ended, or its key was deleted, while it waited for ${describeHolder(options)}`,
   );
@@ -245,7 +260,7 @@ export function limitValue(limit: number): Uint8Array {
   return Buffer.from(`{"limit":${limit}}`);
 }
 
-function disagreementError({ name, limit }: AcquireOptions, otherValue: string): RequestError {
+function limitMismatchError({ name, limit }: AcquireOptions, otherValue: string): RequestError {
   const otherLimit = /^\{"limit":(\d+)\}$/u.exec(otherValue)?.[1];
   const quoted = `"${Buffer.from(name).toString()}"`;
   const message =

@@ -1,6 +1,6 @@
 import { type ByteSource, keyArgument } from "../arguments/byte-argument.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
-import { LOCK_MISREADINGS } from "../arguments/foreign-options.ts";
+import { LOCK_RULES } from "../arguments/foreign-options.ts";
 import { LIMIT_OPTIONS, PassedOptions } from "../arguments/options-argument.ts";
 import { printable } from "../runtime/printable.ts";
 import { ttlArgument } from "../store/ttl-leases.ts";
@@ -63,20 +63,20 @@ const EMPTY_VALUE: Uint8Array = new Uint8Array(0);
 
 /** Resolves when this client holds the lock. */
 export async function lock(
-  parts: LockParts,
+  deps: LockParts,
   name: ByteSource,
   options: OrDefault<LockOptions>,
 ): Promise<Lock> {
-  return new HeldLock(await acquire(parts, lockArgument(name, options, Infinity, ttlOf)));
+  return new HeldLock(await acquire(deps, lockArgument(name, options, Infinity, readLenientTtl)));
 }
 
 /** Null if another contender holds the lock. */
 export async function tryLock(
-  parts: LockParts,
+  deps: LockParts,
   name: ByteSource,
   options: OrDefault<LockOptions>,
 ): Promise<Lock | null> {
-  const holder = await tryAcquire(parts, lockArgument(name, options, parts.calls.timeoutMs));
+  const holder = await tryAcquire(deps, lockArgument(name, options, deps.calls.timeoutMs));
   return holder === null ? null : new HeldLock(holder);
 }
 
@@ -85,9 +85,9 @@ export function lockArgument(
   name: ByteSource,
   options: OrDefault<LockOptions>,
   timeoutMs: number,
-  readTtl: typeof ttlOf = strictTtlOf,
+  readTtl: typeof readLenientTtl = readStrictTtl,
 ): AcquireOptions {
-  const passed = new PassedOptions(options, LOCK_OPTIONS, LOCK_MISREADINGS);
+  const passed = new PassedOptions(options, LOCK_OPTIONS, LOCK_RULES);
   return {
     kind: "lock",
     name: keyArgument(name),
@@ -98,12 +98,12 @@ export function lockArgument(
 }
 
 /** Refuses a TTL below the shortest lease. */
-export function strictTtlOf(passed: PassedOptions): number {
+export function readStrictTtl(passed: PassedOptions): number {
   return ttlArgument(passed.get("ttlMs")) ?? TTL_MS;
 }
 
 /** For `lock` and `campaign`, which have accepted a TTL below the shortest lease since 0.1. */
-export function ttlOf(passed: PassedOptions): number {
+export function readLenientTtl(passed: PassedOptions): number {
   return passed.count("ttlMs", 1) ?? TTL_MS;
 }
 

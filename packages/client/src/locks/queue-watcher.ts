@@ -10,7 +10,7 @@ import type { ClientCalls } from "../connection/client-calls.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import { type Contenders, isCompacted } from "./contenders.ts";
 import type { Keys } from "../values/keys.ts";
-import { type Admission, WaitQueue, type Ticket, type Verdict } from "./wait-queue.ts";
+import { type Admission, WaitQueue, type Ticket, type WaitResult } from "./wait-queue.ts";
 import type { Reads } from "../store/reads.ts";
 import type { Watch, WatchChange } from "../store/watch-options.ts";
 import type { Watches } from "../store/watch.ts";
@@ -20,7 +20,10 @@ import { untilWithdrawn } from "./withdrawal.ts";
 const NEAR_PLACES = 4;
 /** It stops if its next waiter is this far back. */
 const FAR_PLACES = 32;
-/** Waiting further back takes one watch per permit, so the clients of a larger semaphore never do. */
+/**
+ * A waiter far back in the queue needs one single-key watch per permit. Above this limit, clients
+ * always watch all keys instead.
+ */
 const SINGLE_WATCHES_MAX = 16;
 /**
  * The application's own keys under the name are in the watched range too. If they change by more than
@@ -30,7 +33,7 @@ const NOISE_MAX_BYTES: number = 64 * 1024;
 const EVENT_OVERHEAD_BYTES = 256;
 const LEADER_CHECK_MS = 500;
 
-interface WatcherParts {
+interface WatcherDependencies {
   readonly calls: ClientCalls;
   readonly reads: Reads;
   readonly watches: Pick<Watches, "watch">;
@@ -49,31 +52,31 @@ interface Waiter extends Ticket {
   onUnwatched: WatchedTicket["onUnwatched"] | null;
   /** Whether a queue has shown its key. */
   isSeen: boolean;
-  resolve(verdict: Verdict): void;
+  resolve(result: WaitResult): void;
   reject(error: unknown): void;
 }
 
-const watchers = new WeakMap<WatcherParts, Map<string, QueueWatcher>>();
+const watchers = new WeakMap<WatcherDependencies, Map<string, QueueWatcher>>();
 
 /** Waits for the turn of a contender whose key exists. All waiters of a client share one watcher per name. */
 export function waitInQueue(
-  parts: WatcherParts,
+  deps: WatcherDependencies,
   { contenders, admission }: { readonly contenders: Contenders; readonly admission: Admission },
   ticket: WatchedTicket,
   signal: AbortSignal,
-): Promise<Verdict> {
-  const open = watchers.get(parts) ?? new Map<string, QueueWatcher>();
-  watchers.set(parts, open);
+): Promise<WaitResult> {
+  const open = watchers.get(deps) ?? new Map<string, QueueWatcher>();
+  watchers.set(deps, open);
   const id = contenders.keyOf(admission.value ?? "").toString("latin1");
   const watcher =
-    open.get(id) ?? new QueueWatcher(parts, contenders, admission, () => open.delete(id));
+    open.get(id) ?? new QueueWatcher(deps, contenders, admission, () => open.delete(id));
   open.set(id, watcher);
   return watcher.wait(ticket, signal);
 }
 
 /** Follows one queue for as long as this client has waiters in it. */
 class QueueWatcher {
-  readonly #parts: WatcherParts;
+  readonly #deps: WatcherDependencies;
   readonly #contenders: Contenders;
   readonly #admission: Admission;
   readonly #onEmpty: () => void;
@@ -89,24 +92,24 @@ class QueueWatcher {
   #isNoisy = false;
 
   constructor(
-    parts: WatcherParts,
+    deps: WatcherDependencies,
     contenders: Contenders,
     admission: Admission,
     onEmpty: () => void,
   ) {
-    this.#parts = parts;
+    this.#deps = deps;
     this.#contenders = contenders;
     this.#admission = admission;
     this.#onEmpty = onEmpty;
   }
 
-  wait({ key, token, onUnwatched }: WatchedTicket, signal: AbortSignal): Promise<Verdict> {
+  wait({ key, token, onUnwatched }: WatchedTicket, signal: AbortSignal): Promise<WaitResult> {
     return new Promise((resolve, reject) => {
       const onAbort = (): void => {
         const message = "the wait was canceled by its abort signal";
         waiter.reject(new RequestError("canceled", "notApplied", { message }));
       };
-      const leaving =
+      const withCleanup =
         <Value>(end: (value: Value) => void) =>
         (value: Value): void => {
           removeAbortListener(signal, onAbort);
@@ -118,8 +121,8 @@ class QueueWatcher {
         token,
         onUnwatched,
         isSeen: false,
-        resolve: leaving(resolve),
-        reject: leaving(reject),
+        resolve: withCleanup(resolve),
+        reject: withCleanup(reject),
       };
       this.#waiters.add(waiter);
       addAbortListener(signal, onAbort);
@@ -158,19 +161,14 @@ class QueueWatcher {
 
   async #readAndWatch(signal: AbortSignal): Promise<void> {
     const limits = { timeoutMs: Infinity, signal };
-    const queue = await WaitQueue.read(
-      this.#parts.reads,
-      this.#contenders,
-      this.#admission,
-      limits,
-    );
+    const queue = await WaitQueue.read(this.#deps.reads, this.#contenders, this.#admission, limits);
     this.#settle(queue);
     const token = this.#firstToken();
     // Nobody is left, or only waiters that came during the read.
     if (token > queue.revision) return;
-    this.#checkLeaderLater(this.#parts.calls.context.nodes.leader);
+    this.#checkLeaderLater(this.#deps.calls.context.nodes.leader);
     const watch = (keys: Keys): Watch =>
-      this.#parts.watches.watch(keys, { startRevision: queue.revision + 1, signal }, "leader");
+      this.#deps.watches.watch(keys, { startRevision: queue.revision + 1, signal }, "leader");
     if (!this.#isNoisy && !this.#isBehind(queue, token, NEAR_PLACES)) {
       await this.#follow(queue, watch(this.#contenders.range));
       return;
@@ -201,7 +199,7 @@ class QueueWatcher {
   #settleSoon(): void {
     if (this.#followed === null || this.#isSettleDue) return;
     this.#isSettleDue = true;
-    this.#parts.calls.context.platform.stack.soon(() => {
+    this.#deps.calls.context.platform.stack.soon(() => {
       this.#isSettleDue = false;
       const queue = this.#followed;
       if (queue === null) return;
@@ -213,10 +211,10 @@ class QueueWatcher {
   #settle(queue: WaitQueue): void {
     for (const waiter of this.#waiters) {
       if (waiter.token > queue.revision) continue;
-      const verdict = queue.verdictFor(waiter, !waiter.isSeen);
+      const result = queue.resultFor(waiter, !waiter.isSeen);
       waiter.isSeen = true;
-      if (verdict?.kind === "admitted") unwatch(waiter, queue.revision);
-      if (verdict !== null) waiter.resolve(verdict);
+      if (result?.kind === "admitted") unwatch(waiter, queue.revision);
+      if (result !== null) waiter.resolve(result);
     }
   }
 
@@ -236,7 +234,7 @@ class QueueWatcher {
 
   /** A deposed leader may be frozen or cut off, which its watches take seconds to notice. */
   #checkLeaderLater(watchedAt: string | null): void {
-    const { nodes, platform } = this.#parts.calls.context;
+    const { nodes, platform } = this.#deps.calls.context;
     this.#leaderCheck = platform.stack.after(LEADER_CHECK_MS, () => {
       if (nodes.leader === null || nodes.leader === watchedAt) this.#checkLeaderLater(watchedAt);
       else this.#round?.abort();

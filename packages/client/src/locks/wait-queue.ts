@@ -1,5 +1,5 @@
 import type { RequestOptions } from "../connection/client-options.ts";
-import { latin1Of } from "../values/keys.ts";
+import { toLatin1 } from "../values/keys.ts";
 import type { Contenders, Queue } from "./contenders.ts";
 import type { Reads } from "../store/reads.ts";
 import type { StoredRecord } from "../values/stored-record.ts";
@@ -10,8 +10,9 @@ import type { OrDefault } from "../arguments/or-default.ts";
 export interface Admission {
   readonly limit: number;
   /**
-   * The value that all of a semaphore's keys have. A contender waits for every older one with
-   * another value, which counts differently. Null: values do not matter.
+   * The value that all of a semaphore's keys have, which encodes its limit. A contender waits for
+   * every older one with another value, because that one uses another limit. Null: values do not
+   * matter.
    */
   readonly value: string | null;
 }
@@ -28,8 +29,8 @@ interface Contender extends Ticket {
   readonly value: string | null;
 }
 
-/** The end of a wait. */
-export type Verdict =
+/** The outcome of a wait. `disagrees`: the semaphore is in use with another limit, or as a lock. */
+export type WaitResult =
   | { readonly kind: "admitted" | "gone" }
   | { readonly kind: "disagrees"; readonly otherValue: string };
 
@@ -71,14 +72,14 @@ export class WaitQueue {
     return first === undefined || first.value === this.#admission.value ? null : first.value;
   }
 
-  /** Whether a newcomer would have its turn at once. */
-  get hasRoom(): boolean {
+  /** Whether a new contender would be admitted at once. */
+  get hasCapacity(): boolean {
     return this.#byKey.size < this.#admission.limit;
   }
 
-  /** Null: the contender has to wait. Only a newcomer is refused for disagreeing. */
-  verdictFor({ key, token }: Ticket, isNewcomer: boolean): Verdict | null {
-    if (this.#byKey.get(latin1Of(key))?.token !== token) return { kind: "gone" };
+  /** Null: the contender has to wait. Only a new contender is rejected for having another limit. */
+  resultFor({ key, token }: Ticket, isNewcomer: boolean): WaitResult | null {
+    if (this.#byKey.get(toLatin1(key))?.token !== token) return { kind: "gone" };
     this.#lastAdmitted ??= this.#findLastAdmitted();
     if (token <= this.#lastAdmitted) return { kind: "admitted" };
     const otherValue = isNewcomer ? this.otherValue : null;
@@ -104,7 +105,7 @@ export class WaitQueue {
       const isMove =
         type === "put" && this.#contenders.has(kv)
           ? this.#add(kv)
-          : this.#byKey.delete(latin1Of(kv.key));
+          : this.#byKey.delete(toLatin1(kv.key));
       hasMoved ||= isMove;
     }
     return hasMoved;
@@ -124,8 +125,8 @@ export class WaitQueue {
   /** Returns whether the contender is new. */
   #add({ key, createRevision: token, lease, value: bytes }: StoredRecord): boolean {
     const { size } = this.#byKey;
-    const value = this.#admission.value === null ? null : latin1Of(bytes);
-    this.#byKey.set(latin1Of(key), { key, token, lease, value });
+    const value = this.#admission.value === null ? null : toLatin1(bytes);
+    this.#byKey.set(toLatin1(key), { key, token, lease, value });
     if (this.#byKey.size === size) return false;
     // An old key becomes a contender when it is attached to the lease that it is named after.
     if (token < this.#newestToken) {

@@ -10,10 +10,10 @@ import type { Watch } from "../store/watch-options.ts";
 import type { Watches } from "../store/watch.ts";
 
 /**
- * Ends the lease, and with it the turn, as soon as its key is deleted or loses the lease. The key was
- * still in place at `seenRevision`.
+ * Ends the lease, and with it the lock, as soon as the holder's key is deleted or loses the lease.
+ * The key was still in place at `seenRevision`.
  */
-export async function guard(
+export async function monitorHolderKey(
   { reads, watches }: { readonly reads: Reads; readonly watches: Pick<Watches, "watch"> },
   { key, token, lease }: Ticket & { readonly lease: HolderLease },
   seenRevision: number,
@@ -42,7 +42,7 @@ export function keyLost(key: Uint8Array): RequestError {
 }
 
 /**
- * True if the watched key was deleted, or put without its lease. False if its lineage was
+ * True if the watched key was deleted, or put without its lease. False if its history was
  * compacted: read it again.
  */
 export async function untilWithdrawn(watch: Watch, lease: string | null): Promise<boolean> {

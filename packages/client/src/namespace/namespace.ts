@@ -1,4 +1,4 @@
-import { keysArgument, keysOf } from "../values/keys.ts";
+import { keysArgument, rangeToKeys } from "../values/keys.ts";
 import { MappedWatch } from "../store/mapped-watch.ts";
 import { Reads } from "../store/reads.ts";
 import { type StoredRecord, storedRecord } from "../values/stored-record.ts";
@@ -15,12 +15,12 @@ import type { RequestError } from "../runtime/request-error.ts";
 import { addToRequest, removeFromReply } from "./translation.ts";
 
 /**
- * The parts of the key space under `given`. They hold no state of their own, so a program can create
- * a namespace for each request that it serves.
+ * The dependencies of the key space under the prefix `given`. They hold no state of their own, so a
+ * program can create a namespace for each request that it serves.
  *
  * @throws RequestError `invalid` or `tooLarge`.
  */
-export function partsWithin(outer: LockParts, given: unknown): LockParts {
+export function namespaceDependencies(outer: LockParts, given: unknown): LockParts {
   const prefix = new KeyPrefix(given);
   const calls = new PrefixedCalls(outer.calls, prefix);
   return {
@@ -31,7 +31,7 @@ export function partsWithin(outer: LockParts, given: unknown): LockParts {
     watches: {
       watch: (keys, options, ...rest) => {
         const watch = outer.watches.watch(
-          keysOf(prefix.addToRange(keysArgument(keys, options))),
+          rangeToKeys(prefix.addToRange(keysArgument(keys, options))),
           options,
           ...rest,
         );
@@ -43,13 +43,14 @@ export function partsWithin(outer: LockParts, given: unknown): LockParts {
 
 /** Copies the events, because other watches may receive the same ones. */
 function removeFromChange({ revision, events }: WatchChange, prefix: KeyPrefix): WatchChange {
-  const own = (record: StoredRecord): StoredRecord => storedRecord(prefix.removeFromRecord(record));
+  const withoutPrefix = (record: StoredRecord): StoredRecord =>
+    storedRecord(prefix.removeFromRecord(record));
   return {
     revision,
     events: events.map(({ type, kv, prevKv }) => ({
       type,
-      kv: own(kv),
-      prevKv: prevKv === null ? null : own(prevKv),
+      kv: withoutPrefix(kv),
+      prevKv: prevKv === null ? null : withoutPrefix(prevKv),
     })),
   };
 }
@@ -121,12 +122,12 @@ class PrefixedCalls implements ClientCalls {
     return this.#outer.limitsOf(options);
   }
 
-  add(part: ClientPart): void {
-    this.#outer.add(part);
+  add(resource: ClientPart): void {
+    this.#outer.add(resource);
   }
 
-  remove(part: ClientPart): void {
-    this.#outer.remove(part);
+  remove(resource: ClientPart): void {
+    this.#outer.remove(resource);
   }
 
   /**

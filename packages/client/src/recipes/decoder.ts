@@ -44,7 +44,7 @@ export class InvalidValueError extends RequestError {
   readonly modRevision: number;
 
   constructor({ key, modRevision }: Pick<StoredRecord, "key" | "modRevision">, cause: unknown) {
-    const message = `the value of ${quotedKey(key)} at revision ${modRevision} is not valid: ${reasonOf(cause)}`;
+    const message = `the value of ${quotedKey(key)} at revision ${modRevision} is not valid: ${errorMessage(cause)}`;
     super("invalidValue", "notApplied", { message, cause });
     this.key = key;
     this.modRevision = modRevision;
@@ -63,10 +63,10 @@ export function validatorArgument<Value, Input>(
   if (validator === undefined || validator === null) return (value) => value as Value;
   // Some schemas are also functions, which return their errors instead of throwing them.
   if (isSchema(validator)) {
-    return (value) => after(validator["~standard"].validate(value), schemaValue);
+    return (value) => mapMaybeAsync(validator["~standard"].validate(value), schemaValue);
   }
   if (typeof validator === "function") {
-    return (value) => after(validator(value), (result) => functionValue(value, result));
+    return (value) => mapMaybeAsync(validator(value), (result) => functionValue(value, result));
   }
   throw invalidArgument("validator", validator, "a function or a Standard Schema, such as zod's");
 }
@@ -74,19 +74,19 @@ export function validatorArgument<Value, Input>(
 /** Parses and checks a record's value. Every failure is an {@link InvalidValueError}. */
 export function jsonDecoder<Value>(check: Check<Value>): Decoder<Value> {
   return (record) =>
-    checkedOr(
+    mapCheckError(
       () => check(record.json()),
       (cause) => new InvalidValueError(record, cause),
     );
 }
 
 /** Replaces whatever `check` throws or rejects with. */
-export function checkedOr<Value>(
+export function mapCheckError<Value>(
   check: () => Value | Promise<Value>,
-  errorOf: (cause: unknown) => Error,
+  toError: (cause: unknown) => Error,
 ): Value | Promise<Value> {
   const fail = (cause: unknown): never => {
-    throw errorOf(cause);
+    throw toError(cause);
   };
   try {
     const value = check();
@@ -102,7 +102,7 @@ export function quotedKey(key: Uint8Array): string {
 }
 
 /** What a parser or a validator threw, for an error message. */
-export function reasonOf(cause: unknown): string {
+export function errorMessage(cause: unknown): string {
   const hasMessage = typeof cause === "object" && cause !== null && "message" in cause;
   return visibleText(String(hasMessage ? cause.message : cause));
 }
@@ -123,13 +123,16 @@ function schemaValue<Value>(result: SchemaResult<Value>): Value {
   throw new Error(shown.join("; "), { cause: issues });
 }
 
-/** The verdict of a predicate must not be mistaken for the value. */
+/**
+ * Rejects a validator that returns a boolean or nothing, so that this is not mistaken for the
+ * validated value.
+ */
 function functionValue<Value>(given: unknown, result: Value): Value {
   if (result !== undefined && (typeof result !== "boolean" || result === given)) return result;
   throw new Error(`the validator returned ${String(result)}; it must return the value or throw`);
 }
 
-function after<Given, Result>(
+function mapMaybeAsync<Given, Result>(
   value: Given | Promise<Given>,
   convert: (value: Given) => Result,
 ): Result | Promise<Result> {

@@ -34,16 +34,16 @@ export interface Discovery<Value = string>
 
 /** Resolves when the instances are loaded. */
 export async function discover<Value>(
-  parts: LockParts,
+  deps: LockParts,
   service: string,
   options: OrDefault<MirrorOptions<Value>>,
 ): Promise<Discovery<Value>> {
   const prefix = servicePrefix(service);
-  const mirror = new LiveMirror<Value>(parts, { prefix }, options, (record) => record.text());
-  return discoveryOf(await mirror.start(), prefix);
+  const mirror = new LiveMirror<Value>(deps, { prefix }, options, (record) => record.text());
+  return createDiscovery(await mirror.start(), prefix);
 }
 
-function discoveryOf<Value>(mirror: Mirror<Value>, prefix: string): Discovery<Value> {
+function createDiscovery<Value>(mirror: Mirror<Value>, prefix: string): Discovery<Value> {
   let entries: readonly MirrorEntry<Value>[] | null = null;
   let instances: readonly ServiceInstance<Value>[] = [];
   const list = (): readonly ServiceInstance<Value>[] => {
@@ -102,15 +102,15 @@ class InstanceLists<Value> extends LoopStream<readonly ServiceInstance<Value>[]>
     let last: readonly ServiceInstance<Value>[] | null = null;
     do {
       const instances = this.#list();
-      // An instance that only moves to a new lease is no news.
-      if (last === null || !areAlike(last, instances)) yield instances;
+      // An instance that only moves to a new lease does not count as a change.
+      if (last === null || !areSameInstances(last, instances)) yield instances;
       last = instances;
     } while ((await changes.next()).done !== true);
   }
 }
 
-function areAlike(a: readonly ServiceInstance<unknown>[], b: typeof a): boolean {
-  const isAlike = ({ id, record }: ServiceInstance<unknown>, at: number): boolean =>
+function areSameInstances(a: readonly ServiceInstance<unknown>[], b: typeof a): boolean {
+  const isSame = ({ id, record }: ServiceInstance<unknown>, at: number): boolean =>
     id === b[at]?.id && Buffer.compare(record.value, b[at].record.value) === 0;
-  return a.length === b.length && a.every(isAlike);
+  return a.length === b.length && a.every(isSame);
 }

@@ -1,7 +1,7 @@
 import { type ByteSource, keyArgument } from "../arguments/byte-argument.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
 import { PassedOptions, REQUEST_OPTIONS } from "../arguments/options-argument.ts";
-import { limitsLeft, optionsOf } from "../store/call-scope.ts";
+import { limitsLeft, toRequestOptions } from "../store/call-scope.ts";
 import type { LockParts } from "../locks/holder.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
@@ -15,11 +15,11 @@ export async function expiresInMs(
   const limits = calls.limitsOf(new PassedOptions(options, REQUEST_OPTIONS));
   const left = limitsLeft(calls.context.platform.stack, limits);
   for (;;) {
-    const { kvs } = await reads.list(keyBytes, { ...optionsOf(left()), keysOnly: true });
+    const { kvs } = await reads.list(keyBytes, { ...toRequestOptions(left()), keysOnly: true });
     const [found] = kvs;
     if (found === undefined) return null;
     if (found.lease === null) return Infinity;
-    const { ttlMs } = await leases.timeToLive(found.lease, optionsOf(left()));
+    const { ttlMs } = await leases.timeToLive(found.lease, toRequestOptions(left()));
     // Otherwise the lease ended between the two reads: the key is gone, or has a new value.
     if (ttlMs !== null) return ttlMs;
   }

@@ -1,6 +1,6 @@
 import { type ByteSource, keyArgument, valueArgument } from "../arguments/byte-argument.ts";
 import type { GetOptions, PutResult } from "../connection/client-options.ts";
-import { GET_MISREADINGS } from "../arguments/foreign-options.ts";
+import { GET_RULES } from "../arguments/foreign-options.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { losslessJson } from "../arguments/json-text.ts";
 import { PassedOptions, REQUEST_OPTIONS } from "../arguments/options-argument.ts";
@@ -13,13 +13,13 @@ import type { LockParts } from "../locks/holder.ts";
 import type { Watch, WatchChange, WatchOptions } from "../store/watch-options.ts";
 import {
   type Check,
-  checkedOr,
+  mapCheckError,
   type Decoder,
   InvalidValueError,
   isThenable,
   jsonDecoder,
   quotedKey,
-  reasonOf,
+  errorMessage,
   type Validator,
   validatorArgument,
 } from "./decoder.ts";
@@ -94,31 +94,33 @@ type OnInvalid = NonNullable<InvalidValueOptions["onInvalid"]> | null;
  * the input is stored, and each read transforms it.
  */
 export class JsonValues<Value, Input = Value> {
-  readonly #parts: LockParts;
+  readonly #deps: LockParts;
   readonly #check: Check<Value>;
   readonly #decode: Decoder<Value>;
 
   /** Applications call `client.json(validator)` instead. */
-  constructor(parts: LockParts, validator: Validator<Value, Input> | undefined) {
-    this.#parts = parts;
+  constructor(deps: LockParts, validator: Validator<Value, Input> | undefined) {
+    this.#deps = deps;
     this.#check = validatorArgument(validator);
     this.#decode = jsonDecoder(this.#check);
   }
 
   /** Reads a key. */
   async get(key: ByteSource, options: OrDefault<GetOptions> = {}): Promise<JsonGetResult<Value>> {
-    const passed = new PassedOptions(options, REQUEST_OPTIONS, GET_MISREADINGS);
+    const passed = new PassedOptions(options, REQUEST_OPTIONS, GET_RULES);
     const known = Object.fromEntries(READ_OPTIONS.map((name) => [name, passed.get(name)]));
     // Unlike a get, a list returns the key's lease.
-    const { kvs, revision } = await this.#parts.reads.list(keyArgument(key), known);
-    return { found: await this.#recordOf(kvs[0] ?? null, null), revision };
+    const { kvs, revision } = await this.#deps.reads.list(keyArgument(key), known);
+    return { found: await this.#decodeRecord(kvs[0] ?? null, null), revision };
   }
 
   /** Reads a set of keys into memory. */
   async list(keys: Keys, options: OrDefault<JsonListOptions> = {}): Promise<JsonListResult<Value>> {
     const [onInvalid, others] = splitOptions(options);
-    const listed = await this.#parts.reads.list(keys, others);
-    const kvs = await Promise.all(listed.kvs.map((record) => this.#recordOf(record, onInvalid)));
+    const listed = await this.#deps.reads.list(keys, others);
+    const kvs = await Promise.all(
+      listed.kvs.map((record) => this.#decodeRecord(record, onInvalid)),
+    );
     return { ...listed, kvs: kvs.filter((record) => record !== null) };
   }
 
@@ -130,10 +132,10 @@ export class JsonValues<Value, Input = Value> {
   ): Promise<PutResult> {
     const keyBytes = keyArgument(key);
     const text = losslessJson(value);
-    const checked = this.#readBack(keyBytes, text);
-    // Without a pause, puts keep their order and the options are read during the call.
+    const checked = this.#validateText(keyBytes, text);
+    // Awaiting only when necessary keeps puts in order, and reads the options during the call.
     if (isThenable(checked)) await checked;
-    return await this.#parts.writes.put(keyBytes, text, options);
+    return await this.#deps.writes.put(keyBytes, text, options);
   }
 
   /**
@@ -156,10 +158,10 @@ export class JsonValues<Value, Input = Value> {
       const text = losslessJson(
         await change(found === null ? undefined : await this.#decode(found)),
       );
-      const result = await this.#readBack(keyBytes, text);
+      const result = await this.#validateText(keyBytes, text);
       return { value: valueArgument(text), result };
     };
-    return await update(this.#parts, keyBytes, run, { passed, keepsLease });
+    return await update(this.#deps, keyBytes, run, { passed, keepsLease });
   }
 
   /**
@@ -169,18 +171,21 @@ export class JsonValues<Value, Input = Value> {
    */
   watch(keys: Keys, options: OrDefault<JsonWatchOptions> = {}): Watch<JsonChange<Value>> {
     const [onInvalid, others] = splitOptions(options);
-    const watch = this.#parts.watches.watch(keys, others);
-    return new MappedWatch(watch, (change) => this.#changeOf(change, onInvalid));
+    const watch = this.#deps.watches.watch(keys, others);
+    return new MappedWatch(watch, (change) => this.#decodeChange(change, onInvalid));
   }
 
-  async #changeOf(change: WatchChange, onInvalid: OnInvalid): Promise<JsonChange<Value> | null> {
+  async #decodeChange(
+    change: WatchChange,
+    onInvalid: OnInvalid,
+  ): Promise<JsonChange<Value> | null> {
     const events: JsonEvent<Value>[] = [];
     for (const event of change.events) {
-      const kv = event.type === "put" ? await this.#recordOf(event.kv, onInvalid) : null;
+      const kv = event.type === "put" ? await this.#decodeRecord(event.kv, onInvalid) : null;
       if (event.type === "put" && kv === null) continue;
       const common = {
         key: event.kv.keyText(),
-        prevKv: await this.#recordOf(event.prevKv, onInvalid),
+        prevKv: await this.#decodeRecord(event.prevKv, onInvalid),
       };
       events.push(kv === null ? { type: "delete", ...common, kv } : { type: "put", ...common, kv });
     }
@@ -188,7 +193,7 @@ export class JsonValues<Value, Input = Value> {
     return isAllInvalid ? null : { revision: change.revision, events };
   }
 
-  async #recordOf(
+  async #decodeRecord(
     record: StoredRecord | null,
     onInvalid: OnInvalid,
   ): Promise<JsonRecord<Value> | null> {
@@ -205,11 +210,11 @@ export class JsonValues<Value, Input = Value> {
   }
 
   /** Checks the text and not the value, because JSON changes some values: a Date becomes a string. */
-  #readBack(key: Uint8Array, text: string): Value | Promise<Value> {
-    return checkedOr(
+  #validateText(key: Uint8Array, text: string): Value | Promise<Value> {
+    return mapCheckError(
       () => this.#check(JSON.parse(text)),
       (cause) => {
-        const message = `the value for ${quotedKey(key)} is not valid: ${reasonOf(cause)}`;
+        const message = `the value for ${quotedKey(key)} is not valid: ${errorMessage(cause)}`;
         return new RequestError("invalid", "notApplied", { message, cause });
       },
     );

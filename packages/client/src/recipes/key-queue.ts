@@ -13,7 +13,10 @@ import type { StoredRecord } from "../values/stored-record.ts";
 
 /** As many writes as one session has in flight. */
 const CHAIN_MAX_TURNS = 64;
-/** Of the clients that race for a key, all but one waste their whole chain, and load the cluster. */
+/**
+ * A shorter chain under contention: of the clients that race for a key, all but one waste their
+ * whole chain, and load the cluster.
+ */
 const CONTESTED_MAX_TURNS = 8;
 /** One conflict wastes the rest of a chain. */
 const CHAIN_MAX_BYTES: number = 256 * 1024;
@@ -24,7 +27,7 @@ const PAUSE_MAX_MS = 500;
 const PROGRESS_RECORDS_MAX = 1024;
 
 /** The state of the key that an update starts from. */
-export interface Basis {
+export interface BaseState {
   readonly found: StoredRecord | null;
   /** Null if `found` was read from the store. Otherwise tells whether its commit succeeded. */
   readonly committed: Promise<boolean> | null;
@@ -33,11 +36,11 @@ export interface Basis {
 /** One attempt's exclusive use of the key, until it passes the key on or ends. */
 export interface Turn {
   /** Null: the attempt must read the key itself. */
-  readonly basis: Basis | null;
+  readonly basis: BaseState | null;
   /** How long to back off before the attempt. */
   readonly pauseMs: number;
   /** Lets the next attempt start from `basis` while this one commits. */
-  pass(basis: Basis): void;
+  pass(basis: BaseState): void;
   /**
    * Lets the others go ahead after `delayMs`, unless the result is canceled. The application's
    * function may never settle, or may itself wait for a call in this queue.
@@ -57,7 +60,7 @@ interface Chain {
   /** A call that arrived after the read began must not see its result, which may be stale. */
   readonly lastTicket: number;
   /** Null: no further attempt may follow. */
-  basis: Basis | null;
+  basis: BaseState | null;
   turns: number;
   sizeBytes: number;
   /** The turns that have neither ended nor been overtaken. */
@@ -101,18 +104,18 @@ export class KeyQueue {
 
   leave(ticket: number): void {
     this.size -= 1;
-    const at = this.#placeOf(ticket);
+    const at = this.#indexOf(ticket);
     if (this.#waiters[at]?.ticket === ticket) this.#waiters.splice(at, 1);
   }
 
   /** Calls `start` with the ticket's turn. @param mayFollow whether the turn may have a basis. */
   wait(ticket: number, mayFollow: boolean, start: (turn: Turn) => void): void {
-    this.#waiters.splice(this.#placeOf(ticket), 0, { ticket, mayFollow, start });
+    this.#waiters.splice(this.#indexOf(ticket), 0, { ticket, mayFollow, start });
     this.#advanceSoon();
   }
 
   /** Records that the queue has moved for the calls with a higher ticket. */
-  noteProgress(ticket: number): void {
+  recordProgress(ticket: number): void {
     const progress = this.#progress;
     while ((progress.at(-1)?.ticket ?? -1) >= ticket) progress.pop();
     progress.push({ ticket, atMs: this.#platform.stack.nowMs() });
@@ -128,7 +131,7 @@ export class KeyQueue {
     return this.#progress.findLast((one) => one.ticket < ticket)?.atMs ?? -Infinity;
   }
 
-  #placeOf(ticket: number): number {
+  #indexOf(ticket: number): number {
     const waiters = this.#waiters;
     if ((waiters.at(-1)?.ticket ?? 0) < ticket) return waiters.length;
     return waiters.findIndex((waiter) => waiter.ticket >= ticket);
@@ -151,11 +154,11 @@ export class KeyQueue {
     }
     this.#chain = chain;
     this.#waiters.shift();
-    this.#holder = this.#turnIn(chain, next.ticket);
+    this.#holder = this.#createTurn(chain, next.ticket);
     next.start(this.#holder);
   }
 
-  #turnIn(chain: Chain, ticket: number): Turn {
+  #createTurn(chain: Chain, ticket: number): Turn {
     let isOvertaken = false;
     const release = (): void => {
       if (this.#holder === turn) this.#holder = null;
@@ -174,7 +177,7 @@ export class KeyQueue {
         this.#platform.stack.after(delayMs, () => {
           isOvertaken = true;
           chain.running -= 1;
-          this.noteProgress(ticket);
+          this.recordProgress(ticket);
           release();
         }),
       end: (result) => {
@@ -193,8 +196,9 @@ export class KeyQueue {
   }
 
   /**
-   * A busy rival nearly always has a commit in flight, so a retry at a random time would lose. Just
-   * after a conflict, both start together. Every other retry therefore does not back off.
+   * A busy competing client nearly always has a commit in flight, so a retry at a random time would
+   * lose. Just after a conflict, both start together. Half of the retries therefore do not back
+   * off.
    */
   #pauseMs(): number {
     const { random } = this.#platform;

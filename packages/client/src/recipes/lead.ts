@@ -5,7 +5,7 @@ import { unsupported } from "../arguments/misreadings.ts";
 import type { ClientPart } from "../connection/client-calls.ts";
 import { HeldLeadership, type Leadership } from "../locks/election.ts";
 import { acquire, type AcquireOptions, type Holder, type LockParts } from "../locks/holder.ts";
-import { strictTtlOf } from "../locks/lock.ts";
+import { readStrictTtl } from "../locks/lock.ts";
 import {
   addAbortListener,
   expiringAbortController,
@@ -32,9 +32,7 @@ export type Leading = Pick<Leadership, "key" | "token" | "signal" | "proclaim">;
 export type LeaderWork = (leading: Leading) => unknown;
 
 const LEAD_OPTIONS = ["ttlMs", "signal", "onError"];
-const LEAD_MISREADINGS = [
-  unsupported("timeoutMs timeout", "the call lasts until its signal aborts"),
-];
+const LEAD_RULES = [unsupported("timeoutMs timeout", "the call lasts until its signal aborts")];
 
 /** The pause before the next campaign doubles with each short attempt. */
 const PAUSE_MIN_MS = 100;
@@ -45,60 +43,60 @@ const FINAL_CODES: ReadonlySet<string> = new Set(["invalid", "tooLarge"]);
 
 /** Resolves when the candidate has been stopped and has resigned. */
 export async function lead(
-  parts: LockParts,
+  deps: LockParts,
   { name, value }: { readonly name: ByteSource; readonly value: ByteSource },
   work: LeaderWork,
   options: OrDefault<LeadOptions>,
 ): Promise<void> {
   if (typeof work !== "function") throw invalidArgument("work", work, "a function");
-  const passed = new PassedOptions(options, LEAD_OPTIONS, LEAD_MISREADINGS);
+  const passed = new PassedOptions(options, LEAD_OPTIONS, LEAD_RULES);
   const election = { name: keyArgument(name), value: valueArgument(value) };
-  await new Candidate(parts, election, work, passed).ended;
+  await new Candidate(deps, election, work, passed).ended;
 }
 
 /** Campaigns, runs the function and resigns, in a loop. So its runs never overlap. */
 class Candidate implements ClientPart {
   readonly ended: Promise<void>;
-  readonly #parts: LockParts;
+  readonly #deps: LockParts;
   readonly #options: AcquireOptions;
   readonly #work: LeaderWork;
   readonly #onError: (error: unknown) => void;
   readonly #stop = new AbortController();
   #hasQueued = false;
-  /** The revocation of the lease with which it last waited in vain. */
-  #abandoned: Promise<void> | null = null;
+  /** The pending revocation of the lease of its last abandoned campaign. */
+  #pendingRevocation: Promise<void> | null = null;
 
   /** @throws RequestError `invalid`, or `closed`. */
   constructor(
-    parts: LockParts,
+    deps: LockParts,
     election: Pick<AcquireOptions, "name" | "value">,
     work: LeaderWork,
     passed: PassedOptions,
   ) {
     const { signal } = passed.limits(Infinity);
-    this.#parts = parts;
+    this.#deps = deps;
     this.#work = work;
     this.#onError = listenerOption(passed, "onError");
     this.#options = {
       ...election,
       kind: "leadership",
-      ttlMs: strictTtlOf(passed),
+      ttlMs: readStrictTtl(passed),
       limits: { timeoutMs: Infinity, signal: this.#stop.signal },
-      onSetback: this.#onError,
+      onRetry: this.#onError,
       onQueued: () => {
         this.#hasQueued = true;
       },
       onAbandoned: (revoked) => {
-        this.#abandoned = revoked;
+        this.#pendingRevocation = revoked;
       },
     };
-    const cancel = (): void => this.end(stopped("canceled", "its abort signal"));
-    parts.calls.add(this);
+    const cancel = (): void => this.end(stoppedError("canceled", "its abort signal"));
+    deps.calls.add(this);
     addAbortListener(signal, cancel);
     if (signal?.aborted === true) cancel();
     this.ended = this.#run().finally(() => {
       removeAbortListener(signal, cancel);
-      parts.calls.remove(this);
+      deps.calls.remove(this);
     });
   }
 
@@ -107,17 +105,17 @@ class Candidate implements ClientPart {
   }
 
   finish(): Promise<void> {
-    this.end(stopped("closed", "closing the client"));
+    this.end(stoppedError("closed", "closing the client"));
     return this.ended;
   }
 
   async #run(): Promise<void> {
-    const { stack, random } = this.#parts.calls.context.platform;
+    const { stack, random } = this.#deps.calls.context.platform;
     const { signal } = this.#stop;
     for (let pauseMs = PAUSE_MIN_MS; !signal.aborted;) {
       const beganMs = stack.nowMs();
       try {
-        await this.#serve(await acquire(this.#parts, this.#options));
+        await this.#serve(await acquire(this.#deps, this.#options));
       } catch (error) {
         if (this.#isFinal(error)) throw error;
         if (!signal.aborted) this.#onError(error);
@@ -126,8 +124,11 @@ class Candidate implements ClientPart {
       await this.#pause(pauseMs * (0.5 + random() / 2));
       pauseMs = Math.min(PAUSE_MAX_MS, pauseMs * 2);
     }
-    // Closing the client would cancel it, and the key that stayed behind could win the election.
-    if (this.#abandoned !== null) await awaitDisposal(this.#parts.calls.context, this.#abandoned);
+    // Wait for the revocation: closing the client would cancel it, and the leftover key could win
+    // the election.
+    if (this.#pendingRevocation !== null) {
+      await awaitDisposal(this.#deps.calls.context, this.#pendingRevocation);
+    }
   }
 
   /** A candidate that was never admitted is probably misconfigured, and must not wait silently. */
@@ -139,7 +140,7 @@ class Candidate implements ClientPart {
   /** Runs the function during one leadership, and then resigns. */
   async #serve(holder: Holder): Promise<void> {
     const { lease } = holder;
-    const leadership = new HeldLeadership(this.#parts.writes, holder);
+    const leadership = new HeldLeadership(this.#deps.writes, holder);
     const controller = expiringAbortController(() => void lease.signal.aborted);
     const { signal } = controller;
     const sources = [this.#stop.signal, lease.signal];
@@ -178,13 +179,13 @@ class Candidate implements ClientPart {
         removeAbortListener(signal, wake);
         resolve();
       };
-      const timer = this.#parts.calls.context.platform.stack.after(durationMs, wake);
+      const timer = this.#deps.calls.context.platform.stack.after(durationMs, wake);
       addAbortListener(signal, wake);
     });
   }
 }
 
-function stopped(code: "canceled" | "closed", by: string): RequestError {
+function stoppedError(code: "canceled" | "closed", by: string): RequestError {
   return new RequestError(code, "notApplied", { message: `the candidate was stopped by ${by}` });
 }
 

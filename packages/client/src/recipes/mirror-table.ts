@@ -1,4 +1,4 @@
-import { latin1Of } from "../values/keys.ts";
+import { toLatin1 } from "../values/keys.ts";
 import type { StoredRecord } from "../values/stored-record.ts";
 import type { KeyEvent } from "../store/watch-options.ts";
 import type { Decoder, InvalidValueError } from "./decoder.ts";
@@ -40,8 +40,8 @@ export class MirrorTable<Value> {
   }
 
   /** The row for a record: the present one if the record is the same, or else a new one. */
-  async rowOf(stored: StoredRecord): Promise<Row<Value>> {
-    const present = this.#rows.get(latin1Of(stored.key));
+  async decodeRow(stored: StoredRecord): Promise<Row<Value>> {
+    const present = this.#rows.get(toLatin1(stored.key));
     if (present !== undefined && isSame(present.record, stored)) return present;
     const record = readOnlyRecord(stored);
     const key = record.keyText();
@@ -56,7 +56,7 @@ export class MirrorTable<Value> {
   async prepare(events: readonly KeyEvent[]): Promise<Update<Value>> {
     const update = new Map<string, Row<Value> | undefined>();
     for (const { type, kv } of events) {
-      update.set(latin1Of(kv.key), type === "put" ? await this.rowOf(kv) : undefined);
+      update.set(toLatin1(kv.key), type === "put" ? await this.decodeRow(kv) : undefined);
     }
     return update;
   }

@@ -1,6 +1,6 @@
 import { type ByteSource, keyArgument } from "../arguments/byte-argument.ts";
 import { orRejected } from "../connection/client-calls.ts";
-import { MIRROR_MISREADINGS } from "../arguments/foreign-options.ts";
+import { MIRROR_RULES } from "../arguments/foreign-options.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import {
   LIMIT_OPTIONS,
@@ -9,13 +9,13 @@ import {
   wholeNumber,
   type RequestLimits,
 } from "../arguments/options-argument.ts";
-import { optionsOf } from "../store/call-scope.ts";
+import { toRequestOptions } from "../store/call-scope.ts";
 import type { PinnedLineage } from "../connection/pinned-lineage.ts";
 import { addAbortListener } from "../runtime/abort-listeners.ts";
 import { printedAs } from "../runtime/printable.ts";
 import { historyChangedError, RequestError } from "../runtime/request-error.ts";
-import { Confirmations, elapsedMs, type Moment, momentOf } from "../store/confirmations.ts";
-import { type Keys, keysArgument, keysOf, latin1Of } from "../values/keys.ts";
+import { Confirmations, elapsedMs, type ClockReading, readClock } from "../store/confirmations.ts";
+import { type Keys, keysArgument, rangeToKeys, toLatin1 } from "../values/keys.ts";
 import type { LockParts } from "../locks/holder.ts";
 import { type Decoder, jsonDecoder, type Validator, validatorArgument } from "./decoder.ts";
 import { Difference, MirrorTable, type Row } from "./mirror-table.ts";
@@ -28,7 +28,7 @@ import type {
   MirrorOptions,
   MirrorState,
 } from "./mirror-types.ts";
-import { Upkeep } from "./upkeep.ts";
+import { BackgroundTask } from "./background-task.ts";
 import type { StackTimer } from "@quorate/wire/net";
 import type { ClientPlatform } from "../runtime/client-platform.ts";
 import { JoinedSignal } from "../runtime/joined-signal.ts";
@@ -49,22 +49,22 @@ const DONE: IteratorReturnResult<undefined> = Object.freeze({ done: true, value:
 
 /** Resolves when the keys are loaded. */
 export async function mirror<Value>(
-  parts: LockParts,
+  deps: LockParts,
   keys: Keys,
   options: OrDefault<MirrorOptions<Value>>,
 ): Promise<Mirror<Value>> {
-  const selected = keysOf(keysArgument(keys, options));
-  return await new LiveMirror<Value>(parts, selected, options, (record) => record).start();
+  const selected = rangeToKeys(keysArgument(keys, options));
+  return await new LiveMirror<Value>(deps, selected, options, (record) => record).start();
 }
 
 /** Loads the keys at one revision and watches from the next. If the watch ends, it loads again. */
 export class LiveMirror<Value> implements Mirror<Value> {
-  readonly #parts: LockParts;
+  readonly #deps: LockParts;
   readonly #keys: Keys;
   readonly #includes: (id: string) => boolean;
   readonly #limits: RequestLimits;
   readonly #table: MirrorTable<Value>;
-  readonly #upkeep: Upkeep<MirrorState>;
+  readonly #task: BackgroundTask<MirrorState>;
   readonly #age: MirrorAge;
   #revision = 0;
   /** The lineage in which {@link #revision} is valid. Null before the first load. */
@@ -72,34 +72,34 @@ export class LiveMirror<Value> implements Mirror<Value> {
   /** The mirror has caught up with its node from this revision on. Infinity while it has no node. */
   #currentFrom = Infinity;
 
-  /** @param plain decodes the values unless the option `json` is set. */
+  /** @param defaultDecoder decodes the values unless the option `json` is set. */
   constructor(
-    parts: LockParts,
+    deps: LockParts,
     keys: Keys,
     options: OrDefault<MirrorOptions<Value>>,
-    plain: Decoder<unknown>,
+    defaultDecoder: Decoder<unknown>,
   ) {
     const range = keysArgument(keys);
-    const passed = new PassedOptions(options, MIRROR_OPTIONS, MIRROR_MISREADINGS);
-    this.#limits = parts.calls.limitsOf(passed);
-    const [first, end] = [latin1Of(range.key), latin1Of(range.rangeEnd)];
-    this.#parts = parts;
+    const passed = new PassedOptions(options, MIRROR_OPTIONS, MIRROR_RULES);
+    this.#limits = deps.calls.limitsOf(passed);
+    const [first, end] = [toLatin1(range.key), toLatin1(range.rangeEnd)];
+    this.#deps = deps;
     // The caller may reuse its own object and buffers.
-    this.#keys = keysOf(range);
+    this.#keys = rangeToKeys(range);
     this.#includes = (id) =>
       end === "" ? id === first : id >= first && (end === NO_END || id < end);
-    this.#table = new MirrorTable(decoderOption(passed, plain) as Decoder<Value>);
-    this.#upkeep = new Upkeep<MirrorState>(parts.calls, {
+    this.#table = new MirrorTable(decoderOption(passed, defaultDecoder) as Decoder<Value>);
+    this.#task = new BackgroundTask<MirrorState>(deps.calls, {
       subject: "the mirror",
       failedState: "disconnected",
       signal: this.#limits.signal,
       onStateChange: listenerOption(passed, "onStateChange"),
     });
-    this.#age = new MirrorAge(parts.calls.context.platform, {
+    this.#age = new MirrorAge(deps.calls.context.platform, {
       revision: () => this.#revision,
-      review: () => this.#review(),
+      updateState: () => this.#updateState(),
     });
-    addAbortListener(this.#upkeep.signal, () => this.#age.stop());
+    addAbortListener(this.#task.signal, () => this.#age.stop());
     printedAs(this, () => {
       const { state, ageMs, revision, error, size } = this;
       return { state, ageMs, revision, error, size };
@@ -111,8 +111,8 @@ export class LiveMirror<Value> implements Mirror<Value> {
   }
 
   get state(): MirrorState {
-    this.#review();
-    return this.#upkeep.state;
+    this.#updateState();
+    return this.#task.state;
   }
 
   get ageMs(): number {
@@ -120,8 +120,8 @@ export class LiveMirror<Value> implements Mirror<Value> {
   }
 
   get error(): Error | null {
-    this.#review();
-    return this.#upkeep.error;
+    this.#updateState();
+    return this.#task.error;
   }
 
   get size(): number {
@@ -129,7 +129,7 @@ export class LiveMirror<Value> implements Mirror<Value> {
   }
 
   async start(): Promise<this> {
-    await this.#upkeep.start(async () => {
+    await this.#task.start(async () => {
       await this.#load();
       await this.#follow();
     });
@@ -156,13 +156,13 @@ export class LiveMirror<Value> implements Mirror<Value> {
 
   changes(options?: unknown): MirrorChanges<Value> {
     const { signal } = new PassedOptions(options, ["signal"]).limits(Infinity);
-    const source = { table: this.#table, upkeep: this.#upkeep, revision: () => this.#revision };
+    const source = { table: this.#table, task: this.#task, revision: () => this.#revision };
     return new MirrorChanges(source, signal);
   }
 
   waitFor(revision: number, options?: unknown): Promise<void> {
     return orRejected(() => {
-      const { calls } = this.#parts;
+      const { calls } = this.#deps;
       const wanted = wholeNumber("revision", revision, 0, Number.MAX_SAFE_INTEGER);
       const limits = calls.limitsOf(new PassedOptions(options, LIMIT_OPTIONS));
       const { lineage } = calls.context.nodes;
@@ -171,7 +171,7 @@ export class LiveMirror<Value> implements Mirror<Value> {
         // Until the reload after a restore, the mirror's own revision is one of the old lineage.
         return this.#lineage === lineage && this.#revision >= wanted;
       };
-      return this.#upkeep.wait({
+      return this.#task.wait({
         isDone,
         limits,
         goal: `revision ${wanted}`,
@@ -181,7 +181,7 @@ export class LiveMirror<Value> implements Mirror<Value> {
   }
 
   close(): Promise<void> {
-    this.#upkeep.end(null);
+    this.#task.end(null);
     return Promise.resolve();
   }
 
@@ -190,20 +190,20 @@ export class LiveMirror<Value> implements Mirror<Value> {
   }
 
   #row(key: ByteSource): Row<Value> | undefined {
-    const id = latin1Of(keyArgument(key));
+    const id = toLatin1(keyArgument(key));
     if (this.#includes(id)) return this.#table.get(id);
     throw invalidArgument("key", key, "one of the mirrored keys, with its prefix");
   }
 
   async #load(): Promise<void> {
-    const { calls, reads } = this.#parts;
-    const { signal } = this.#upkeep;
+    const { calls, reads } = this.#deps;
+    const { signal } = this.#task;
     const { lineage } = calls.context.nodes;
-    const began = momentOf(calls.context.platform);
-    const records = reads.range(this.#keys, optionsOf({ ...this.#limits, signal }));
+    const began = readClock(calls.context.platform);
+    const records = reads.range(this.#keys, toRequestOptions({ ...this.#limits, signal }));
     const rows = new Map<string, Row<Value>>();
     for await (const record of records) {
-      rows.set(latin1Of(record.key), await this.#table.rowOf(record));
+      rows.set(toLatin1(record.key), await this.#table.decodeRow(record));
     }
     requireLineage(lineage);
     if (signal.aborted) return;
@@ -216,17 +216,17 @@ export class LiveMirror<Value> implements Mirror<Value> {
     this.#age.loaded(lineage, began);
     this.#revision = records.revision;
     // The first load ends the call, however long it took.
-    if (!this.#upkeep.hasStarted) this.#upkeep.succeeded("current");
-    this.#review();
-    this.#upkeep.wake();
+    if (!this.#task.hasStarted) this.#task.succeeded("current");
+    this.#updateState();
+    this.#task.wake();
   }
 
   async #follow(): Promise<void> {
-    const { calls, watches } = this.#parts;
-    const { signal } = this.#upkeep;
+    const { calls, watches } = this.#deps;
+    const { signal } = this.#task;
     const onDisconnect = (error: RequestError): void => {
       this.#currentFrom = Infinity;
-      this.#upkeep.failed(error);
+      this.#task.failed(error);
     };
     const watch = watches.watch(this.#keys, {
       startRevision: this.#revision + 1,
@@ -236,8 +236,8 @@ export class LiveMirror<Value> implements Mirror<Value> {
       onDisconnect,
       onConnect: (revision) => {
         opening.cancel();
-        if (this.#upkeep.state !== "current") this.#currentFrom = revision;
-        this.#reached(this.#revision);
+        if (this.#task.state !== "current") this.#currentFrom = revision;
+        this.#advanceTo(this.#revision);
       },
     });
     const opening = calls.context.platform.stack.after(OPEN_MAX_MS, () => {
@@ -249,7 +249,7 @@ export class LiveMirror<Value> implements Mirror<Value> {
         const update = await this.#table.prepare(events);
         if (signal.aborted) return;
         this.#table.apply(update);
-        this.#reached(revision);
+        this.#advanceTo(revision);
       }
     } finally {
       opening.cancel();
@@ -257,28 +257,28 @@ export class LiveMirror<Value> implements Mirror<Value> {
     }
   }
 
-  #reached(revision: number): void {
+  #advanceTo(revision: number): void {
     this.#revision = revision;
-    if (this.#upkeep.state !== "current") this.#review();
-    this.#upkeep.wake();
+    if (this.#task.state !== "current") this.#updateState();
+    this.#task.wake();
   }
 
   /** Sets the state of a mirror that has caught up with its node, which may itself lag. */
-  #review(): void {
-    const upkeep = this.#upkeep;
-    if (upkeep.state === "closed" || this.#revision < this.#currentFrom) return;
+  #updateState(): void {
+    const task = this.#task;
+    if (task.state === "closed" || this.#revision < this.#currentFrom) return;
     if (this.#age.check()) {
-      if (upkeep.state !== "current") upkeep.succeeded("current");
-    } else if ((upkeep.error as RequestError | null)?.code !== "tooStale") {
+      if (task.state !== "current") task.succeeded("current");
+    } else if ((task.error as RequestError | null)?.code !== "tooStale") {
       const message = `the mirror was last known to be up to date more than ${CURRENT_MAX_AGE_MS} ms ago: its node, the cluster or this program is slow`;
-      upkeep.failed(new RequestError("tooStale", "notApplied", { message }));
+      task.failed(new RequestError("tooStale", "notApplied", { message }));
     }
   }
 }
 
 /** @throws RequestError `invalid`. */
-function decoderOption(passed: PassedOptions, plain: Decoder<unknown>): Decoder<unknown> {
-  if (!passed.isChosen("json")) return plain;
+function decoderOption(passed: PassedOptions, defaultDecoder: Decoder<unknown>): Decoder<unknown> {
+  if (!passed.isChosen("json")) return defaultDecoder;
   const json = passed.get("json");
   return jsonDecoder(validatorArgument(json === true ? null : (json as Validator<unknown>)));
 }
@@ -289,26 +289,26 @@ function requireLineage({ endedBy }: PinnedLineage): void {
 }
 
 /** The parts of a mirror that its age depends on. */
-interface AgingCopy {
+interface AgeSource {
   revision(): number;
   /** Called when the age may have crossed {@link CURRENT_MAX_AGE_MS}, in either direction. */
-  review(): void;
+  updateState(): void;
 }
 
 /** How long ago a mirror was known to be up to date. */
 class MirrorAge {
   readonly #platform: ClientPlatform;
-  readonly #copy: AgingCopy;
-  readonly #review = (): void => this.#copy.review();
-  /** Those of the copy's lineage. Null before the first load. */
+  readonly #copy: AgeSource;
+  readonly #updateState = (): void => this.#copy.updateState();
+  /** The revisions confirmed as current in the mirror's lineage. Null before the first load. */
   #confirmations: Confirmations | null = null;
-  #upToDate: Moment;
+  #upToDate: ClockReading;
   #timer: StackTimer | null = null;
 
-  constructor(platform: ClientPlatform, copy: AgingCopy) {
+  constructor(platform: ClientPlatform, copy: AgeSource) {
     this.#platform = platform;
     this.#copy = copy;
-    this.#upToDate = momentOf(platform);
+    this.#upToDate = readClock(platform);
   }
 
   /** Computed on each read, because a process that was paused gets here before its timers fire. */
@@ -319,39 +319,42 @@ class MirrorAge {
   }
 
   /** The copy was replaced with the result of a linearizable read, which began at `began`. */
-  loaded(lineage: PinnedLineage, began: Moment): void {
+  loaded(lineage: PinnedLineage, began: ClockReading): void {
     this.stop();
     this.#upToDate = began;
     this.#confirmations = Confirmations.of(lineage);
   }
 
-  /** Returns whether the copy is young enough, and schedules a review for when that may change. */
+  /**
+   * Returns whether the copy is recent enough, and schedules a state update for when that may
+   * change.
+   */
   check(): boolean {
     const leftMs = CURRENT_MAX_AGE_MS - this.ms;
     if (leftMs < 0) {
-      this.#confirmations?.listeners.add(this.#review);
+      this.#confirmations?.listeners.add(this.#updateState);
       return false;
     }
-    this.#confirmations?.listeners.delete(this.#review);
+    this.#confirmations?.listeners.delete(this.#updateState);
     this.#timer ??= this.#platform.stack.after(leftMs + 1, () => {
       this.#timer = null;
-      this.#review();
+      this.#updateState();
     });
     return true;
   }
 
-  /** Cancels the reviews. The age stays readable. */
+  /** Cancels the scheduled state updates. The age stays readable. */
   stop(): void {
     this.#timer?.cancel();
     this.#timer = null;
-    this.#confirmations?.listeners.delete(this.#review);
+    this.#confirmations?.listeners.delete(this.#updateState);
   }
 }
 
 /** The parts of a mirror that a reader of its changes uses. */
 interface ChangeSource<Value> {
   readonly table: MirrorTable<Value>;
-  readonly upkeep: Upkeep<MirrorState>;
+  readonly task: BackgroundTask<MirrorState>;
   revision(): number;
 }
 
@@ -374,11 +377,11 @@ class MirrorChanges<Value> implements MirrorChangeStream<Value> {
   }
 
   async next(): Promise<IteratorResult<MirrorChange<Value>, undefined>> {
-    const { upkeep } = this.#source;
-    const isClosed = (): boolean => upkeep.state === "closed" && isOrderly(upkeep.error);
+    const { task } = this.#source;
+    const isClosed = (): boolean => task.state === "closed" && isCleanClose(task.error);
     try {
       while (!this.#isOver && !isClosed()) {
-        await upkeep.wait({
+        await task.wait({
           isDone: () => !this.#difference.isEmpty || isClosed(),
           limits: { timeoutMs: Infinity, signal: this.#abort.signal },
           goal: "a change",
@@ -413,6 +416,6 @@ class MirrorChanges<Value> implements MirrorChangeStream<Value> {
 }
 
 /** The program has closed the mirror or its client, and a background loop must not fail for that. */
-function isOrderly(end: Error | null): boolean {
+function isCleanClose(end: Error | null): boolean {
   return end === null || (end instanceof RequestError && end.code === "closed");
 }

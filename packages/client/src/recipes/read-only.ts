@@ -7,7 +7,7 @@ import type { StoredRecord } from "../values/stored-record.ts";
 const DATE_SETTERS = Object.getOwnPropertyNames(Date.prototype).filter((name) =>
   name.startsWith("set"),
 );
-const REFUSING_METHOD: PropertyDescriptor = {
+const THROWING_METHOD: PropertyDescriptor = {
   value: (): never => {
     throw new TypeError("all readers of a mirror share this value; change a copy of it instead");
   },
@@ -78,25 +78,25 @@ export function readOnlyRecord(record: StoredRecord): StoredRecord {
  */
 export function frozenCopy<Root extends object>(root: Root): Root {
   const copies = new Map<object, object>();
-  const copied = (value: unknown): unknown => {
+  const copyValue = (value: unknown): unknown => {
     if (typeof value !== "object" || value === null) return value;
     const copy = copies.get(value) ?? emptyCopyOf(value);
     if (copy !== null) copies.set(value, copy);
     return copy ?? value;
   };
-  const result = copied(root) as Root;
+  const result = copyValue(root) as Root;
   for (const [source, copy] of copies) {
     if (types.isMap(source) && types.isMap(copy)) {
-      for (const [key, value] of source) copy.set(copied(key), copied(value));
+      for (const [key, value] of source) copy.set(copyValue(key), copyValue(value));
     } else if (types.isSet(source) && types.isSet(copy)) {
-      for (const value of source) copy.add(copied(value));
+      for (const value of source) copy.add(copyValue(value));
     }
-    for (const name of mutatorsOf(copy)) Object.defineProperty(copy, name, REFUSING_METHOD);
+    for (const name of mutatorsOf(copy)) Object.defineProperty(copy, name, THROWING_METHOD);
     // Defining each element would make a large array slow, and several times as large.
     if (Array.isArray(source) && isPlainList(source)) {
-      for (const element of source) (copy as unknown[]).push(copied(element));
+      for (const element of source) (copy as unknown[]).push(copyValue(element));
       Object.freeze(copy);
-    } else freezeAs(copy, source, copied);
+    } else freezeAs(copy, source, copyValue);
   }
   return result;
 }
@@ -107,7 +107,7 @@ export function frozen<Source extends object>(source: Source): Source {
 }
 
 /** Gives `copy` the fields of `source`. One with bytes or a record becomes a getter that copies it. */
-function freezeAs(copy: object, source: object, copied: (field: unknown) => unknown): object {
+function freezeAs(copy: object, source: object, copyValue: (field: unknown) => unknown): object {
   let hasGetters = false;
   for (const name of Reflect.ownKeys(source)) {
     const descriptor = Object.getOwnPropertyDescriptor(source, name) ?? {};
@@ -119,7 +119,7 @@ function freezeAs(copy: object, source: object, copied: (field: unknown) => unkn
     else if (field instanceof ReadOnlyRecord) get = () => new ReadOnlyRecord(field);
     else if (isBytes(field)) get = () => copyOf(field);
     hasGetters ||= get !== null;
-    const access = get === null ? { value: copied(field) } : { get };
+    const access = get === null ? { value: copyValue(field) } : { get };
     Reflect.defineProperty(copy, name, { enumerable, ...access });
   }
   if (hasGetters && !(inspect.custom in copy)) {

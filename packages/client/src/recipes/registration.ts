@@ -3,7 +3,7 @@ import { addAbortListener } from "../runtime/abort-listeners.ts";
 import { type ByteSource, keyArgument, valueArgument } from "../arguments/byte-argument.ts";
 import { orRejected } from "../connection/client-calls.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
-import { REGISTER_MISREADINGS } from "../arguments/foreign-options.ts";
+import { REGISTER_RULES } from "../arguments/foreign-options.ts";
 import { JoinedSignal } from "../runtime/joined-signal.ts";
 import {
   LIMIT_OPTIONS,
@@ -11,7 +11,7 @@ import {
   PassedOptions,
   type RequestLimits,
 } from "../arguments/options-argument.ts";
-import { limitsLeft, optionsOf } from "../store/call-scope.ts";
+import { limitsLeft, toRequestOptions } from "../store/call-scope.ts";
 import type { PinnedLineage } from "../connection/pinned-lineage.ts";
 import { printedAs } from "../runtime/printable.ts";
 import { RequestError } from "../runtime/request-error.ts";
@@ -22,7 +22,7 @@ import type { StoredRecord } from "../values/stored-record.ts";
 import type { LockParts } from "../locks/holder.ts";
 import type { ConditionalPutResult } from "../store/write-options.ts";
 import { ttlArgument } from "../store/ttl-leases.ts";
-import { Upkeep } from "./upkeep.ts";
+import { BackgroundTask } from "./background-task.ts";
 import { awaitDisposal } from "../store/disposal.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
@@ -91,13 +91,13 @@ const TTL_MS = 10_000;
 
 /** Resolves when the instance is registered. */
 export async function register(
-  parts: LockParts,
+  deps: LockParts,
   service: string,
   value: ByteSource,
   options: OrDefault<RegisterOptions>,
 ): Promise<Registration> {
-  const passed = new PassedOptions(options, REGISTER_OPTIONS, REGISTER_MISREADINGS);
-  return await new LiveRegistration(parts, servicePrefix(service), value, passed).start();
+  const passed = new PassedOptions(options, REGISTER_OPTIONS, REGISTER_RULES);
+  return await new LiveRegistration(deps, servicePrefix(service), value, passed).start();
 }
 
 /**
@@ -107,9 +107,9 @@ export async function register(
 class LiveRegistration implements Registration {
   readonly id: string;
   readonly key: string;
-  readonly #parts: LockParts;
+  readonly #deps: LockParts;
   readonly #ttlMs: number;
-  readonly #upkeep: Upkeep<RegistrationState>;
+  readonly #task: BackgroundTask<RegistrationState>;
   /** What is left of the caller's timeout for the first registration. */
   readonly #firstLimits: () => RequestLimits;
   #wanted: { readonly value: Uint8Array; readonly version: number };
@@ -123,25 +123,25 @@ class LiveRegistration implements Registration {
   /** Ends the wait for a change of the key. */
   #interrupt: JoinedSignal | null = null;
 
-  constructor(parts: LockParts, prefix: string, value: ByteSource, passed: PassedOptions) {
-    const { stack, random } = parts.calls.context.platform;
-    const limits = parts.calls.limitsOf(passed);
+  constructor(deps: LockParts, prefix: string, value: ByteSource, passed: PassedOptions) {
+    const { stack, random } = deps.calls.context.platform;
+    const limits = deps.calls.limitsOf(passed);
     this.id = nameArgument("id", passed.get("id") ?? `${hexDigits(random)}${hexDigits(random)}`);
     this.key = `${prefix}${this.id}`;
     keyArgument(this.key);
-    this.#parts = parts;
+    this.#deps = deps;
     this.#ttlMs = ttlArgument(passed.get("ttlMs")) ?? TTL_MS;
     this.#firstLimits = limitsLeft(stack, limits);
     this.#wanted = { value: valueArgument(value), version: 1 };
-    this.#upkeep = new Upkeep<RegistrationState>(parts.calls, {
+    this.#task = new BackgroundTask<RegistrationState>(deps.calls, {
       subject: `the registration of ${this.key}`,
       failedState: "registering",
       signal: limits.signal,
       onStateChange: listenerOption(passed, "onStateChange"),
     });
-    addAbortListener(this.#upkeep.signal, () => {
+    addAbortListener(this.#task.signal, () => {
       // After `deregister`, its caller waits for the revocation.
-      if (this.#upkeep.error !== null) void this[Symbol.asyncDispose]();
+      if (this.#task.error !== null) void this[Symbol.asyncDispose]();
     });
     printedAs(this, () => ({ id: this.id, key: this.key, state: this.state, error: this.error }));
   }
@@ -149,42 +149,42 @@ class LiveRegistration implements Registration {
   get state(): RegistrationState {
     // Reading the signal ends a lease that expired while this process was paused.
     void this.#lease?.signal.aborted;
-    return this.#upkeep.state;
+    return this.#task.state;
   }
 
   get error(): Error | null {
-    return this.#upkeep.error;
+    return this.#task.error;
   }
 
   async start(): Promise<this> {
-    await this.#upkeep.start(() => this.#reconcile());
+    await this.#task.start(() => this.#reconcile());
     return this;
   }
 
   update(value: ByteSource, options?: OrDefault<RequestOptions>): Promise<void> {
     return orRejected(() => {
       const wanted = { value: valueArgument(value), version: this.#wanted.version + 1 };
-      const limits = this.#parts.calls.limitsOf(new PassedOptions(options, LIMIT_OPTIONS));
-      const isWithdrawn = this.state === "closed" || limits.signal?.aborted === true;
-      if (!isWithdrawn) {
+      const limits = this.#deps.calls.limitsOf(new PassedOptions(options, LIMIT_OPTIONS));
+      const isCanceled = this.state === "closed" || limits.signal?.aborted === true;
+      if (!isCanceled) {
         this.#wanted = wanted;
         this.#interrupt?.abort();
       }
       const isDone = (): boolean => {
         if (this.#storedVersion >= wanted.version) return true;
-        if (this.#upkeep.state !== "superseded") return false;
+        if (this.#task.state !== "superseded") return false;
         const message = `another process has registered ${this.key}. The value is stored if that process leaves`;
         throw new RequestError("conditionFailed", "unknown", { message });
       };
-      const outcome = isWithdrawn ? "notApplied" : "unknown";
-      return this.#upkeep.wait({ isDone, limits, goal: "its new value to be stored", outcome });
+      const outcome = isCanceled ? "notApplied" : "unknown";
+      return this.#task.wait({ isDone, limits, goal: "its new value to be stored", outcome });
     });
   }
 
   async deregister(options: OrDefault<RequestOptions> = {}): Promise<void> {
-    const { calls, leases } = this.#parts;
+    const { calls, leases } = this.#deps;
     calls.limitsOf(new PassedOptions(options, LIMIT_OPTIONS));
-    this.#upkeep.end(null);
+    this.#task.end(null);
     // A successor's key has another lease, and a write that is still under way fails without one.
     const revoke = async (id: LeaseId): Promise<void> => {
       await leases.revoke(id, options);
@@ -194,11 +194,11 @@ class LiveRegistration implements Registration {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await awaitDisposal(this.#parts.calls.context, this.deregister());
+    await awaitDisposal(this.#deps.calls.context, this.deregister());
   }
 
   async #reconcile(): Promise<void> {
-    const { calls, reads } = this.#parts;
+    const { calls, reads } = this.#deps;
     const { lineage } = calls.context.nodes;
     const lease = await this.#liveLease();
     const { value, version } = this.#wanted;
@@ -208,7 +208,7 @@ class LiveRegistration implements Registration {
     if (lineage.endedBy !== null) return;
     this.#isSuperseded = found !== null && this.#yieldsTo(found, lineage);
     if (!this.#isSuperseded) {
-      const written = await this.#correct(found, value, lease);
+      const written = await this.#repairKey(found, value, lease);
       if (written?.succeeded === false) return;
       revision = written?.revision ?? revision;
       this.#lineage = lineage;
@@ -216,23 +216,23 @@ class LiveRegistration implements Registration {
     }
     for (const id of this.#ownLeases) if (id !== lease.id) this.#ownLeases.delete(id);
     if (lease.signal.aborted) return;
-    this.#upkeep.succeeded(this.#isSuperseded ? "superseded" : "registered");
+    this.#task.succeeded(this.#isSuperseded ? "superseded" : "registered");
     if (this.#wanted.version === version) await this.#untilChanged(revision, lease);
   }
 
   /** Null: the key is as it should be. */
-  async #correct(
+  async #repairKey(
     found: StoredRecord | null,
     value: Uint8Array,
     lease: Lease,
   ): Promise<ConditionalPutResult | null> {
     if (found?.lease === lease.id) {
       if (Buffer.compare(found.value, value) === 0) return null;
-    } else if (this.#upkeep.state === "registered") {
+    } else if (this.#task.state === "registered") {
       const message = `${this.key} was deleted or detached from its lease`;
-      this.#upkeep.failed(new RequestError("leaseNotFound", "notApplied", { message }));
+      this.#task.failed(new RequestError("leaseNotFound", "notApplied", { message }));
     }
-    return await this.#parts.writes.putIf(found, this.key, value, { ...this.#limits(), lease });
+    return await this.#deps.writes.putIf(found, this.key, value, { ...this.#limits(), lease });
   }
 
   /**
@@ -246,29 +246,29 @@ class LiveRegistration implements Registration {
 
   async #liveLease(): Promise<Lease> {
     if (this.#lease?.signal.aborted === false) return this.#lease;
-    const lease = await this.#parts.leases.grant(this.#ttlMs, this.#limits());
+    const lease = await this.#deps.leases.grant(this.#ttlMs, this.#limits());
     this.#lease = lease;
     this.#ownLeases.add(lease.id);
-    // The end may have come between the reply and this line.
-    if (this.#upkeep.signal.aborted) await lease[Symbol.asyncDispose]();
+    // The registration may have been closed between the reply and this line.
+    if (this.#task.signal.aborted) await lease[Symbol.asyncDispose]();
     const { signal } = lease;
     addAbortListener(signal, () => {
       const reason = signal.reason as RequestError;
-      this.#upkeep.failed(reason.cause instanceof RequestError ? reason.cause : reason);
+      this.#task.failed(reason.cause instanceof RequestError ? reason.cause : reason);
     });
     return lease;
   }
 
   /** Resolves when the key changes, the lease ends, the program has a new value or the watch is denied. */
   async #untilChanged(revision: number, lease: Lease): Promise<void> {
-    const interrupt = new JoinedSignal(this.#upkeep.signal, lease.signal);
+    const interrupt = new JoinedSignal(this.#task.signal, lease.signal);
     const { signal } = interrupt;
     this.#interrupt = interrupt;
     const onDisconnect = (error: RequestError): void => {
       if (isDenied(error)) interrupt.abort();
     };
     try {
-      await this.#parts.watches
+      await this.#deps.watches
         .watch(this.key, { startRevision: revision + 1, signal, onDisconnect })
         .next();
     } catch (error) {
@@ -279,9 +279,9 @@ class LiveRegistration implements Registration {
   }
 
   #limits(): RequestOptions {
-    const { hasStarted, signal } = this.#upkeep;
-    const limits = hasStarted ? { timeoutMs: this.#parts.calls.timeoutMs } : this.#firstLimits();
-    return optionsOf({ ...limits, signal });
+    const { hasStarted, signal } = this.#task;
+    const limits = hasStarted ? { timeoutMs: this.#deps.calls.timeoutMs } : this.#firstLimits();
+    return toRequestOptions({ ...limits, signal });
   }
 }
 

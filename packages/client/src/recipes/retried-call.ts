@@ -4,7 +4,7 @@ import {
   limitsAfter,
   type PassedOptions,
   type RequestLimits,
-  timeoutOf,
+  effectiveTimeoutMs,
 } from "../arguments/options-argument.ts";
 import type { ClientCalls } from "../connection/client-calls.ts";
 import { storedKey } from "../namespace/namespace.ts";
@@ -19,12 +19,18 @@ export const TRANSACT_OPTIONS: readonly string[] = [...LIMIT_OPTIONS, "maxAttemp
 
 /** No attempt is meant to run in this last part of the timeout: a commit that times out is `unknown`. */
 const RESERVE_FRACTION = 0.1;
-/** How long the queue waits for a function, in addition to twice the time of its previous run. */
-const PATIENCE_MS = 100;
-/** After this many losses, a call no longer keeps its place, and gets no extra time for its function. */
+/**
+ * How long the queue waits for the application's function before later calls overtake it, in
+ * addition to twice the time of its previous run.
+ */
+const OVERTAKE_AFTER_MS = 100;
+/**
+ * After this many lost conflicts, a call no longer keeps its queue position, and gets no extra time
+ * for its function.
+ */
 const PRIORITY_LOSSES = 3;
 /** Clients with busy queues win in turn. This many conflicts in a row do not count as starving. */
-const FREE_CONFLICTS = 100;
+const TOLERATED_CONFLICTS = 100;
 
 /** By client and key. A client's namespaces share its context. */
 const QUEUES = new WeakMap<object, Map<string, KeyQueue>>();
@@ -46,10 +52,13 @@ export class Conflict {
 
 type Attempt<Result> = (turn: Turn | null) => Promise<{ readonly result: Result } | Conflict>;
 
-interface Place {
+interface QueuePosition {
   readonly queue: KeyQueue;
   ticket: number;
-  /** The ticket whose progress extends the deadline. That of a starving call stays behind. */
+  /**
+   * The ticket whose progress extends the deadline. It is not updated when a starving call rejoins
+   * the queue.
+   */
   deadlineTicket: number;
   readonly key: Uint8Array;
   readonly leave: () => void;
@@ -69,7 +78,7 @@ export class RetriedCall {
   readonly #startMs: number;
   readonly #scope: CallScope;
   #timer: StackTimer;
-  #place: Place | null = null;
+  #position: QueuePosition | null = null;
   #turn: Turn | null = null;
   #conflict: Conflict | null = null;
   /** The retries that met a conflict, except quick ones that only followed another call. */
@@ -94,7 +103,7 @@ export class RetriedCall {
   }
 
   /** The limits for a request of the call. */
-  left(): RequestLimits {
+  remainingLimits(): RequestLimits {
     return limitsAfter(this.#limits, this.#nowMs() - this.#timedFromMs());
   }
 
@@ -102,8 +111,8 @@ export class RetriedCall {
   async invoke<Result>(work: () => Result | Promise<Result>): Promise<Result> {
     const startMs = this.#nowMs();
     const extraMs = this.#losses < PRIORITY_LOSSES ? 2 * this.#functionMs : 0;
-    const patienceMs = Math.min(PATIENCE_MS + extraMs, this.#calls.timeoutMs / 2);
-    const timer = this.#turn?.overtakeAfter(patienceMs);
+    const overtakeAfterMs = Math.min(OVERTAKE_AFTER_MS + extraMs, this.#calls.timeoutMs / 2);
+    const timer = this.#turn?.overtakeAfter(overtakeAfterMs);
     try {
       return await this.#scope.race(work);
     } finally {
@@ -113,10 +122,10 @@ export class RetriedCall {
   }
 
   /** The cluster has replied, so one slow request does not use up the time of the next. */
-  noteReply(): void {
-    if (this.#place === null) return;
-    const { queue, ticket } = this.#place;
-    if (queue.isShared && !this.#isStarving(queue)) queue.noteProgress(ticket - 1);
+  recordReply(): void {
+    if (this.#position === null) return;
+    const { queue, ticket } = this.#position;
+    if (queue.isShared && !this.#isStarving(queue)) queue.recordProgress(ticket - 1);
   }
 
   /** Waits for something other than a request, unless the call ends first. */
@@ -131,31 +140,31 @@ export class RetriedCall {
    */
   async run<Result>(key: Uint8Array | null, attempt: Attempt<Result>): Promise<Result> {
     try {
-      if (key !== null) this.#place = join(this.#calls, key);
+      if (key !== null) this.#position = joinQueue(this.#calls, key);
       for (; ; this.attempt++) {
-        if (this.#place !== null) await this.#takeTurn(this.#place, key !== null);
+        if (this.#position !== null) await this.#takeTurn(this.#position, key !== null);
         const startMs = this.#nowMs();
         const outcome = await attempt(this.#turn);
         if (outcome instanceof Conflict) {
           this.#shortestMs = Math.min(this.#shortestMs, this.#nowMs() - startMs);
-          this.#noteConflict(outcome);
+          this.#handleConflict(outcome);
           continue;
         }
         this.#endTurn("committed");
-        this.#place?.queue.noteProgress(this.#place.ticket);
+        this.#position?.queue.recordProgress(this.#position.ticket);
         return outcome.result;
       }
     } catch (error) {
       return rethrowToCaller(this.#failure(error));
     } finally {
       this.#endTurn("failed");
-      this.#place?.leave();
+      this.#position?.leave();
       this.#timer.cancel();
       this.#scope.release();
     }
   }
 
-  async #takeTurn({ queue, ticket }: Place, isUpdate: boolean): Promise<void> {
+  async #takeTurn({ queue, ticket }: QueuePosition, isUpdate: boolean): Promise<void> {
     // The last attempt must not depend on whether another call's commit succeeds.
     const mayFollow = isUpdate && this.attempt < this.#maxAttempts;
     const turn = await this.#scope.race(
@@ -165,7 +174,8 @@ export class RetriedCall {
         ),
     );
     const pauseMs = this.attempt > 1 ? turn.pauseMs : 0;
-    // The first attempt alone is no measure: it may have waited for a connection or a leader.
+    // The first attempt's duration is not representative: it may have waited for a connection or a
+    // leader.
     const neededMs = this.attempt > 2 ? this.#shortestMs : 0;
     if (this.#isLate(pauseMs + neededMs)) {
       if (this.#conflict !== null) throw this.#gaveUpError(this.#conflict, "timeoutMs");
@@ -175,8 +185,8 @@ export class RetriedCall {
   }
 
   /** @throws RequestError if that was the last attempt. */
-  #noteConflict(conflict: Conflict): void {
-    const isSlow = this.#functionMs > PATIENCE_MS;
+  #handleConflict(conflict: Conflict): void {
+    const isSlow = this.#functionMs > OVERTAKE_AFTER_MS;
     const isLoss = this.attempt > 1 && (isSlow || this.#turn?.basis === null);
     if (isLoss) this.#losses += 1;
     this.#endTurn("conflict");
@@ -184,21 +194,21 @@ export class RetriedCall {
     if (this.attempt >= this.#maxAttempts) {
       throw this.#gaveUpError(conflict, "maxAttempts", { attempts: this.attempt });
     }
-    const place = (this.#place ??= join(this.#calls, conflict.key));
-    this.noteReply();
+    const position = (this.#position ??= joinQueue(this.#calls, conflict.key));
+    this.recordReply();
     // The calls behind it may well succeed where this one keeps losing.
-    if (isLoss && (isSlow || this.#losses >= PRIORITY_LOSSES) && place.queue.size > 1) {
-      place.ticket = place.queue.rejoin();
-      if (!this.#isStarving(place.queue)) place.deadlineTicket = place.ticket;
+    if (isLoss && (isSlow || this.#losses >= PRIORITY_LOSSES) && position.queue.size > 1) {
+      position.ticket = position.queue.rejoin();
+      if (!this.#isStarving(position.queue)) position.deadlineTicket = position.ticket;
     }
   }
 
   #isStarving({ conflicts, size }: KeyQueue): boolean {
     return (
-      this.#losses > FREE_CONFLICTS ||
-      conflicts > FREE_CONFLICTS + PRIORITY_LOSSES * size ||
+      this.#losses > TOLERATED_CONFLICTS ||
+      conflicts > TOLERATED_CONFLICTS + PRIORITY_LOSSES * size ||
       // A slow function is likely to lose every time, and its caller should learn that soon.
-      (this.#losses + 1) * this.#functionMs >= timeoutOf(this.#limits)
+      (this.#losses + 1) * this.#functionMs >= effectiveTimeoutMs(this.#limits)
     );
   }
 
@@ -212,7 +222,7 @@ export class RetriedCall {
       // The call got an answer, so the queue is not stuck.
       const hasStarved = error instanceof RequestError && error.code === "conflict";
       if (this.#turn !== null && !this.signal.aborted && !hasStarved) {
-        this.#place?.queue.noteProgress(this.#place.ticket);
+        this.#position?.queue.recordProgress(this.#position.ticket);
       }
       return error;
     }
@@ -222,18 +232,18 @@ export class RetriedCall {
   }
 
   #deadlineMs(): number {
-    return this.#timedFromMs() + timeoutOf(this.#limits);
+    return this.#timedFromMs() + effectiveTimeoutMs(this.#limits);
   }
 
   #timedFromMs(): number {
-    const place = this.#hasOwnTimeout ? null : this.#place;
-    const movedMs = place?.queue.progressMs(place.deadlineTicket) ?? -Infinity;
+    const position = this.#hasOwnTimeout ? null : this.#position;
+    const movedMs = position?.queue.progressMs(position.deadlineTicket) ?? -Infinity;
     return Math.max(this.#startMs, movedMs);
   }
 
   /** Whether work that takes `durationMs` would reach into the reserve. */
   #isLate(durationMs: number): boolean {
-    const reserveMs = timeoutOf(this.#limits) * RESERVE_FRACTION;
+    const reserveMs = effectiveTimeoutMs(this.#limits) * RESERVE_FRACTION;
     return reserveMs < Infinity && this.#nowMs() + durationMs > this.#deadlineMs() - reserveMs;
   }
 
@@ -248,14 +258,14 @@ export class RetriedCall {
 
   #timeoutError(isWaiting: boolean): RequestError {
     const advice =
-      (this.#place?.queue.conflicts ?? 0) > 0
+      (this.#position?.queue.conflicts ?? 0) > 0
         ? ", which other writers keep changing: raise timeoutMs, or have all writers hold a lock"
         : ": check that the cluster is available, or raise timeoutMs";
     const where =
-      isWaiting && this.#place !== null
-        ? `, because it waited behind this client's other writes of ${quotedKey(this.#place.key)}${advice}`
+      isWaiting && this.#position !== null
+        ? `, because it waited behind this client's other writes of ${quotedKey(this.#position.key)}${advice}`
         : "";
-    const message = `the transaction did not finish within ${timeoutOf(this.#limits)} ms${where}`;
+    const message = `the transaction did not finish within ${effectiveTimeoutMs(this.#limits)} ms${where}`;
     return new RequestError("timeout", "notApplied", { message });
   }
 
@@ -279,18 +289,18 @@ export class RetriedCall {
 }
 
 /** A queue exists only while it has calls. @throws RequestError `tooLarge`. */
-function join(calls: ClientCalls, key: Uint8Array): Place {
+function joinQueue(calls: ClientCalls, key: Uint8Array): QueuePosition {
   const name = Buffer.from(storedKey(calls, key)).toString("latin1");
   const queues = QUEUES.get(calls.context) ?? new Map<string, KeyQueue>();
   const queue = queues.get(name) ?? new KeyQueue(calls.context.platform);
   QUEUES.set(calls.context, queues.set(name, queue));
   const ticket = queue.join();
   const leave = (): void => {
-    queue.leave(place.ticket);
+    queue.leave(position.ticket);
     if (queue.size === 0) queues.delete(name);
   };
-  const place: Place = { queue, ticket, deadlineTicket: ticket, key, leave };
-  return place;
+  const position: QueuePosition = { queue, ticket, deadlineTicket: ticket, key, leave };
+  return position;
 }
 
 function isOutOfTime(error: unknown): boolean {

@@ -36,7 +36,7 @@ export interface Semaphore {
 }
 
 /** @throws RequestError `invalid` or `tooLarge`. */
-export function createSemaphore(parts: LockParts, name: ByteSource, limit: number): Semaphore {
+export function createSemaphore(deps: LockParts, name: ByteSource, limit: number): Semaphore {
   const { name: ownName } = new Contenders(name);
   const value = limitValue(wholeNumber("limit", limit, 1, Number.MAX_SAFE_INTEGER));
   const permitArgument = (options: OrDefault<LockOptions>, timeoutMs: number): AcquireOptions => ({
@@ -48,12 +48,12 @@ export function createSemaphore(parts: LockParts, name: ByteSource, limit: numbe
   return {
     limit,
     acquire: async (options = {}) =>
-      new HeldLock(await acquire(parts, permitArgument(options, Infinity))),
+      new HeldLock(await acquire(deps, permitArgument(options, Infinity))),
     tryAcquire: async (options = {}) => {
-      const holder = await tryAcquire(parts, permitArgument(options, parts.calls.timeoutMs));
+      const holder = await tryAcquire(deps, permitArgument(options, deps.calls.timeoutMs));
       return holder === null ? null : new HeldLock(holder);
     },
     withPermit: async (work, options = {}) =>
-      await whileHeld(parts, permitArgument(options, Infinity), work),
+      await whileHeld(deps, permitArgument(options, Infinity), work),
   };
 }

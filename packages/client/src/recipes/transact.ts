@@ -4,7 +4,7 @@
  * it had run entirely at its commit, or at its snapshot if it wrote nothing.
  */
 import { invalidArgument } from "../arguments/invalid-argument.ts";
-import { optionsOf } from "../store/call-scope.ts";
+import { toRequestOptions } from "../store/call-scope.ts";
 import { PassedOptions } from "../arguments/options-argument.ts";
 import type { LockParts } from "../locks/holder.ts";
 import { type Conflict, RetriedCall, TRANSACT_OPTIONS } from "./retried-call.ts";
@@ -13,7 +13,7 @@ import { isUnbounded, type Keys, keysArgument } from "../values/keys.ts";
 import { storedRecord, type StoredRecord } from "../values/stored-record.ts";
 import type { PutOptions } from "../store/write-options.ts";
 import { ENTRY_DATA_MAX_BYTES, type KeyRange, type LeaseId, LIMITS } from "@quorate/wire";
-import { UNCONDITIONAL_MISREADINGS, VALUE_MISREADINGS } from "../arguments/foreign-options.ts";
+import { UNCONDITIONAL_RULES, VALUE_RULES } from "../arguments/foreign-options.ts";
 import type { ClientCalls } from "../connection/client-calls.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import { leaseArgument } from "../store/lease-argument.ts";
@@ -21,15 +21,18 @@ import { deleteRange, put as putOperation } from "../store/operations.ts";
 import type { Step } from "../store/step.ts";
 import type { Branches } from "../store/transaction.ts";
 import { quotedKey } from "./decoder.ts";
-import { nameOf, TxReads } from "./tx-reads.ts";
+import { keyId, TxReads } from "./tx-reads.ts";
 import { ttlOption } from "../store/ttl-leases.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
 /** No cluster allows more conditions or operations. The leader checks its own `max-txn-ops`. */
 const STEPS_MAX: number = LIMITS.longTransactionOperations.value;
 const PUT_OPTIONS = ["lease", "ignoreLease", "ttlMs"];
-const PUT_MISREADINGS = [...VALUE_MISREADINGS, ...UNCONDITIONAL_MISREADINGS];
-/** The probes repeat the keys of the conditions, and must not make a commit too large. */
+const PUT_RULES = [...VALUE_RULES, ...UNCONDITIONAL_RULES];
+/**
+ * Larger commits omit the probes (reads that identify the conflicting keys), because those repeat
+ * the keys of the conditions.
+ */
 const PROBED_COMMIT_MAX_BYTES: number = ENTRY_DATA_MAX_BYTES / 4;
 
 export interface TransactOptions {
@@ -77,13 +80,13 @@ export interface Tx {
 }
 
 export async function transact<Result>(
-  parts: LockParts,
+  deps: LockParts,
   run: (tx: Tx) => Result | Promise<Result>,
   options: OrDefault<TransactOptions>,
 ): Promise<Result> {
   if (typeof run !== "function") throw invalidArgument("transaction", run, "a function of tx");
-  const call = new RetriedCall(parts.calls, new PassedOptions(options, TRANSACT_OPTIONS));
-  return await call.run(null, () => runOnce(parts, call, run));
+  const call = new RetriedCall(deps.calls, new PassedOptions(options, TRANSACT_OPTIONS));
+  return await call.run(null, () => runOnce(deps, call, run));
 }
 
 async function runOnce<Result>(
@@ -104,11 +107,11 @@ async function runOnce<Result>(
   if (tx.reads.compacted !== null) return tx.reads.compacted;
   const ttlsMs = tx.prepare();
   if (ttlsMs === null) return { result };
-  const commit = await writes.ttlLeases.write(ttlsMs, call.left(), (leaseOf, limits) => {
+  const commit = await writes.ttlLeases.write(ttlsMs, call.remainingLimits(), (leaseOf, limits) => {
     // In a new lineage, the same revisions stand for other values.
     call.signal.throwIfAborted();
-    return writes.txn(tx.branches(leaseOf), optionsOf(limits)).catch((error: unknown) => {
-      throw tx.explained(error);
+    return writes.txn(tx.branches(leaseOf), toRequestOptions(limits)).catch((error: unknown) => {
+      throw tx.explainError(error);
     });
   });
   return commit.succeeded ? { result } : tx.reads.conflict(commit.responses);
@@ -145,7 +148,7 @@ class TxAttempt implements Tx {
   }
 
   async get(key: ByteSource, options?: unknown): Promise<{ readonly found: StoredRecord | null }> {
-    refuseOptions(options);
+    requireNoOptions(options);
     const { kvs } = await this.list(keyArgument(key));
     return { found: kvs[0] ?? null };
   }
@@ -163,8 +166,10 @@ class TxAttempt implements Tx {
     const deleted = limit === 0 ? 0 : [...own.values()].filter(({ put }) => put === null).length;
     const wanted = Math.min(limit + deleted, Number.MAX_SAFE_INTEGER);
     const stored = isKnown ? [] : await this.reads.read(range, wanted);
-    const kvs = stored.filter(({ key }) => !own.has(nameOf(key)));
-    for (const { key, put } of own.values()) if (put !== null) kvs.push(draftOf(key, put));
+    const kvs = stored.filter(({ key }) => !own.has(keyId(key)));
+    for (const { key, put } of own.values()) {
+      if (put !== null) kvs.push(uncommittedRecord(key, put));
+    }
     kvs.sort((a, b) => Buffer.compare(a.key, b.key));
     return { kvs: limit === 0 ? kvs : kvs.slice(0, limit) };
   }
@@ -172,8 +177,8 @@ class TxAttempt implements Tx {
   put(key: ByteSource, value: ByteSource, options?: OrDefault<TxPutOptions>): void {
     this.#requireOpen();
     const [keyBytes, valueBytes] = [keyArgument(key), valueArgument(value)];
-    let expiry = expiryOptions(new PassedOptions(options, PUT_OPTIONS, PUT_MISREADINGS));
-    const earlier = this.#writes.get(nameOf(keyBytes));
+    let expiry = expiryOptions(new PassedOptions(options, PUT_OPTIONS, PUT_RULES));
+    const earlier = this.#writes.get(keyId(keyBytes));
     // Only the last write of a key is sent, so the lease to keep is that of the write it replaces.
     if (earlier !== undefined && expiry.ignoreLease) {
       if (earlier.put === null) {
@@ -182,14 +187,14 @@ class TxAttempt implements Tx {
       }
       expiry = earlier.put;
     }
-    this.#writes.set(nameOf(keyBytes), { key: keyBytes, put: { ...expiry, value: valueBytes } });
+    this.#writes.set(keyId(keyBytes), { key: keyBytes, put: { ...expiry, value: valueBytes } });
   }
 
   delete(key: ByteSource, options?: unknown): void {
     this.#requireOpen();
-    refuseOptions(options);
+    requireNoOptions(options);
     const keyBytes = keyArgument(key);
-    this.#writes.set(nameOf(keyBytes), { key: keyBytes, put: null });
+    this.#writes.set(keyId(keyBytes), { key: keyBytes, put: null });
   }
 
   /** The function has settled. */
@@ -214,8 +219,11 @@ class TxAttempt implements Tx {
     return writes.flatMap(({ put }) => put?.ttlMs ?? []);
   }
 
-  /** Adds the size of the commit to a refusal for that size. The program does not see its conditions. */
-  explained(error: unknown): unknown {
+  /**
+   * Adds the commit's size to a `tooManyOperations` error, because the application does not see the
+   * generated conditions.
+   */
+  explainError(error: unknown): unknown {
     if (!(error instanceof RequestError) || error.code !== "tooManyOperations") return error;
     const message = `the transaction writes ${this.#writes.size} keys, and has read ${this.reads.conditions.length} keys and ranges, counting each key in a range; ${error.message}`;
     return new RequestError(error.code, error.outcome, { message, attempts: error.attempts });
@@ -254,7 +262,7 @@ export function expiryOptions(passed: PassedOptions): Expiry {
 }
 
 /** The client's methods of the same names take options, so a JavaScript program may pass some. */
-function refuseOptions(options: unknown): void {
+function requireNoOptions(options: unknown): void {
   if (options === undefined || options === null) return;
   throw invalidArgument("options", options, "none, because only tx.put and tx.list take options");
 }
@@ -295,7 +303,7 @@ function contains({ key: first, rangeEnd }: KeyRange, key: Uint8Array): boolean 
 }
 
 /** The record of a write that is not committed yet. */
-export function draftOf(
+export function uncommittedRecord(
   key: Uint8Array,
   { value, lease }: Pick<Put, "value" | "lease">,
 ): StoredRecord {

@@ -6,7 +6,7 @@ import { compare } from "../store/compare.ts";
 import { list } from "../store/operations.ts";
 import { selectionArgument } from "../store/range-options.ts";
 import { readPart } from "../store/range-reader.ts";
-import { keysOf } from "../values/keys.ts";
+import { rangeToKeys } from "../values/keys.ts";
 import { type StoredRecord, storedRecord } from "../values/stored-record.ts";
 import { quotedKey } from "./decoder.ts";
 import { Conflict, type RetriedCall } from "./retried-call.ts";
@@ -69,11 +69,11 @@ export class TxReads {
           key: range.key,
           rangeEnd: last === undefined ? range.rangeEnd : Uint8Array.from(last.key),
         };
-        this.#depend(seen, compare(keysOf(seen), "mod", "<", revision + 1), false);
+        this.#addDependency(seen, compare(rangeToKeys(seen), "mod", "<", revision + 1), false);
       }
       for (const { key, modRevision } of kvs) {
         const condition = compare(key, "mod", "=", modRevision);
-        this.#depend({ key: condition.key, rangeEnd: ONE_KEY }, condition, true);
+        this.#addDependency({ key: condition.key, rangeEnd: ONE_KEY }, condition, true);
       }
       return kvs;
     } catch (error) {
@@ -90,7 +90,9 @@ export class TxReads {
   probes(): Probe[] {
     if (this.#dependencies.size < 2) return [];
     const options = { minModRevision: this.#revision + 1, keysOnly: true, limit: 1 };
-    return Array.from(this.#dependencies.values(), ({ range }) => list(keysOf(range), options));
+    return Array.from(this.#dependencies.values(), ({ range }) =>
+      list(rangeToKeys(range), options),
+    );
   }
 
   /** Without the replies to {@link probes}, it names everything that was read. */
@@ -112,8 +114,8 @@ export class TxReads {
     return new Conflict("conflict", ranges[0]?.key ?? ONE_KEY, shown + more);
   }
 
-  #depend(range: KeyRange, condition: Compare, existed: boolean): void {
-    const name = `${nameOf(range.key)} ${nameOf(range.rangeEnd)}`;
+  #addDependency(range: KeyRange, condition: Compare, existed: boolean): void {
+    const name = `${keyId(range.key)} ${keyId(range.rangeEnd)}`;
     this.#dependencies.set(name, { range, condition, existed });
   }
 
@@ -139,7 +141,7 @@ export class TxReads {
         this.#calls,
         { ...selectionArgument(rest, NO_OPTIONS), revision: revision ?? 0, limit: missing },
         { ...reading, consistency: revision === null ? "linearizable" : "stale" },
-        { first: revision, limits: this.#call.left() },
+        { first: revision, limits: this.#call.remainingLimits() },
       );
       revision ??= part.revision;
       for (const record of part.packed === undefined ? part.kvs : unpackRecords(part.packed)) {
@@ -152,6 +154,6 @@ export class TxReads {
   }
 }
 
-export function nameOf(key: Uint8Array): string {
+export function keyId(key: Uint8Array): string {
   return Buffer.from(key).toString("hex");
 }

@@ -2,13 +2,13 @@ import { deferred } from "@quorate/wire/net";
 import type { PassedOptions } from "../arguments/options-argument.ts";
 import type { LockParts } from "../locks/holder.ts";
 import { compare } from "../store/compare.ts";
-import { optionsOf } from "../store/call-scope.ts";
+import { toRequestOptions } from "../store/call-scope.ts";
 import { put } from "../store/operations.ts";
 import { type StoredRecord, storedRecord } from "../values/stored-record.ts";
 import { InvalidValueError } from "./decoder.ts";
-import type { Basis, Turn } from "./key-queue.ts";
+import type { BaseState, Turn } from "./key-queue.ts";
 import { Conflict, RetriedCall } from "./retried-call.ts";
-import { draftOf, type Expiry, expiryOptions } from "./transact.ts";
+import { uncommittedRecord, type Expiry, expiryOptions } from "./transact.ts";
 
 /** Computes the bytes to store and the call's result. It may look only at the key and the value. */
 type Change<Result> = (
@@ -26,26 +26,26 @@ interface Update<Result> {
 
 /** A transaction on one key, which can start from a value that is still being committed. */
 export function update<Result>(
-  parts: LockParts,
+  deps: LockParts,
   key: Uint8Array,
   change: Change<Result>,
   { passed, keepsLease }: { readonly passed: PassedOptions; readonly keepsLease: boolean },
 ): Promise<Result> {
   const expiry = keepsLease ? null : expiryOptions(passed);
-  const call = new RetriedCall(parts.calls, passed);
-  return call.run(key, (turn) => runOnce({ parts, call, key, change, expiry }, turn));
+  const call = new RetriedCall(deps.calls, passed);
+  return call.run(key, (turn) => runOnce({ parts: deps, call, key, change, expiry }, turn));
 }
 
 async function runOnce<Result>(
   given: Update<Result>,
   turn: Turn | null,
 ): Promise<{ readonly result: Result } | Conflict> {
-  const { parts, call, key, change } = given;
-  const basis: Basis = turn?.basis ?? {
-    found: (await parts.reads.list(key, optionsOf(call.left()))).kvs[0] ?? null,
+  const { parts: deps, call, key, change } = given;
+  const basis: BaseState = turn?.basis ?? {
+    found: (await deps.reads.list(key, toRequestOptions(call.remainingLimits()))).kvs[0] ?? null,
     committed: null,
   };
-  if (basis !== turn?.basis) call.noteReply();
+  if (basis !== turn?.basis) call.recordReply();
   // The previous update may have named the key through another namespace.
   const found = basis.found === null ? null : storedRecord({ ...basis.found, key });
   let changed: Awaited<ReturnType<Change<Result>>>;
@@ -53,8 +53,8 @@ async function runOnce<Result>(
     changed = await call.invoke(() => change(found));
   } catch (error) {
     // This error names the value's revision, which only a read can tell.
-    const isDraft = basis.committed !== null;
-    if (isDraft && error instanceof InvalidValueError) return new Conflict("conflict", key);
+    const isUncommitted = basis.committed !== null;
+    if (isUncommitted && error instanceof InvalidValueError) return new Conflict("conflict", key);
     turn?.pass(basis);
     // The error is void if the key never had the value that caused it.
     if (basis.committed === null || (await call.wait(basis.committed))) throw error;
@@ -62,7 +62,10 @@ async function runOnce<Result>(
   }
   const { value, result } = changed;
   const committed = deferred<boolean>();
-  const next = { found: draftOf(key, { value, lease: null }), committed: committed.promise };
+  const next = {
+    found: uncommittedRecord(key, { value, lease: null }),
+    committed: committed.promise,
+  };
   let succeeded = false;
   try {
     succeeded = await commit(given, basis, value, () => turn?.pass(next));
@@ -75,7 +78,7 @@ async function runOnce<Result>(
 /** `onSent` keeps the commits of a chain in order, although some must wait for a lease. */
 async function commit(
   { parts: { writes }, call, key, expiry }: Update<unknown>,
-  { found, committed }: Basis,
+  { found, committed }: BaseState,
   value: Uint8Array,
   onSent: () => void,
 ): Promise<boolean> {
@@ -86,14 +89,18 @@ async function commit(
       : compare(key, "value", "=", found.value);
   const ttlMs = expiry?.ttlMs ?? null;
   const ttlsMs = ttlMs === null ? [] : [ttlMs];
-  const { succeeded } = await writes.ttlLeases.write(ttlsMs, call.left(), (leaseOf, limits) => {
-    // In a new lineage, the same revisions stand for other values.
-    call.signal.throwIfAborted();
-    const lease = ttlMs === null ? (expiry?.lease ?? null) : leaseOf(ttlMs);
-    const step = put(key, value, { lease, ignoreLease: expiry === null && found !== null });
-    const sent = writes.txn({ compare: [unchanged], success: [step] }, optionsOf(limits));
-    onSent();
-    return sent;
-  });
+  const { succeeded } = await writes.ttlLeases.write(
+    ttlsMs,
+    call.remainingLimits(),
+    (leaseOf, limits) => {
+      // In a new lineage, the same revisions stand for other values.
+      call.signal.throwIfAborted();
+      const lease = ttlMs === null ? (expiry?.lease ?? null) : leaseOf(ttlMs);
+      const step = put(key, value, { lease, ignoreLease: expiry === null && found !== null });
+      const sent = writes.txn({ compare: [unchanged], success: [step] }, toRequestOptions(limits));
+      onSent();
+      return sent;
+    },
+  );
   return succeeded;
 }

@@ -14,22 +14,25 @@ export type Holding = Pick<Lock, "key" | "token" | "signal">;
 export type HeldWork<Result> = (holding: Holding) => Result | PromiseLike<Result>;
 
 export async function withLock<Result>(
-  parts: LockParts,
+  deps: LockParts,
   name: ByteSource,
   work: HeldWork<Result>,
   options: OrDefault<LockOptions>,
 ): Promise<Result> {
-  return await whileHeld(parts, lockArgument(name, options, Infinity), work);
+  return await whileHeld(deps, lockArgument(name, options, Infinity), work);
 }
 
-/** Runs `work` during a turn. A loss takes precedence over the error that it may have caused. */
+/**
+ * Runs `work` while holding a lock or a permit. Losing it takes precedence over any error that the
+ * loss may have caused in `work`.
+ */
 export async function whileHeld<Result>(
-  parts: LockParts,
+  deps: LockParts,
   options: AcquireOptions,
   work: HeldWork<Result>,
 ): Promise<Result> {
   if (typeof work !== "function") throw invalidArgument("work", work, "a function");
-  const holder = await acquire(parts, options);
+  const holder = await acquire(deps, options);
   const { key, token, lease } = holder;
   const holding = {
     get key(): Uint8Array {
@@ -39,7 +42,7 @@ export async function whileHeld<Result>(
     signal: lease.signal,
   };
   const [outcome] = await Promise.allSettled([(async () => await work(holding))()]);
-  const loss = await findLoss(parts, holder);
+  const loss = await findLoss(deps, holder);
   await lease.awaitDisposal(loss === null ? lease.release(key) : lease.revoke());
   if (loss !== null) {
     const message = `${describeHolder(options)} was lost while the function ran, or may have been: ${loss.message}`;

@@ -43,7 +43,7 @@ export class PlanStore {
   add(step: PlannedStep): void {
     const section = this.#sections.get(step.action) ?? { count: 0, blocks: [], open: "" };
     this.#sections.set(step.action, section);
-    const encoded: Encoded = { ...step, key: base64Of(step.key), value: base64Of(step.value) };
+    const encoded: Encoded = { ...step, key: toBase64(step.key), value: toBase64(step.value) };
     section.count += 1;
     section.open += `${JSON.stringify(encoded)}\n`;
     if (section.open.length < BLOCK_BYTES) return;
@@ -59,7 +59,7 @@ export class PlanStore {
       for (const block of [...blocks, open]) {
         for (const line of this.#read(block).split("\n").slice(0, -1)) {
           const step = JSON.parse(line) as Encoded;
-          yield { ...step, key: bytesOf(step.key), value: bytesOf(step.value) };
+          yield { ...step, key: fromBase64(step.key), value: fromBase64(step.value) };
         }
       }
     }
@@ -102,10 +102,10 @@ export class PlanStore {
   }
 }
 
-function base64Of({ buffer, byteOffset, byteLength }: Uint8Array): string {
+function toBase64({ buffer, byteOffset, byteLength }: Uint8Array): string {
   return Buffer.from(buffer, byteOffset, byteLength).toString("base64");
 }
 
-function bytesOf(base64: string): Uint8Array {
+function fromBase64(base64: string): Uint8Array {
   return Buffer.from(base64, "base64");
 }

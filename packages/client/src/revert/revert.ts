@@ -1,6 +1,6 @@
 /*
- * A revert first copies what it needs from the history into a plan, and only then writes. Its own
- * writes, or the time that a person takes to confirm, may well get its revision compacted.
+ * A revert first copies what it needs from the history into a plan, and only then writes, because
+ * the target revision may be compacted while it writes or while the user confirms.
  */
 import { isDate } from "node:util/types";
 import type { KeyRecord, LeaseId } from "@quorate/wire";
@@ -9,8 +9,8 @@ import { LIMIT_OPTIONS, listenerOption, PassedOptions } from "../arguments/optio
 import type { RequestOptions } from "../connection/client-options.ts";
 import type { LockParts } from "../locks/holder.ts";
 import { RequestError } from "../runtime/request-error.ts";
-import { CallScope, optionsOf } from "../store/call-scope.ts";
-import { type Keys, keysArgument, keysOf, latin1Of } from "../values/keys.ts";
+import { CallScope, toRequestOptions } from "../store/call-scope.ts";
+import { type Keys, keysArgument, rangeToKeys, toLatin1 } from "../values/keys.ts";
 import { type PlannedStep, PlanStore } from "./plan-store.ts";
 import type {
   RevertAction,
@@ -32,35 +32,36 @@ const END_OF_TIME = new Date(8.64e15);
 
 const FAILURES_MAX = 1000;
 
-/** With a nested transaction for each, a part stays within the limit of 128 operations. */
-const PART_KEYS_MAX = 100;
-/** Larger parts would delay other clients. A larger key is a part of its own. */
-const PART_MAX_BYTES: number = 256 * 1024;
+/** Each key takes one nested transaction, so a batch stays within the limit of 128 operations. */
+const BATCH_KEYS_MAX = 100;
+/** Larger batches would delay other clients. A larger key gets a batch of its own. */
+const BATCH_MAX_BYTES: number = 256 * 1024;
 
 const NO_VALUE: Uint8Array = new Uint8Array(0);
 
 export async function revert(
-  parts: LockParts,
+  dependencies: LockParts,
   selection: Keys,
   options: RevertOptions,
 ): Promise<RevertResult> {
   const passed = new PassedOptions(options, OPTIONS);
   // Here `to` is a time, and not a misplaced end of the range.
-  const keys = keysOf(keysArgument(selection, { ...options, to: undefined }));
-  const point = pointArgument(passed);
+  const keys = rangeToKeys(keysArgument(selection, { ...options, to: undefined }));
+  const target = targetArgument(passed);
   const confirm = passed.get("confirm") ?? ((): boolean => true);
   if (typeof confirm !== "function") throw invalidArgument("confirm", confirm, "a function");
   const onProgress = listenerOption(passed, "onProgress");
-  const limits = optionsOf(parts.calls.limitsOf(passed));
+  const limits = toRequestOptions(dependencies.calls.limitsOf(passed));
   const { signal = null } = limits;
   // The scope ends if the cluster is restored, where the plan's conditions would mean nothing.
-  const scope = new CallScope(parts.calls, { timeoutMs: Infinity, signal }, "the revert");
+  const scope = new CallScope(dependencies.calls, { timeoutMs: Infinity, signal }, "the revert");
   const plan = new PlanStore();
-  const writer = new PartWriter(parts.writes, limits);
+  const writer = new BatchWriter(dependencies.writes, limits);
   let toRevision = 0;
   try {
-    toRevision = typeof point === "number" ? point : await revisionOf(parts, point, limits);
-    const previewRevision = await makePlan(parts, { keys, toRevision }, plan, limits);
+    toRevision =
+      typeof target === "number" ? target : await findRevisionAt(dependencies, target, limits);
+    const previewRevision = await makePlan(dependencies, { keys, toRevision }, plan, limits);
     const summary = (count: (action: RevertAction) => number): RevertSummary => ({
       toRevision,
       previewRevision,
@@ -69,20 +70,20 @@ export async function revert(
       deleted: count("delete"),
       skipped: count("skip"),
     });
-    const done = (): RevertSummary => summary((action) => writer.counts[action]);
+    const progress = (): RevertSummary => summary((action) => writer.counts[action]);
     const steps = (action: RevertAction) => plan.steps(action);
     const preview = { ...summary((action) => plan.count(action)), steps };
     if ((await scope.race(() => confirm(preview))) === true) {
       writer.counts.skip = preview.skipped;
       // Deletes come first, because they make room in a full store.
-      for await (const part of partsOf(plan.steps("delete", "change", "create"))) {
+      for await (const batch of batchSteps(plan.steps("delete", "change", "create"))) {
         scope.signal.throwIfAborted();
-        await writer.write(part);
-        onProgress(done());
+        await writer.write(batch);
+        onProgress(progress());
       }
     }
     const { revision, failed, failures } = writer;
-    return { ...done(), revision: Math.max(revision, previewRevision), failed, failures };
+    return { ...progress(), revision: Math.max(revision, previewRevision), failed, failures };
   } catch (error) {
     if (!(error instanceof RequestError) || writer.written === 0) throw error;
     const { code, attempts } = error;
@@ -95,7 +96,7 @@ export async function revert(
 }
 
 /** Revision 0 is refused: in a read it means the current one, and here it would delete every key. */
-function pointArgument(passed: PassedOptions): number | Date {
+function targetArgument(passed: PassedOptions): number | Date {
   const [revision, time] = [passed.count("toRevision", 1), passed.get("to")];
   if (revision !== null && time === null) return revision;
   if (revision !== null || time === null) {
@@ -106,11 +107,17 @@ function pointArgument(passed: PassedOptions): number | Date {
   throw invalidArgument("to", time, "a valid Date (for a revision, pass toRevision)");
 }
 
-async function revisionOf(parts: LockParts, time: Date, limits: RequestOptions): Promise<number> {
+async function findRevisionAt(
+  dependencies: LockParts,
+  time: Date,
+  limits: RequestOptions,
+): Promise<number> {
   // A time from the history is valid even if the cluster's clock is ahead of this machine's.
   const latest =
-    time.getTime() > Date.now() ? await parts.reads.revisionAt(END_OF_TIME, limits) : Infinity;
-  const revision = await parts.reads.revisionAt(time, limits);
+    time.getTime() > Date.now()
+      ? await dependencies.reads.revisionAt(END_OF_TIME, limits)
+      : Infinity;
+  const revision = await dependencies.reads.revisionAt(time, limits);
   if (revision >= latest) {
     const message = `${time.toISOString()} is in the future, so nothing would be undone: check its time zone`;
     throw new RequestError("invalid", "notApplied", { message });
@@ -120,12 +127,12 @@ async function revisionOf(parts: LockParts, time: Date, limits: RequestOptions):
   throw new RequestError("invalid", "notApplied", { message });
 }
 
-/** Writes the parts of a revert, and counts what became of each key. */
-class PartWriter {
+/** Writes the batches of a revert, and counts the outcome of each key. */
+class BatchWriter {
   readonly counts: Record<RevertAction, number> = { create: 0, change: 0, delete: 0, skip: 0 };
   readonly failures: RevertStep[] = [];
   failed = 0;
-  /** The store's revision after the last part, or 0 before the first. */
+  /** The store's revision after the last batch, or 0 before the first. */
   revision = 0;
   readonly #writes: Writes;
   readonly #limits: RequestOptions;
@@ -139,26 +146,32 @@ class PartWriter {
     return this.counts.create + this.counts.change + this.counts.delete;
   }
 
-  /** One transaction, unless the cluster refuses it for a reason that concerns only some keys. */
-  async write(part: readonly PlannedStep[]): Promise<void> {
+  /**
+   * Writes a batch as one transaction. Splits it if the cluster rejects it because of only some of
+   * its keys.
+   */
+  async write(batch: readonly PlannedStep[]): Promise<void> {
     try {
-      await this.#send(part);
+      await this.#send(batch);
     } catch (error) {
       if (!(error instanceof RequestError) || error.outcome !== "notApplied") throw error;
-      const isOfLease = isLeaseRefused(error) && part.some(({ lease }) => lease !== null);
-      // A full store takes deletes only without puts, and they may make room for those.
-      const groups = groupsOf(part, (step) => (isOfLease ? step.lease : step.action === "delete"));
-      if (groups.length > 1 && (isOfLease || error.code === "storageFull")) {
+      const isLeaseError = isLeaseRefused(error) && batch.some(({ lease }) => lease !== null);
+      // A full store accepts deletes only in a transaction without puts. They may free space for
+      // the puts.
+      const groups = groupBy(batch, (step) =>
+        isLeaseError ? step.lease : step.action === "delete",
+      );
+      if (groups.length > 1 && (isLeaseError || error.code === "storageFull")) {
         for (const group of groups) await this.write(group);
-      } else if (!isOfLease) throw error;
-      else if (error.code === "leaseNotFound") this.counts.skip += part.length;
-      else for (const { key } of part) this.#fail(key, "leaseRefused");
+      } else if (!isLeaseError) throw error;
+      else if (error.code === "leaseNotFound") this.counts.skip += batch.length;
+      else for (const { key } of batch) this.#fail(key, "leaseRefused");
     }
   }
 
   /** Each key has its own condition, so that a busy key does not hold back the others. */
-  async #send(part: readonly PlannedStep[]): Promise<void> {
-    const success = part.map(({ action, key, value, lease, modRevision }) =>
+  async #send(batch: readonly PlannedStep[]): Promise<void> {
+    const success = batch.map(({ action, key, value, lease, modRevision }) =>
       txn({
         compare: [compare(key, "mod", "=", modRevision)],
         success: [action === "delete" ? deleteRange(key) : put(key, value, { lease })],
@@ -169,7 +182,7 @@ class PartWriter {
       this.#limits,
     );
     this.revision = revision;
-    for (const [at, { action, key }] of part.entries()) {
+    for (const [at, { action, key }] of batch.entries()) {
       if (responses[at]?.succeeded === true) this.counts[action] += 1;
       else this.#fail(key, "conflict");
     }
@@ -184,28 +197,28 @@ class PartWriter {
   }
 }
 
-function groupsOf<Item>(items: readonly Item[], nameOf: (item: Item) => unknown): Item[][] {
+function groupBy<Item>(items: readonly Item[], nameOf: (item: Item) => unknown): Item[][] {
   const names = [...new Set(items.map(nameOf))];
   return names.map((name) => items.filter((item) => nameOf(item) === name));
 }
 
-/** Groups steps into parts that each fit in one transaction. */
-async function* partsOf(
+/** Groups steps into batches that each fit in one transaction. */
+async function* batchSteps(
   steps: Iterable<PlannedStep> | AsyncIterable<PlannedStep>,
 ): AsyncGenerator<PlannedStep[]> {
-  let part: PlannedStep[] = [];
-  let partBytes = 0;
+  let batch: PlannedStep[] = [];
+  let batchBytes = 0;
   for await (const step of steps) {
     const sizeBytes = step.key.length + step.value.length;
-    const isFull = part.length === PART_KEYS_MAX || partBytes + sizeBytes > PART_MAX_BYTES;
-    if (isFull && part.length > 0) {
-      yield part;
-      [part, partBytes] = [[], 0];
+    const isFull = batch.length === BATCH_KEYS_MAX || batchBytes + sizeBytes > BATCH_MAX_BYTES;
+    if (isFull && batch.length > 0) {
+      yield batch;
+      [batch, batchBytes] = [[], 0];
     }
-    part.push(step);
-    partBytes += sizeBytes;
+    batch.push(step);
+    batchBytes += sizeBytes;
   }
-  if (part.length > 0) yield part;
+  if (batch.length > 0) yield batch;
 }
 
 /**
@@ -221,16 +234,16 @@ async function makePlan(
   const earlier = reads.range(keys, { ...limits, revision: toRevision });
   const current = reads.range(keys, limits);
   const isLock = (record: KeyRecord | undefined): boolean =>
-    record !== undefined && isNamedAfter(storedKey(calls, record.key), record.lease);
+    record !== undefined && isLockKey(storedKey(calls, record.key), record.lease);
   try {
-    for await (const part of partsOf(differences(earlier, current, isLock))) {
+    for await (const batch of batchSteps(differences(earlier, current, isLock))) {
       const ended = new Set<LeaseId | null>();
       const lookUp = async (lease: LeaseId): Promise<void> => {
         if (((await leases.timeToLive(lease, limits)).ttlMs ?? 0) <= 0) ended.add(lease);
       };
-      await Promise.all([...new Set(part.flatMap(({ lease }) => lease ?? []))].map(lookUp));
-      for (const step of part) {
-        plan.add(ended.has(step.lease) ? skipOf(step.key, "leaseEnded") : step);
+      await Promise.all([...new Set(batch.flatMap(({ lease }) => lease ?? []))].map(lookUp));
+      for (const step of batch) {
+        plan.add(ended.has(step.lease) ? skipStep(step.key, "leaseEnded") : step);
       }
     }
   } finally {
@@ -250,7 +263,7 @@ async function* differences(
   let nextOld = (await earlier.next()).value;
   let nextNow = (await current.next()).value;
   for (;;) {
-    const key = firstOf(nextOld, nextNow)?.key;
+    const key = firstByKey(nextOld, nextNow)?.key;
     if (key === undefined) return;
     const [old, now] = [nextOld, nextNow].map((next) =>
       next !== undefined && Buffer.compare(next.key, key) === 0 ? next : undefined,
@@ -258,14 +271,16 @@ async function* differences(
     if (old !== undefined) nextOld = (await earlier.next()).value;
     if (now !== undefined) nextNow = (await current.next()).value;
     if (old !== undefined && now !== undefined && isSame(old, now)) continue;
-    yield isLock(old) || isLock(now) ? skipOf(key, "lock") : stepOf(key, old, now);
+    yield isLock(old) || isLock(now) ? skipStep(key, "lock") : planStep(key, old, now);
   }
 }
 
-function stepOf(key: Uint8Array, old?: KeyRecord, now?: KeyRecord): PlannedStep {
+function planStep(key: Uint8Array, old?: KeyRecord, now?: KeyRecord): PlannedStep {
   const { value = NO_VALUE, lease = null } = old ?? {};
   // Any leased key may be a lock, and its holder would not notice that it has lost it.
-  if (now !== undefined && now.lease !== null && now.lease !== lease) return skipOf(key, "leased");
+  if (now !== undefined && now.lease !== null && now.lease !== lease) {
+    return skipStep(key, "leased");
+  }
   const action = old === undefined ? "delete" : now === undefined ? "create" : "change";
   return { action, key, reason: null, value, lease, modRevision: now?.modRevision ?? 0 };
 }
@@ -274,20 +289,20 @@ function isSame(a: KeyRecord, b: KeyRecord): boolean {
   return a.lease === b.lease && Buffer.compare(a.value, b.value) === 0;
 }
 
-function firstOf(a: KeyRecord | undefined, b: KeyRecord | undefined): KeyRecord | undefined {
+function firstByKey(a: KeyRecord | undefined, b: KeyRecord | undefined): KeyRecord | undefined {
   if (a === undefined || b === undefined) return a ?? b;
   return Buffer.compare(a.key, b.key) <= 0 ? a : b;
 }
 
-/** A contender's key is `name/LEASE-ID`, in hex or decimal. An id with its top bit set may be negative. */
-function isNamedAfter(key: Uint8Array, lease: LeaseId | null): boolean {
+/** A lock's key is `name/LEASE-ID`, in hex or decimal. An id with its top bit set may be negative. */
+function isLockKey(key: Uint8Array, lease: LeaseId | null): boolean {
   if (lease === null) return false;
   const unsigned = BigInt(`0x${lease}`);
   return [unsigned, BigInt.asIntN(64, unsigned)].some((id) =>
-    [16, 10].some((radix) => latin1Of(key).endsWith(`/${id.toString(radix)}`)),
+    [16, 10].some((radix) => toLatin1(key).endsWith(`/${id.toString(radix)}`)),
   );
 }
 
-function skipOf(key: Uint8Array, reason: SkipReason): PlannedStep {
+function skipStep(key: Uint8Array, reason: SkipReason): PlannedStep {
   return { action: "skip", key, reason, value: NO_VALUE, lease: null, modRevision: 0 };
 }

@@ -10,12 +10,12 @@ interface Subscribers {
   readonly notify: () => void;
 }
 
-const subscribersOf = new WeakMap<AbortSignal, Subscribers>();
+const subscribersBySignal = new WeakMap<AbortSignal, Subscribers>();
 
 /** Use this instead of `addEventListener`. It does not call `listener` if the signal has already aborted. */
 export function addAbortListener(signal: AbortSignal | null, listener: () => void): void {
   if (signal === null) return;
-  const known = subscribersOf.get(signal);
+  const known = subscribersBySignal.get(signal);
   if (known !== undefined) {
     known.listeners.add(listener);
     return;
@@ -25,15 +25,15 @@ export function addAbortListener(signal: AbortSignal | null, listener: () => voi
     // A listener may add or remove others.
     for (const each of Array.from(listeners)) if (listeners.has(each)) each();
   };
-  subscribersOf.set(signal, { listeners, notify });
+  subscribersBySignal.set(signal, { listeners, notify });
   signal.addEventListener("abort", notify);
 }
 
 export function removeAbortListener(signal: AbortSignal | null, listener: () => void): void {
   if (signal === null) return;
-  const known = subscribersOf.get(signal);
+  const known = subscribersBySignal.get(signal);
   if (known?.listeners.delete(listener) !== true || known.listeners.size > 0) return;
-  subscribersOf.delete(signal);
+  subscribersBySignal.delete(signal);
   signal.removeEventListener("abort", known.notify);
 }
 
@@ -50,8 +50,9 @@ export function publicAbortController(): AbortController {
 }
 
 /**
- * Like {@link publicAbortController}, but asking the signal first calls `refresh`, which may abort it. After a
- * pause or a long computation, a program asks before any timer has had its turn.
+ * Like {@link publicAbortController}, but reading the signal's state first calls `refresh`, which
+ * may abort it. After a pause or a long computation, a program may read it before any timer has
+ * fired.
  */
 export function expiringAbortController(refresh: () => void): AbortController {
   const controller = publicAbortController();

@@ -18,7 +18,7 @@ export function rethrowToCaller(error: unknown): never {
 
 /** Resolve a promise with this instead of rejecting it. Unlike a `catch`, that costs nothing on success. */
 export async function rejectionForCaller(error: unknown): Promise<never> {
-  // That promise takes a microtask to begin following this one.
+  // The outer promise needs a microtask to subscribe to this one.
   await Promise.resolve().then(() => undefined);
   return rethrowToCaller(error);
 }

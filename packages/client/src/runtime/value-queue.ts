@@ -46,7 +46,7 @@ export class ValueQueue<Value> {
   readonly #readers = new Fifo<Deferred<IteratorResult<Value, undefined>>>();
   #bytes = 0;
   #error: Error | null = null;
-  #isOver = false;
+  #hasEnded = false;
 
   /** Total size of the buffered values. */
   get bytes(): number {
@@ -68,7 +68,7 @@ export class ValueQueue<Value> {
   }
 
   push(value: Value, bytes: number): void {
-    if (this.#isOver) return;
+    if (this.#hasEnded) return;
     const reader = this.#readers.take();
     if (reader === undefined) {
       this.#values.add({ value, bytes });
@@ -84,7 +84,7 @@ export class ValueQueue<Value> {
       this.#bytes -= first.bytes;
       return Promise.resolve({ done: false, value: first.value });
     }
-    if (this.#isOver) return this.#ending();
+    if (this.#hasEnded) return this.#finalResult();
     const reader = deferred<IteratorResult<Value, undefined>>();
     this.#readers.add(reader);
     return reader.promise;
@@ -95,11 +95,11 @@ export class ValueQueue<Value> {
    * get `done`.
    */
   end(error: Error | null): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+    if (this.#hasEnded) return;
+    this.#hasEnded = true;
     this.#error = error;
     for (let reader = this.#readers.take(); reader !== undefined; reader = this.#readers.take()) {
-      reader.resolve(this.#ending());
+      reader.resolve(this.#finalResult());
     }
   }
 
@@ -109,7 +109,7 @@ export class ValueQueue<Value> {
     this.#bytes = 0;
   }
 
-  #ending(): Promise<IteratorResult<Value, undefined>> {
+  #finalResult(): Promise<IteratorResult<Value, undefined>> {
     const error = this.#error;
     this.#error = null;
     if (error !== null) return rejectionForCaller(error);

@@ -14,7 +14,7 @@ import {
 import { ACCESS_CAPABILITY, type WireMessage } from "@quorate/wire";
 import type { SecurityOptions } from "./security-options.ts";
 import { PassedOptions } from "../arguments/options-argument.ts";
-import { type CurrentCredentials, securityOf } from "./client-security.ts";
+import { type CurrentCredentials, resolveCredentials } from "./client-security.ts";
 import type { Credentials } from "./credentials.ts";
 import { AnswerError } from "../runtime/request-error.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
@@ -28,7 +28,7 @@ const LOGIN_TIMEOUT_MS = 10_000;
 /** Nothing else is in flight during a login, so any id will do. */
 const LOGIN_REQUEST_ID = 1;
 
-function materialOf(credentials: Credentials): TlsMaterial {
+function cachedTlsMaterial(credentials: Credentials): TlsMaterial {
   const { ca, certificate: cert, key } = credentials;
   const material = materials.get(credentials) ?? { ca, cert, key };
   materials.set(credentials, material);
@@ -56,7 +56,7 @@ export class ClientDialer extends Dialer {
     const { user, password } = credentials;
     const stack = this.#stack;
     const clusterId = this.#clusterId ?? credentials.clusterId;
-    const security = { clusterId, material: () => materialOf(credentials) };
+    const security = { clusterId, material: () => cachedTlsMaterial(credentials) };
     const secure = new Dialer({ stack, security });
     const { address, handlers } = options;
     const dialing =
@@ -84,7 +84,11 @@ export class ClientDialer extends Dialer {
 
 /** A dialer with a client's credentials, for connections that need no client. @throws RequestError `invalid`. */
 export function dialerFor(options: OrDefault<SecurityOptions>): Dialer {
-  return new ClientDialer(systemStack, securityOf(new PassedOptions(options, []), {}), null);
+  return new ClientDialer(
+    systemStack,
+    resolveCredentials(new PassedOptions(options, []), {}),
+    null,
+  );
 }
 
 interface LoginOptions {
@@ -107,7 +111,7 @@ class Login implements Dialing {
   #timer: StackTimer | null = null;
   #state: "waiting" | "accepted" | "failed" = "waiting";
   /** Calls of the owner's handlers, postponed until it has the connection. Null from then on. */
-  #held: (() => void)[] | null = [];
+  #deferredCalls: (() => void)[] | null = [];
 
   /** @param dial must verify the node with TLS. */
   constructor(options: LoginOptions, dial: (handlers: ConnectionHandlers) => Dialing) {
@@ -117,11 +121,11 @@ class Login implements Dialing {
     this.#result.promise.catch(() => undefined);
     this.#dialing = dial({
       onMessage: (message) => this.#receive(message),
-      onBatchEnd: () => this.#pass(() => handlers.onBatchEnd()),
-      onDrain: () => this.#pass(() => handlers.onDrain?.()),
+      onBatchEnd: () => this.#callOrDefer(() => handlers.onBatchEnd()),
+      onDrain: () => this.#callOrDefer(() => handlers.onDrain?.()),
       onClose: (error) => {
         this.#fail(error ?? this.#error("closed", "the connection closed during the login"));
-        this.#pass(() => handlers.onClose(error));
+        this.#callOrDefer(() => handlers.onClose(error));
       },
     });
     this.#dialing.connected.then((connection) => this.#send(connection), this.#result.reject);
@@ -161,33 +165,33 @@ class Login implements Dialing {
 
   #receive(message: WireMessage): void {
     const { address, user, handlers, stack } = this.#options;
-    if (this.#held === null) {
+    if (this.#deferredCalls === null) {
       handlers.onMessage(message);
     } else if (this.#state !== "waiting" || this.#connection === null) {
-      this.#pass(() => handlers.onMessage(message));
+      this.#callOrDefer(() => handlers.onMessage(message));
     } else if (message.type === "AuthenticateReply") {
       this.#state = "accepted";
       this.#timer?.cancel();
       this.#result.resolve(this.#connection);
-      stack.soon(() => this.#release());
+      stack.soon(() => this.#flushDeferred());
     } else if (message.type === "ErrorReply") {
       const cause = new AnswerError(message);
       const text = `cannot log in as ${user}: ${cause.message}`;
       this.#fail(new ConnectionError("closed", address, { message: text, cause }));
     } else {
-      this.#pass(() => handlers.onMessage(message));
+      this.#callOrDefer(() => handlers.onMessage(message));
     }
   }
 
-  #pass(call: () => void): void {
-    if (this.#held === null) call();
-    else if (this.#state !== "failed") this.#held.push(call);
+  #callOrDefer(call: () => void): void {
+    if (this.#deferredCalls === null) call();
+    else if (this.#state !== "failed") this.#deferredCalls.push(call);
   }
 
-  #release(): void {
-    const held = this.#held ?? [];
-    this.#held = null;
-    for (const call of held) call();
+  #flushDeferred(): void {
+    const calls = this.#deferredCalls ?? [];
+    this.#deferredCalls = null;
+    for (const call of calls) call();
   }
 
   #fail(error: ConnectionError): void {

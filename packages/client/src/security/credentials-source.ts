@@ -2,13 +2,18 @@ import { existsSync, readFileSync, statSync } from "node:fs";
 
 import { decodeFile, expandHome, parseShallowJson, visibleText } from "@quorate/wire/text";
 import { RequestError } from "../runtime/request-error.ts";
-import { checkCredentials, type Credentials, credentialsOf, unusable } from "./credentials.ts";
-import { checkPem, credentialsInPem } from "./pem-credentials.ts";
+import {
+  checkCredentials,
+  type Credentials,
+  createCredentials,
+  credentialsError,
+} from "./credentials.ts";
+import { checkPem, parsePemCredentials } from "./pem-credentials.ts";
 
 const FILE_MAX_BYTES: number = 1024 * 1024;
-const PATH_MAX_UNITS = 400;
-/** It begins at a root or a dot, or ends with a file type. No encoding of a key does. */
-const PATH_SHAPE = /^(?:[/.~]|[a-z]:\\)|\.[a-z]{2,5}\s*$/iu;
+const PATH_MAX_LENGTH = 400;
+/** A path starts with a root or a dot, or ends with a file extension. An encoded key does neither. */
+const PATH_PATTERN = /^(?:[/.~]|[a-z]:\\)|\.[a-z]{2,5}\s*$/iu;
 
 const FILE_PROBLEMS: Readonly<Record<string, string>> = {
   ENOENT: "there is no such file",
@@ -17,7 +22,10 @@ const FILE_PROBLEMS: Readonly<Record<string, string>> = {
   EISDIR: "it is a directory; name the file in it, such as shop.creds or cluster.key",
 };
 
-/** Credentials that follow their files, so that renewed certificates need no restart. */
+/**
+ * Credentials that are reloaded when their files change, so that renewed certificates need no
+ * restart.
+ */
 export class CredentialsSource {
   readonly #read: () => Credentials;
   readonly #paths: readonly string[];
@@ -28,7 +36,7 @@ export class CredentialsSource {
   constructor(read: () => Credentials, paths: readonly string[] = []) {
     this.#read = read;
     this.#paths = paths;
-    this.#version = versionOf(paths);
+    this.#version = filesVersion(paths);
     this.#current = read();
   }
 
@@ -37,7 +45,7 @@ export class CredentialsSource {
    * credentials stay in use.
    */
   current(): Credentials {
-    const version = versionOf(this.#paths);
+    const version = filesVersion(this.#paths);
     if (version === null || version === this.#version) return this.#current;
     this.#version = version;
     try {
@@ -50,7 +58,7 @@ export class CredentialsSource {
 }
 
 /** Changes whenever one of the files does. Null: one is missing, or is a pipe, which is read once. */
-function versionOf(paths: readonly string[]): string | null {
+function filesVersion(paths: readonly string[]): string | null {
   try {
     const all = paths.map((path) => statSync(path, { bigint: true }));
     if (!all.every((stats) => stats.isFile())) return null;
@@ -66,78 +74,91 @@ function absolute(path: string): string {
 }
 
 /** The source for the option `credentials`. @throws RequestError `invalid`. */
-export function sourceOfCredentials(given: unknown): CredentialsSource {
+export function createCredentialsSource(given: unknown): CredentialsSource {
   if (typeof given === "object" && given !== null && "href" in given) {
-    throw unusable("credentials", "expected a path, not a URL; pass fileURLToPath(url)");
+    throw credentialsError("credentials", "expected a path, not a URL; pass fileURLToPath(url)");
   }
   if (typeof given === "string" && !isContents(given)) {
-    if (given.trim() === "") throw unusable("credentials", "the path is empty");
+    if (given.trim() === "") throw credentialsError("credentials", "the path is empty");
     const path = absolute(given.trim());
-    // Made absolute, a secret would look like a path.
+    // Errors must not show a secret that was passed as a path, and resolving it would make it look
+    // like one.
     return new CredentialsSource(
-      () => readCredentials(existsSync(path) || PATH_SHAPE.test(given) ? path : given),
+      () => readCredentials(existsSync(path) || PATH_PATTERN.test(given) ? path : given),
       [path],
     );
   }
   return new CredentialsSource(() => {
     if (typeof given === "string") return readCredentials(given);
-    if (ArrayBuffer.isView(given)) return readCredentials(textOf(given, "credentials"));
+    if (ArrayBuffer.isView(given)) return readCredentials(decodePem(given, "credentials"));
     const credentials = checkCredentials(given, "credentials");
     checkPem(credentials, "credentials");
     return credentials;
   });
 }
 
-function textOf({ buffer, byteOffset, byteLength }: ArrayBufferView, source: string): string {
+function decodePem({ buffer, byteOffset, byteLength }: ArrayBufferView, source: string): string {
   const text = decodeFile(new Uint8Array(buffer, byteOffset, byteLength));
   if (text !== null && isContents(text)) return text;
-  throw unusable(source, "it is not PEM text");
+  throw credentialsError(source, "it is not PEM text");
 }
 
 const TLS_FIELDS = ["ca", "cert", "key"];
 
 /** The source for the option `tls`. @throws RequestError `invalid`. */
-export function sourceOfTls(given: unknown): CredentialsSource {
+export function createTlsSource(given: unknown): CredentialsSource {
   const fields = (typeof given === "object" ? { ...given } : {}) as Record<string, unknown>;
   const other = Object.keys(fields).find((name) => !TLS_FIELDS.includes(name));
   if (other !== undefined) {
     const why = "a node is always verified, by the name in its certificate";
-    throw unusable(
+    throw credentialsError(
       "tls",
       `only ca, cert and key have an effect, not ${visibleText(other)}; ${why}`,
     );
   }
   const paths: string[] = [];
   const [ca = null, certificate = null, key = null] = TLS_FIELDS.map((name) => {
-    const parts = [fields[name] ?? []].flat().map((part) => readerOf(part, `tls.${name}`, paths));
+    const parts = [fields[name] ?? []]
+      .flat()
+      .map((part) => createPemReader(part, `tls.${name}`, paths));
     return parts.length === 0 ? null : (): string => parts.map((read) => read()).join("\n");
   });
   if (ca === null) {
-    throw unusable("tls", "ca is missing, so no node could be verified; pass { ca, cert, key }");
+    throw credentialsError(
+      "tls",
+      "ca is missing, so no node could be verified; pass { ca, cert, key }",
+    );
   }
   if ((certificate === null) !== (key === null)) {
-    throw unusable("tls", "cert and key belong together");
+    throw credentialsError("tls", "cert and key belong together");
   }
   return new CredentialsSource(() => {
-    const own =
+    const identity =
       certificate !== null && key !== null ? { certificate: certificate(), key: key() } : {};
-    const credentials = credentialsOf({ clusterId: null, endpoints: [], ca: ca(), ...own });
+    const credentials = createCredentials({
+      clusterId: null,
+      endpoints: [],
+      ca: ca(),
+      ...identity,
+    });
     checkPem(credentials, "tls");
     return credentials;
   }, paths);
 }
 
 /** `part` is PEM text, its bytes, or a path, which is added to `paths`. */
-function readerOf(part: unknown, name: string, paths: string[]): () => string {
+function createPemReader(part: unknown, name: string, paths: string[]): () => string {
   if (typeof part === "string" && !isContents(part)) {
     const path = absolute(part);
-    const source = `${name}: ${nameOfFile(part)}`;
+    const source = `${name}: ${describePath(part)}`;
     paths.push(path);
-    return () => textOf(readSecretFile(path, source), source);
+    return () => decodePem(readSecretFile(path, source), source);
   }
   if (typeof part === "string") return () => part;
-  if (!ArrayBuffer.isView(part)) throw unusable(name, "expected PEM text, its bytes, or a path");
-  const text = textOf(part, name);
+  if (!ArrayBuffer.isView(part)) {
+    throw credentialsError(name, "expected PEM text, its bytes, or a path");
+  }
+  const text = decodePem(part, name);
   return () => text;
 }
 
@@ -153,24 +174,26 @@ export function parseCredentials(
   source: string = "the credentials",
 ): Credentials {
   const text = (typeof contents === "string" ? contents : decodeFile(contents))?.trim();
-  if (text === undefined) throw unusable(source, "it is not text; credentials are JSON or PEM");
-  if (text === "") throw unusable(source, "it is empty");
-  if (/^["']/u.test(text)) throw unusable(source, "it is wrapped in quotes; remove them");
+  if (text === undefined) {
+    throw credentialsError(source, "it is not text; credentials are JSON or PEM");
+  }
+  if (text === "") throw credentialsError(source, "it is empty");
+  if (/^["']/u.test(text)) throw credentialsError(source, "it is wrapped in quotes; remove them");
   const isPem = !text.startsWith("{") && text.includes("-----BEGIN ");
   const credentials = isPem
-    ? credentialsInPem(text, source)
-    : checkCredentials(jsonIn(text, source), source);
+    ? parsePemCredentials(text, source)
+    : checkCredentials(parseCredentialsJson(text, source), source);
   checkPem(credentials, source);
   return credentials;
 }
 
-function jsonIn(text: string, source: string): unknown {
+function parseCredentialsJson(text: string, source: string): unknown {
   try {
     return parseShallowJson(text);
   } catch {
     // The parser's message quotes the text.
     if (!text.startsWith("{")) return null;
-    throw unusable(source, "it is damaged or cut short (not valid JSON); copy it again");
+    throw credentialsError(source, "it is damaged or cut short (not valid JSON); copy it again");
   }
 }
 
@@ -179,9 +202,12 @@ export function isContents(pathOrContents: string): boolean {
   return /^\s*\{|-----BEGIN /u.test(pathOrContents);
 }
 
-/** How errors name a file. What looks like no path may be an encoded key or a password, and is not shown. */
-function nameOfFile(path: string): string {
-  const isPath = path.length <= PATH_MAX_UNITS && PATH_SHAPE.test(path) && !/\n./u.test(path);
+/**
+ * Names a file in errors. Text that does not look like a path may be an encoded key or a password,
+ * and is not shown.
+ */
+function describePath(path: string): string {
+  const isPath = path.length <= PATH_MAX_LENGTH && PATH_PATTERN.test(path) && !/\n./u.test(path);
   return isPath || existsSync(path)
     ? visibleText(path)
     : "the given path (not shown, in case it is a secret)";
@@ -203,7 +229,7 @@ function readSecretFile(path: string, source: string): Buffer {
     const { code = "", name } = error as NodeJS.ErrnoException;
     problem = FILE_PROBLEMS[code] ?? `it cannot be read (${code === "" ? name : code})`;
   }
-  throw unusable(source, problem);
+  throw credentialsError(source, problem);
 }
 
 /**
@@ -213,9 +239,12 @@ function readSecretFile(path: string, source: string): Buffer {
  */
 export function readCredentials(path: string): Credentials {
   if (isContents(path)) return parseCredentials(path);
-  const source = nameOfFile(path);
-  if (path.length > PATH_MAX_UNITS && isContents(Buffer.from(path, "base64").toString())) {
-    throw unusable(source, "it is encoded in base64; decode it, or pass the path of the file");
+  const source = describePath(path);
+  if (path.length > PATH_MAX_LENGTH && isContents(Buffer.from(path, "base64").toString())) {
+    throw credentialsError(
+      source,
+      "it is encoded in base64; decode it, or pass the path of the file",
+    );
   }
   return parseCredentials(readSecretFile(withHome(path), source), source);
 }

@@ -27,7 +27,7 @@ export interface Credentials {
 /** {@link Credentials} without the fields that never vary. */
 export type CredentialsFields = Omit<Credentials, "format" | "version">;
 
-export function credentialsOf(fields: CredentialsFields): Credentials {
+export function createCredentials(fields: CredentialsFields): Credentials {
   return { format: FORMAT, version: VERSION, ...fields };
 }
 
@@ -37,11 +37,11 @@ export function credentialsOf(fields: CredentialsFields): Credentials {
  * @throws RequestError `invalid` if the result could not be read again.
  */
 export function serializeCredentials(fields: CredentialsFields): string {
-  return `${JSON.stringify(checkCredentials(credentialsOf(fields), "the credentials"), null, 2)}\n`;
+  return `${JSON.stringify(checkCredentials(createCredentials(fields), "the credentials"), null, 2)}\n`;
 }
 
 /** The error for unusable credentials. `problem` must not quote them, since any part may be secret. */
-export function unusable(source: string, problem: string): RequestError {
+export function credentialsError(source: string, problem: string): RequestError {
   return new RequestError("invalid", "notApplied", { message: `${source}: ${problem}` });
 }
 
@@ -53,35 +53,40 @@ export function unusable(source: string, problem: string): RequestError {
  */
 export function checkCredentials(value: unknown, source: string): Credentials {
   const fields = (typeof value === "object" ? (value ?? {}) : {}) as Record<string, unknown>;
-  if (fields["format"] !== FORMAT) throw unusable(source, whatItIsNot(fields));
+  if (fields["format"] !== FORMAT) throw credentialsError(source, describeWrongFormat(fields));
   if (fields["version"] !== VERSION) {
-    throw unusable(source, `this release reads only version ${VERSION} of credentials; upgrade it`);
+    throw credentialsError(
+      source,
+      `this release reads only version ${VERSION} of credentials; upgrade it`,
+    );
   }
   const text = (name: string): string | undefined => {
     const field = fields[name] ?? undefined;
     if (field === undefined || (typeof field === "string" && field !== "")) return field;
-    throw unusable(source, `"${name}" must be text that is not empty`);
+    throw credentialsError(source, `"${name}" must be text that is not empty`);
   };
   const [clusterId = null, ca] = [text("clusterId"), text("ca")];
   if (clusterId !== null && !isIdentifier(clusterId)) {
-    throw unusable(source, '"clusterId" is not a cluster id');
+    throw credentialsError(source, '"clusterId" is not a cluster id');
   }
-  if (ca === undefined) throw unusable(source, '"ca" is missing, so no node could be verified');
-  const endpoints = endpointsOf(fields["endpoints"] ?? [], source);
-  return credentialsOf({ clusterId, endpoints, ca, ...identityIn(text, source) });
+  if (ca === undefined) {
+    throw credentialsError(source, '"ca" is missing, so no node could be verified');
+  }
+  const endpoints = parseEndpoints(fields["endpoints"] ?? [], source);
+  return createCredentials({ clusterId, endpoints, ca, ...parseIdentity(text, source) });
 }
 
-function identityIn(
+function parseIdentity(
   text: (name: string) => string | undefined,
   source: string,
 ): Pick<Credentials, "user" | "certificate" | "key" | "password"> {
   const [user, password] = [text("user"), text("password")];
   const [certificate, key] = [text("certificate"), text("key")];
   if ((certificate === undefined) !== (key === undefined)) {
-    throw unusable(source, '"certificate" and "key" belong together, and one is missing');
+    throw credentialsError(source, '"certificate" and "key" belong together, and one is missing');
   }
   if (password !== undefined && user === undefined) {
-    throw unusable(source, '"password" needs a "user"');
+    throw credentialsError(source, '"password" needs a "user"');
   }
   return {
     ...(user === undefined ? {} : { user }),
@@ -90,7 +95,7 @@ function identityIn(
   };
 }
 
-function whatItIsNot(fields: Record<string, unknown>): string {
+function describeWrongFormat(fields: Record<string, unknown>): string {
   if ("rootCertificate" in fields) return "for your own certificates, pass tls: { ca, cert, key }";
   const isConfiguration = "initial-cluster" in fields || "cluster-id" in fields;
   return isConfiguration
@@ -98,12 +103,13 @@ function whatItIsNot(fields: Record<string, unknown>): string {
     : `not Quorate credentials ("format" is not "${FORMAT}"); make some with quorate user add NAME --out FILE`;
 }
 
-function endpointsOf(list: unknown, source: string): string[] {
-  const wrong = (): RequestError => unusable(source, '"endpoints" must be a list of host:port');
-  if (!Array.isArray(list)) throw wrong();
+function parseEndpoints(list: unknown, source: string): string[] {
+  const invalidListError = (): RequestError =>
+    credentialsError(source, '"endpoints" must be a list of host:port');
+  if (!Array.isArray(list)) throw invalidListError();
   return list.map((endpoint: unknown) => {
     const address = typeof endpoint === "string" ? parseAddress(endpoint.trim()) : null;
-    if (address === null) throw wrong();
+    if (address === null) throw invalidListError();
     return formatAddress(address);
   });
 }

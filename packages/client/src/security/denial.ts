@@ -10,12 +10,13 @@ import {
 export type DenialCode = "unauthenticated" | "permissionDenied" | "untrustedNode";
 
 /** The denial that `error` is or reports, or null if it is another failure. */
-export function denialOf(error: unknown): DenialCode | null {
+export function denialCode(error: unknown): DenialCode | null {
   if (error instanceof ConnectionError) {
     const { tlsFailure = null, cause } = error;
-    if (tlsFailure === null) return denialOf(cause);
-    const isOwn = tlsFailure === "tlsRequired" || tlsFailure === "ownCertificateRejected";
-    return isOwn ? "unauthenticated" : "untrustedNode";
+    if (tlsFailure === null) return denialCode(cause);
+    const isClientRejected =
+      tlsFailure === "tlsRequired" || tlsFailure === "ownCertificateRejected";
+    return isClientRejected ? "unauthenticated" : "untrustedNode";
   }
   if (!(error instanceof RequestError || error instanceof AnswerError)) return null;
   const { code } = error;
@@ -26,15 +27,15 @@ export function denialOf(error: unknown): DenialCode | null {
 
 /** Whether `error` is a denial, which an immediate retry would only repeat. */
 export function isDenied(error: unknown): error is RequestError {
-  return error instanceof RequestError && denialOf(error) !== null;
+  return error instanceof RequestError && denialCode(error) !== null;
 }
 
 /** The error for a request that no node would take. Null if none of `attempts` is a denial. */
 export function deniedError(attempts: readonly Attempt[]): RequestError | null {
-  const denied = attempts.filter(({ error }) => denialOf(error) !== null);
-  // A node that refuses the client says more than one that the client refuses.
-  const shown = denied.find(({ error }) => denialOf(error) !== "untrustedNode") ?? denied[0];
-  const code = denialOf(shown?.error);
+  const denied = attempts.filter(({ error }) => denialCode(error) !== null);
+  // A node's rejection of the client is more informative than the client's distrust of a node.
+  const shown = denied.find(({ error }) => denialCode(error) !== "untrustedNode") ?? denied[0];
+  const code = denialCode(shown?.error);
   if (shown === undefined || code === null) return null;
   const details = { message: describeAttempt(shown), attempts, cause: shown.error };
   return new RequestError(code, "notApplied", details);

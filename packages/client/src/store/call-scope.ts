@@ -9,7 +9,7 @@ import { atTimeout } from "../runtime/long-timer.ts";
 import {
   type RequestLimits,
   limitsAfter,
-  timeoutOf,
+  effectiveTimeoutMs,
   EXTRA_MS,
 } from "../arguments/options-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
@@ -20,8 +20,11 @@ import type { RequestOptions } from "../connection/client-options.ts";
  * timeout, with the caller's signal, when the client closes and when the lineage changes.
  */
 export class CallScope implements ClientPart {
-  /** The limits for a request of the call. A write needs these, to report its own outcome. */
-  readonly left: () => RequestLimits;
+  /**
+   * The remaining timeout and the signal for a request of the call. A write needs these to report
+   * its own outcome.
+   */
+  readonly remainingLimits: () => RequestLimits;
   readonly #calls: ClientCalls;
   readonly #abort: AbortController = publicAbortController();
   readonly #source: AbortSignal | null;
@@ -37,9 +40,9 @@ export class CallScope implements ClientPart {
     const fail = (code: "timeout" | "canceled", why: string): void =>
       this.end(new RequestError(code, "notApplied", { message: `${subject} ${why}` }));
     calls.add(this);
-    this.left = limitsLeft(stack, limits);
+    this.remainingLimits = limitsLeft(stack, limits);
     this.#calls = calls;
-    const timeoutMs = (): number => timeoutOf(limits);
+    const timeoutMs = (): number => effectiveTimeoutMs(limits);
     this.#timer = atTimeout(stack, timeoutMs, () =>
       fail("timeout", `did not finish within ${timeoutMs()} ms`),
     );
@@ -114,7 +117,7 @@ export function limitsLeft(stack: NetworkStack, limits: RequestLimits): () => Re
 }
 
 /** `limits` as the options of a public method. */
-export function optionsOf({ timeoutMs, signal, extraMs }: RequestLimits): RequestOptions {
+export function toRequestOptions({ timeoutMs, signal, extraMs }: RequestLimits): RequestOptions {
   const timeout = extraMs === undefined ? { timeoutMs } : { timeoutMs, [EXTRA_MS]: extraMs };
   return signal === null ? timeout : { ...timeout, signal };
 }

@@ -1,6 +1,6 @@
 import type { KeyRecord, WatchEvent, WatchEvents } from "@quorate/wire";
 import {
-  sharingRecord,
+  lazilyCopiedRecord,
   type StoredRecord,
   storedRecord,
   type ValueUse,
@@ -20,7 +20,8 @@ export class ChangeCollector {
   readonly #deliver: (change: WatchChange, bytes: number) => void;
   readonly #deliversProgress: boolean;
   readonly #use: ValueUse = { wantsBytes: false };
-  readonly #sharingRecord = (record: KeyRecord): StoredRecord => sharingRecord(record, this.#use);
+  readonly #sharingRecord = (record: KeyRecord): StoredRecord =>
+    lazilyCopiedRecord(record, this.#use);
   #events: KeyEvent[] = [];
   #bytes = 0;
 
@@ -41,7 +42,7 @@ export class ChangeCollector {
   add(message: WatchEvents): void {
     const { revision, isPart, events, alsoFor } = message;
     if (alsoFor === undefined) for (const event of events) this.#add(event, storedRecord);
-    else for (const event of sharedEventsOf(message)) this.#add(event, this.#sharingRecord);
+    else for (const event of getSharedEvents(message)) this.#add(event, this.#sharingRecord);
     if (isPart) return;
     this.#complete();
     if (revision < this.nextRevision) return;
@@ -79,7 +80,7 @@ export class ChangeCollector {
   }
 }
 
-function sharedEventsOf(message: WatchEvents): readonly WatchEvent[] {
+function getSharedEvents(message: WatchEvents): readonly WatchEvent[] {
   const known = sharedEvents.get(message);
   if (known !== undefined) return known;
   const events = message.events.map(({ type, kv, prevKv }) => ({

@@ -1,24 +1,24 @@
 import type { PinnedLineage } from "../connection/pinned-lineage.ts";
 import type { ClientPlatform } from "../runtime/client-platform.ts";
-import { clockGapOf } from "./lease.ts";
+import { uptimeGapMs } from "./lease.ts";
 
-/** Enough for a copy that is 20 s behind. One that is further behind overstates its age. */
-const KEPT_MAX = 32;
+/** Enough for a mirror that is 20 s behind. One that is further behind overstates its staleness. */
+const READS_MAX = 32;
 
-/** A moment of this client's own clock. */
-export interface Moment {
+/** A reading of this client's own clock. */
+export interface ClockReading {
   readonly atMs: number;
-  /** {@link clockGapOf} at that moment. */
+  /** {@link uptimeGapMs} at that time. */
   readonly clockGapMs: number;
 }
 
-export function momentOf(platform: ClientPlatform): Moment {
-  return { atMs: platform.stack.nowMs(), clockGapMs: clockGapOf(platform) };
+export function readClock(platform: ClientPlatform): ClockReading {
+  return { atMs: platform.stack.nowMs(), clockGapMs: uptimeGapMs(platform) };
 }
 
 /** Includes the time during which the machine was suspended. */
-export function elapsedMs(since: Moment, platform: ClientPlatform): number {
-  const { atMs, clockGapMs } = momentOf(platform);
+export function elapsedMs(since: ClockReading, platform: ClientPlatform): number {
+  const { atMs, clockGapMs } = readClock(platform);
   return atMs - since.atMs + Math.max(0, clockGapMs - since.clockGapMs);
 }
 
@@ -39,15 +39,15 @@ export class Confirmations {
 
   /** Called after each new read. */
   readonly listeners: Set<() => void> = new Set();
-  readonly #reads: { readonly sent: Moment; readonly revision: number }[] = [];
+  readonly #reads: { readonly sent: ClockReading; readonly revision: number }[] = [];
 
-  add(sent: Moment, revision: number): void {
-    if (this.#reads.push({ sent, revision }) > KEPT_MAX) this.#reads.shift();
+  add(sent: ClockReading, revision: number): void {
+    if (this.#reads.push({ sent, revision }) > READS_MAX) this.#reads.shift();
     for (const listener of this.listeners) listener();
   }
 
   /** The latest moment at which a copy at `revision` was up to date, or `known` if that is later. */
-  latest(revision: number, known: Moment): Moment {
+  latest(revision: number, known: ClockReading): ClockReading {
     let latest = known;
     for (const read of this.#reads) {
       if (read.revision <= revision && read.sent.atMs > latest.atMs) latest = read.sent;

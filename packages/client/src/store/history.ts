@@ -105,18 +105,22 @@ class HistoryReader extends LoopStream<HistoryChange> implements HistoryStream {
     const { lineage } = this.#calls.context.nodes;
     let selection: Selection | null = this.#selection;
     while (selection !== null) {
-      const part: HistoryReply = await this.#ask(selection, signal);
+      const page: HistoryReply = await this.#requestPage(selection, signal);
       if (lineage.endedBy !== null) {
         throw this.#calls.takeUnreported() ?? historyChangedError(lineage.endedBy);
       }
-      if (selection.cursor === null) this.revision = part.revision;
-      this.compactRevision = part.compactRevision;
-      for (const change of part.changes) yield historyChange(change);
-      selection = this.#restOf(selection, part.changes.length, part.rest);
+      if (selection.cursor === null) this.revision = page.revision;
+      this.compactRevision = page.compactRevision;
+      for (const change of page.changes) yield historyChange(change);
+      selection = this.#nextSelection(selection, page.changes.length, page.rest);
     }
   }
 
-  #restOf(selection: Selection, count: number, cursor: HistoryCursor | null): Selection | null {
+  #nextSelection(
+    selection: Selection,
+    count: number,
+    cursor: HistoryCursor | null,
+  ): Selection | null {
     const { limit, toRevision } = selection;
     if (cursor === null || (limit > 0 && count >= limit)) return null;
     return {
@@ -127,7 +131,7 @@ class HistoryReader extends LoopStream<HistoryChange> implements HistoryStream {
     };
   }
 
-  #ask(selection: Selection, signal: AbortSignal): Promise<HistoryReply> {
+  #requestPage(selection: Selection, signal: AbortSignal): Promise<HistoryReply> {
     const request = callRequest("History", {
       verb: "history",
       fields: () => selection,

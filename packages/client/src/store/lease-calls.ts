@@ -3,19 +3,19 @@ import type { StackTimer } from "@quorate/wire/net";
 import { callRequest } from "../connection/call-request.ts";
 import type { ClientCalls } from "../connection/client-calls.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
-import { GRANT_MISREADINGS } from "../arguments/foreign-options.ts";
+import { GRANT_RULES } from "../arguments/foreign-options.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import {
   PassedOptions,
   REQUEST_OPTIONS,
   type RequestLimits,
-  timeoutOf,
+  effectiveTimeoutMs,
 } from "../arguments/options-argument.ts";
 import { printable } from "../runtime/printable.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import {
   ClientLease,
-  clockGapOf,
+  uptimeGapMs,
   type GrantedLease,
   leaseLost,
   type TimeToLive,
@@ -65,22 +65,23 @@ export class LeaseCalls {
   async grant(ttlMs: number, options: OrDefault<GrantLeaseOptions>): Promise<ClientLease> {
     const wantedMs = ttlArgument(ttlMs);
     // Otherwise a put's `lease`, in options that both calls share, would count as a typo of it.
-    const chosen = Object.hasOwn(Object(options) as object, "leaseId") ? ["leaseId"] : [];
-    const known = [...REQUEST_OPTIONS, "keepAlive", ...chosen];
-    const passed = new PassedOptions(options, known, GRANT_MISREADINGS);
+    const leaseIdOption = Object.hasOwn(Object(options) as object, "leaseId") ? ["leaseId"] : [];
+    const known = [...REQUEST_OPTIONS, "keepAlive", ...leaseIdOption];
+    const passed = new PassedOptions(options, known, GRANT_RULES);
     const keepAlive = passed.flag("keepAlive", true);
     const { random, stack } = this.#calls.context.platform;
     const leaseId = leaseArgument("leaseId", passed.get("leaseId") ?? newLeaseId(random));
     const limits = this.#calls.limitsOf(passed);
-    const left = limitsLeft(stack, limits);
+    const remainingLimits = limitsLeft(stack, limits);
     const beganMs = stack.nowMs();
     const isStale = ({ sinceMs, ttlMs: grantedMs }: Renewal): boolean =>
       stack.nowMs() - sinceMs >= grantedMs * STALE_FRACTION;
     let granted = await this.#grant(leaseId, wantedMs, limits);
     // A grant that has waited for the cluster would otherwise return a lease that may have expired.
-    while (keepAlive && isStale(granted) && stack.nowMs() < beganMs + timeoutOf(limits)) {
-      const renewed = await this.#renewGranted(leaseId, left());
-      granted = renewed.ttlMs === 0 ? await this.#grant(leaseId, wantedMs, left()) : renewed;
+    while (keepAlive && isStale(granted) && stack.nowMs() < beganMs + effectiveTimeoutMs(limits)) {
+      const renewed = await this.#renewGranted(leaseId, remainingLimits());
+      granted =
+        renewed.ttlMs === 0 ? await this.#grant(leaseId, wantedMs, remainingLimits()) : renewed;
       if (granted === renewed) break;
     }
     const lease = new ClientLease(this.#calls, this, { id: leaseId, ...granted, keepAlive });
@@ -93,7 +94,7 @@ export class LeaseCalls {
     // The grant may be retried but takes effect once, so the TTL may be running from the first
     // attempt.
     let sinceMs = Infinity;
-    const clockGapMs = clockGapOf(platform);
+    const clockGapMs = uptimeGapMs(platform);
     return this.#calls.write(0, limits, (session) =>
       callRequest("LeaseGrant", {
         verb: "lease grant",
@@ -116,7 +117,7 @@ export class LeaseCalls {
     const request = callRequest("LeaseKeepAlive", {
       verb: "lease grant",
       fields: () => {
-        sent = { sinceMs: platform.stack.nowMs(), clockGapMs: clockGapOf(platform) };
+        sent = { sinceMs: platform.stack.nowMs(), clockGapMs: uptimeGapMs(platform) };
         return { leaseId };
       },
       read: ({ ttlMs }) => ({ ...sent, ttlMs }),
@@ -147,8 +148,8 @@ export class LeaseCalls {
         }),
       );
     } catch (error) {
-      const isOver = error instanceof RequestError && error.code === "leaseNotFound";
-      if (!isOver) throw error;
+      const hasEnded = error instanceof RequestError && error.code === "leaseNotFound";
+      if (!hasEnded) throw error;
     }
   }
 
@@ -177,13 +178,16 @@ export class LeaseCalls {
     const leaseId = leaseArgument("lease", lease);
     const passed = new PassedOptions(options, [...REQUEST_OPTIONS, "keys"]);
     const wantsKeys = passed.flag("keys", false);
-    const left = limitsLeft(this.#calls.context.platform.stack, this.#calls.limitsOf(passed));
+    const remainingLimits = limitsLeft(
+      this.#calls.context.platform.stack,
+      this.#calls.limitsOf(passed),
+    );
     const keys: Uint8Array[] = [];
     for (;;) {
       const page = wantsKeys ? { keysAfter: keys.at(-1) ?? new Uint8Array(0) } : {};
       const reply = await this.#calls.call(
         0,
-        left(),
+        remainingLimits(),
         callRequest("LeaseTimeToLive", {
           verb: "lease lookup",
           fields: () => ({ leaseId, keys: wantsKeys, ...page }),

@@ -70,7 +70,7 @@ interface Renewal {
   readonly ttlMs: number;
   /** When the request was sent, on this client's clock. The TTL started no earlier. */
   readonly sinceMs: number;
-  /** {@link clockGapOf} at that moment. */
+  /** {@link uptimeGapMs} at that time. */
   readonly clockGapMs: number;
 }
 
@@ -97,13 +97,13 @@ export class ClientLease implements Lease, ClientPart {
   #endsAtMs = 0;
   /** Uptime minus the stack's clock when {@link #endsAtMs} was set. It grows while the machine is suspended. */
   #clockGapMs = 0;
-  #end: StackTimer | null = null;
-  #next: StackTimer | null = null;
+  #expiryTimer: StackTimer | null = null;
+  #keepAliveTimer: StackTimer | null = null;
   /** Why the latest keep-alive was denied, if it was. */
   #denial: RequestError | null = null;
-  #isKeeping = false;
+  #isKeepAliveInFlight = false;
   #hasTimedOut = false;
-  #revoked: Promise<void> | null = null;
+  #revocation: Promise<void> | null = null;
 
   constructor(calls: ClientCalls, leases: LeaseRequests, lease: GrantedLease) {
     this.#calls = calls;
@@ -112,7 +112,7 @@ export class ClientLease implements Lease, ClientPart {
     this.ttlMs = lease.ttlMs;
     calls.add(this);
     this.#renew(lease);
-    if (lease.keepAlive) this.#keepAfter(lease.sinceMs);
+    if (lease.keepAlive) this.#scheduleKeepAlive(lease.sinceMs);
   }
 
   get signal(): AbortSignal {
@@ -129,13 +129,13 @@ export class ClientLease implements Lease, ClientPart {
   }
 
   revoke(options: OrDefault<RequestOptions> = {}): Promise<void> {
-    this.#revoked ??= this.#leases.revoke(this.id, options).catch((error: unknown) => {
-      this.#revoked = null;
+    this.#revocation ??= this.#leases.revoke(this.id, options).catch((error: unknown) => {
+      this.#revocation = null;
       throw error;
     });
     // The cluster may end the lease at any moment from now on.
     this.end(leaseLost(`lease ${this.id} was given up by this client`));
-    return this.#revoked;
+    return this.#revocation;
   }
 
   timeToLive(options: OrDefault<TimeToLiveOptions> = {}): Promise<TimeToLive> {
@@ -148,8 +148,8 @@ export class ClientLease implements Lease, ClientPart {
 
   end(reason: RequestError): void {
     this.#hasEnded = true;
-    this.#end?.cancel();
-    this.#next?.cancel();
+    this.#expiryTimer?.cancel();
+    this.#keepAliveTimer?.cancel();
     this.#calls.remove(this);
     this.#controller.abort(reason);
   }
@@ -165,18 +165,18 @@ export class ClientLease implements Lease, ClientPart {
   #renew({ sinceMs, ttlMs, clockGapMs }: Renewal): void {
     this.#endsAtMs = sinceMs + ttlMs;
     this.#clockGapMs = clockGapMs;
-    this.#end?.cancel();
-    this.#end = this.#after(this.#endsAtMs - this.#nowMs(), () => {
+    this.#expiryTimer?.cancel();
+    this.#expiryTimer = this.#after(this.#endsAtMs - this.#nowMs(), () => {
       // After a blocked event loop, timers run before the sockets are read: the renewal may be waiting there.
-      if (this.#isKeeping) {
-        this.#end = this.#calls.context.platform.stack.soon(() => this.#expire());
+      if (this.#isKeepAliveInFlight) {
+        this.#expiryTimer = this.#calls.context.platform.stack.soon(() => this.#expire());
       } else this.#expire();
     });
   }
 
   #expireIfDue(): void {
     if (this.#hasEnded) return;
-    const suspendedMs = clockGapOf(this.#calls.context.platform) - this.#clockGapMs;
+    const suspendedMs = uptimeGapMs(this.#calls.context.platform) - this.#clockGapMs;
     const nowMs = this.#nowMs() + (suspendedMs >= SUSPENSION_MIN_MS ? suspendedMs : 0);
     this.checkDeadline(nowMs);
   }
@@ -193,34 +193,34 @@ export class ClientLease implements Lease, ClientPart {
   }
 
   /** Counts from the request, as the TTL does, because a busy program reads the reply late. */
-  #keepAfter(sentAtMs: number): void {
+  #scheduleKeepAlive(sentAtMs: number): void {
     const delayMs = sentAtMs + this.ttlMs * KEEP_ALIVE_FRACTION - this.#nowMs();
-    if (delayMs <= 0) void this.#keep();
-    else this.#next = this.#after(delayMs, () => void this.#keep());
+    if (delayMs <= 0) void this.#sendKeepAlive();
+    else this.#keepAliveTimer = this.#after(delayMs, () => void this.#sendKeepAlive());
   }
 
   /** The credentials or the permission may be restored before the lease expires. */
-  #keepAfterDenial(): void {
+  #retryAfterDenial(): void {
     const nowMs = this.#nowMs();
     const earliestMs = nowMs + Math.max(1, (this.#endsAtMs - nowMs) * DENIED_RETRY_FRACTION);
     const atMs = Math.ceil(earliestMs / DENIED_RETRY_STEP_MS) * DENIED_RETRY_STEP_MS;
-    this.#next = this.#after(atMs - nowMs, () => void this.#keep());
+    this.#keepAliveTimer = this.#after(atMs - nowMs, () => void this.#sendKeepAlive());
   }
 
   /** Sends one keep-alive at a time, and retries for as long as the lease may be alive. */
-  async #keep(): Promise<void> {
+  async #sendKeepAlive(): Promise<void> {
     const { platform } = this.#calls.context;
     let sent = { sinceMs: this.#nowMs(), clockGapMs: this.#clockGapMs };
     const request = callRequest("LeaseKeepAlive", {
       verb: "keep-alive",
       fields: () => {
-        sent = { sinceMs: this.#nowMs(), clockGapMs: clockGapOf(platform) };
+        sent = { sinceMs: this.#nowMs(), clockGapMs: uptimeGapMs(platform) };
         return { leaseId: this.id };
       },
       read: ({ ttlMs }) => ({ ttlMs }),
     });
     const leftMs = Math.max(1, this.#endsAtMs - sent.sinceMs);
-    this.#isKeeping = true;
+    this.#isKeepAliveInFlight = true;
     try {
       const { ttlMs } = await this.#calls.callUnthrottled(
         { timeoutMs: leftMs, signal: this.#controller.signal },
@@ -234,10 +234,10 @@ export class ClientLease implements Lease, ClientPart {
       // The expiry timer reports the loss, unless a later keep-alive succeeds first.
       sent = { ...sent, sinceMs: this.#nowMs() };
     }
-    this.#isKeeping = false;
+    this.#isKeepAliveInFlight = false;
     if (this.#hasEnded) return;
-    if (this.#denial === null) this.#keepAfter(sent.sinceMs);
-    else this.#keepAfterDenial();
+    if (this.#denial === null) this.#scheduleKeepAlive(sent.sinceMs);
+    else this.#retryAfterDenial();
   }
 
   /** This timer does not keep the process alive. The client's connections do. */
@@ -254,6 +254,6 @@ export function leaseLost(message: string, cause?: RequestError): RequestError {
 }
 
 /** Linux stops the monotonic clock while the machine is suspended, so this grows by each suspension. */
-export function clockGapOf({ uptimeMs, stack }: ClientPlatform): number {
+export function uptimeGapMs({ uptimeMs, stack }: ClientPlatform): number {
   return uptimeMs === undefined ? 0 : uptimeMs() - stack.nowMs();
 }

@@ -9,7 +9,7 @@ import type { ClientCalls } from "../connection/client-calls.ts";
 import { limitsLeft } from "./call-scope.ts";
 import type { RequestLimits } from "../arguments/options-argument.ts";
 import { readPart } from "./range-reader.ts";
-import type { Reading } from "./range-options.ts";
+import type { ReadMode } from "./range-options.ts";
 import { type StoredRecord, storedRecord } from "../values/stored-record.ts";
 
 /** Records that were all read at the same revision. */
@@ -35,17 +35,17 @@ type Compare = (a: KeyRecord, b: KeyRecord) => number;
 export async function list(
   calls: ClientCalls,
   selection: RangeSelection,
-  reading: Reading,
+  readMode: ReadMode,
   limits: RequestLimits,
 ): Promise<ListResult> {
   const parts = new ListParts(selection);
-  const left = limitsLeft(calls.context.platform.stack, limits);
-  for (let wanted: RangeSelection | null = parts.wanted; wanted !== null;) {
-    const part = await readPart(calls, { ...wanted, countsRest: true }, reading, {
+  const remainingLimits = limitsLeft(calls.context.platform.stack, limits);
+  for (let next: RangeSelection | null = parts.nextSelection; next !== null;) {
+    const part = await readPart(calls, { ...next, countsRest: true }, readMode, {
       first: parts.revision,
-      limits: left(),
+      limits: remainingLimits(),
     });
-    wanted = parts.add(part);
+    next = parts.add(part);
   }
   return parts.result();
 }
@@ -53,12 +53,12 @@ export async function list(
 /** Merges the parts of a range that arrive in separate replies. */
 class ListParts {
   /** The selection for the next request. */
-  wanted: RangeSelection;
+  nextSelection: RangeSelection;
   readonly #selection: RangeSelection;
   /** The limit plus one, to detect whether there are more records. Infinity without a limit. */
   readonly #max: number;
   /** Without a sort order, etcd applies the limit first and sorts only the remaining keys. */
-  readonly #sortsAfterCut: boolean;
+  readonly #sortsAfterLimit: boolean;
   readonly #compare: Compare;
   #kvs: StoredRecord[] = [];
   #count = 0;
@@ -69,13 +69,13 @@ class ListParts {
     const isUnordered = sortOrder === "none" && sortTarget !== "key";
     this.#selection = selection;
     this.#max = limit === 0 ? Infinity : limit + 1;
-    this.#sortsAfterCut = isUnordered && limit > 0 && !hasFilter(selection);
+    this.#sortsAfterLimit = isUnordered && limit > 0 && !hasFilter(selection);
     this.#compare = compareBy(sortTarget, sortOrder === "descend");
-    this.wanted = {
+    this.nextSelection = {
       ...selection,
       limit: limit === 0 ? 0 : this.#max,
-      sortOrder: isUnordered && !this.#sortsAfterCut ? "ascend" : sortOrder,
-      sortTarget: this.#sortsAfterCut ? "key" : sortTarget,
+      sortOrder: isUnordered && !this.#sortsAfterLimit ? "ascend" : sortOrder,
+      sortTarget: this.#sortsAfterLimit ? "key" : sortTarget,
       // Sorting by value needs the values.
       keysOnly: keysOnly && sortTarget !== "value",
     };
@@ -83,17 +83,18 @@ class ListParts {
 
   /** The revision at which all parts are read, or null before the first part. */
   get revision(): number | null {
-    return this.#first === null ? null : this.wanted.revision;
+    return this.#first === null ? null : this.nextSelection.revision;
   }
 
   /** Returns the selection for the next request, or null when the list is complete. */
   add(part: RangeReply): RangeSelection | null {
-    const { sortTarget, revision } = this.wanted;
+    const { sortTarget, revision } = this.nextSelection;
     // In descending order, nodes send the last part first.
     const isInKeyOrder = sortTarget === "key";
     this.#count += part.count;
-    // Each view is dropped as soon as it is copied. If a collection finds hundreds of them alive, V8
-    // may allocate all later ones in its old generation, which doubles the cost of a list.
+    // Each view is dropped as soon as it is copied. If a garbage collection finds hundreds of them
+    // alive, V8 may allocate all later ones in its old generation, which doubles the cost of a
+    // list.
     const keep = (record: KeyRecord): void => void this.#kvs.push(storedRecord(record));
     if (part.packed === undefined) for (const record of part.kvs) keep(record);
     else visitPackedRecords(part.packed, keep);
@@ -104,25 +105,25 @@ class ListParts {
     }
     if (part.rest === null) return null;
     const missing = isInKeyOrder ? this.#max - this.#kvs.length : this.#max;
-    this.wanted = {
-      ...this.wanted,
+    this.nextSelection = {
+      ...this.nextSelection,
       ...part.rest,
       revision: revision === 0 ? part.revision : revision,
       limit: missing === Infinity ? 0 : missing,
       // Once the limit is reached, the rest is only counted.
       countOnly: this.#selection.countOnly || missing === 0,
     };
-    return this.wanted;
+    return this.nextSelection;
   }
 
   result(): ListResult {
     const { limit, keysOnly } = this.#selection;
-    if (this.#sortsAfterCut) this.#kvs.sort(this.#compare);
+    if (this.#sortsAfterLimit) this.#kvs.sort(this.#compare);
     const more = limit > 0 && this.#kvs.length > limit;
     const kvs = more ? this.#kvs.slice(0, limit) : this.#kvs;
     return {
       revision: this.#first?.revision ?? 0,
-      kvs: keysOnly && !this.wanted.keysOnly ? kvs.map(withoutValue) : kvs,
+      kvs: keysOnly && !this.nextSelection.keysOnly ? kvs.map(withoutValue) : kvs,
       count: this.#count,
       more,
       ageMs: this.#first?.ageMs ?? 0,

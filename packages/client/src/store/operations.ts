@@ -4,11 +4,7 @@
  */
 import { type KeyRange, type LeaseId, type PutOperation, rangeOperation } from "@quorate/wire";
 import { type ByteSource, keyArgument, valueArgument } from "../arguments/byte-argument.ts";
-import {
-  DELETE_RANGE_MISREADINGS,
-  PUT_STEP_MISREADINGS,
-  SELECT_MISREADINGS,
-} from "../arguments/foreign-options.ts";
+import { DELETE_RANGE_RULES, PUT_STEP_RULES, SELECT_RULES } from "../arguments/foreign-options.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { PassedOptions } from "../arguments/options-argument.ts";
 import { printable } from "../runtime/printable.ts";
@@ -19,7 +15,7 @@ import { type StoredRecord, storedRecord } from "../values/stored-record.ts";
 import { Step, type Steps } from "./step.ts";
 import {
   type Branches,
-  outcomeOf,
+  readOutcome,
   transactionArgument,
   type TransactionOutcome,
 } from "./transaction.ts";
@@ -64,7 +60,12 @@ export interface DeleteAnswer {
   readonly prevKvs: readonly StoredRecord[];
 }
 
-export const PUT_CHOICES: readonly string[] = ["lease", "ignoreLease", "ignoreValue", "prevKv"];
+export const PUT_STEP_OPTIONS: readonly string[] = [
+  "lease",
+  "ignoreLease",
+  "ignoreValue",
+  "prevKv",
+];
 
 /** Sets a key. */
 export function put(
@@ -72,7 +73,7 @@ export function put(
   value: ByteSource,
   options?: OrDefault<PutChoices>,
 ): Step<PutAnswer> {
-  const passed = new PassedOptions(options, PUT_CHOICES, PUT_STEP_MISREADINGS);
+  const passed = new PassedOptions(options, PUT_STEP_OPTIONS, PUT_STEP_RULES);
   return putStep(keyArgument(key), valueArgument(value), passed);
 }
 
@@ -112,7 +113,7 @@ export function withLease({ operation, read }: Step<PutAnswer>, lease: LeaseId):
 
 /** Reads keys. It sees the changes made by earlier steps. */
 export function list(keys: Keys, options?: OrDefault<SelectOptions>): Step<ListAnswer> {
-  const passed = new PassedOptions(options, SELECT_OPTIONS, SELECT_MISREADINGS);
+  const passed = new PassedOptions(options, SELECT_OPTIONS, SELECT_RULES);
   const selection = selectionArgument(keysArgument(keys, options), passed);
   return new Step(rangeOperation(selection), (answer) =>
     answer.kind === "range" ? printable({ ...answer, kvs: answer.kvs.map(storedRecord) }) : null,
@@ -121,7 +122,7 @@ export function list(keys: Keys, options?: OrDefault<SelectOptions>): Step<ListA
 
 /** Deletes keys. */
 export function deleteRange(keys: Keys, options?: OrDefault<DeleteChoices>): Step<DeleteAnswer> {
-  const passed = new PassedOptions(options, ["prevKv"], DELETE_RANGE_MISREADINGS);
+  const passed = new PassedOptions(options, ["prevKv"], DELETE_RANGE_RULES);
   return deleteStep(keysArgument(keys, options), passed);
 }
 
@@ -142,9 +143,9 @@ export function txn<const Success extends Steps, const Failure extends Steps>(
   branches: Branches<Success, Failure>,
 ): Step<{ readonly kind: "txn" } & TransactionOutcome<Success, Failure>> {
   const transaction = transactionArgument(branches);
-  const own = { ...branches };
+  const copy = { ...branches };
   return new Step({ kind: "txn", ...transaction }, (answer) => {
-    const outcome = answer.kind === "txn" ? outcomeOf(own, answer) : null;
+    const outcome = answer.kind === "txn" ? readOutcome(copy, answer) : null;
     return outcome === null ? null : printable({ kind: "txn" as const, ...outcome });
   });
 }

@@ -1,11 +1,15 @@
 import { type ByteSource, valueArgument } from "../arguments/byte-argument.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
-import { PassedOptions, REQUEST_OPTIONS, timeoutOf } from "../arguments/options-argument.ts";
+import {
+  PassedOptions,
+  REQUEST_OPTIONS,
+  effectiveTimeoutMs,
+} from "../arguments/options-argument.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 import type { CallRequest } from "../connection/call-request.ts";
 import type { ClientCalls } from "../connection/client-calls.ts";
 import type { GetOptions } from "../connection/client-options.ts";
-import { type Reading, readingArgument } from "./range-options.ts";
+import { type ReadMode, readModeArgument } from "./range-options.ts";
 
 /** Options of a query of the application. */
 export interface QueryOptions extends GetOptions {
@@ -19,7 +23,7 @@ export interface QueryOptions extends GetOptions {
 const QUERY_OPTIONS = [...REQUEST_OPTIONS, "waitMs"];
 
 /** A longer wait takes several requests, so that a lost one is noticed. */
-const HOLD_MAX_MS = 30_000;
+const LONG_POLL_MAX_MS = 30_000;
 
 export async function queryApplication(
   calls: ClientCalls,
@@ -33,20 +37,22 @@ export async function queryApplication(
   if (typeof waitMs !== "number" || !(waitMs >= 0)) {
     throw invalidArgument("waitMs", waitMs, "a number of ms, 0 or more");
   }
-  const reading = readingArgument(passed, nodes);
+  const readMode = readModeArgument(passed, nodes);
   const limits = calls.limitsOf(passed);
   const deadlineMs = platform.stack.nowMs() + waitMs;
   const leftMs = (): number => Math.max(0, Math.ceil(deadlineMs - platform.stack.nowMs()));
 
   // The first request does not wait, so a wrong address or an old cluster fails in the usual time.
-  const first = queryRequest(calls, bytes, reading, () => 0);
+  const first = queryRequest(calls, bytes, readMode, () => 0);
   let { answer } = await calls.call(bytes.byteLength, limits, first);
   while (answer === null && leftMs() > 0) {
-    const request = queryRequest(calls, bytes, reading, () => Math.min(leftMs(), HOLD_MAX_MS));
+    const request = queryRequest(calls, bytes, readMode, () =>
+      Math.min(leftMs(), LONG_POLL_MAX_MS),
+    );
     // Waiters must not use up the client's limit of requests in flight.
     ({ answer } = await calls.callUnthrottled(
-      { timeoutMs: leftMs() + timeoutOf(limits), signal: limits.signal },
-      { ...request, attemptBaseMs: timeoutOf(limits) },
+      { timeoutMs: leftMs() + effectiveTimeoutMs(limits), signal: limits.signal },
+      { ...request, attemptBaseMs: effectiveTimeoutMs(limits) },
     ));
   }
   return answer;
@@ -55,7 +61,7 @@ export async function queryApplication(
 function queryRequest(
   calls: ClientCalls,
   query: Uint8Array,
-  { consistency, maxStalenessMs, pinnedTo }: Reading,
+  { consistency, maxStalenessMs, pinnedTo }: ReadMode,
   holdMs: () => number,
 ): CallRequest<{ readonly answer: Uint8Array | null }> {
   const { nodes } = calls.context;

@@ -103,21 +103,21 @@ export function selectionArgument(range: KeyRange, passed: PassedOptions): Range
 }
 
 /** The consistency of a read, and the node that it is pinned to. */
-export interface Reading {
+export interface ReadMode {
   readonly consistency: ReadConsistency;
   readonly maxStalenessMs: number | null;
   readonly pinnedTo: string | null;
 }
 
 /** @throws RequestError `invalid`. */
-export function readingArgument(
+export function readModeArgument(
   passed: PassedOptions,
-  known: Pick<KnownNodes, "has" | "trust">,
-): Reading {
+  nodes: Pick<KnownNodes, "has" | "trust">,
+): ReadMode {
   const endpoint = passed.get("endpoint");
-  const isKnown = typeof endpoint === "string" && known.has(endpoint);
+  const isKnown = typeof endpoint === "string" && nodes.has(endpoint);
   const pinnedTo = endpoint === null || isKnown ? endpoint : endpointArgument("endpoint", endpoint);
   const { consistency, maxStalenessMs } = passed.freshness();
-  if (pinnedTo !== null) known.trust(pinnedTo);
+  if (pinnedTo !== null) nodes.trust(pinnedTo);
   return { consistency, maxStalenessMs, pinnedTo };
 }

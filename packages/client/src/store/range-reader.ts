@@ -8,7 +8,7 @@ import type { ClientCalls } from "../connection/client-calls.ts";
 import { LoopStream } from "../runtime/loop-stream.ts";
 import type { RequestLimits } from "../arguments/options-argument.ts";
 import { historyChangedError } from "../runtime/request-error.ts";
-import type { Reading } from "./range-options.ts";
+import type { ReadMode } from "./range-options.ts";
 import { type StoredRecord, storedRecord } from "../values/stored-record.ts";
 import { callRequest } from "../connection/call-request.ts";
 import { rethrowToCaller } from "../runtime/caller-stack.ts";
@@ -30,7 +30,7 @@ export interface RecordStream extends AsyncIterableIterator<StoredRecord>, Async
 
 export interface RangeReaderOptions {
   readonly selection: RangeSelection;
-  readonly reading: Reading;
+  readonly readMode: ReadMode;
   /** Applied to each request. */
   readonly limits: RequestLimits;
 }
@@ -51,32 +51,32 @@ export class RangeReader extends LoopStream<StoredRecord> implements RecordStrea
 
   protected override async *read(signal: AbortSignal): AsyncGenerator<StoredRecord, undefined> {
     let { selection } = this.#options;
-    let coming: Promise<RangeReply> | null = this.#ask(selection, signal);
+    let pending: Promise<RangeReply> | null = this.#requestPart(selection, signal);
     const { lineage } = this.#calls.context.nodes;
-    while (coming !== null) {
-      const part: RangeReply = await coming.catch(rethrowToCaller);
+    while (pending !== null) {
+      const part: RangeReply = await pending.catch(rethrowToCaller);
       if (lineage.endedBy !== null) {
         throw this.#calls.takeUnreported() ?? historyChangedError(lineage.endedBy);
       }
       this.revision = selection.revision === 0 ? part.revision : selection.revision;
       const kvs = part.packed === undefined ? part.kvs : unpackRecords(part.packed);
-      const rest: RangeSelection | null = this.#restOf(selection, { ...part, kvs });
-      coming = rest === null ? null : this.#ask(rest, signal);
+      const rest: RangeSelection | null = this.#nextSelection(selection, { ...part, kvs });
+      pending = rest === null ? null : this.#requestPart(rest, signal);
       selection = rest ?? selection;
       for (const record of kvs) yield storedRecord(record);
     }
   }
 
-  #restOf(selection: RangeSelection, { rest, kvs }: RangeReply): RangeSelection | null {
+  #nextSelection(selection: RangeSelection, { rest, kvs }: RangeReply): RangeSelection | null {
     const { limit } = selection;
     if (rest === null || (limit > 0 && kvs.length >= limit)) return null;
     const missing = limit === 0 ? 0 : limit - kvs.length;
     return { ...selection, ...rest, revision: this.revision, limit: missing };
   }
 
-  #ask(selection: RangeSelection, signal: AbortSignal): Promise<RangeReply> {
-    const { reading, limits } = this.#options;
-    const part = readPart(this.#calls, selection, reading, {
+  #requestPart(selection: RangeSelection, signal: AbortSignal): Promise<RangeReply> {
+    const { readMode, limits } = this.#options;
+    const part = readPart(this.#calls, selection, readMode, {
       first: this.revision === 0 ? null : this.revision,
       limits: { ...limits, signal },
     });
@@ -94,7 +94,7 @@ export class RangeReader extends LoopStream<StoredRecord> implements RecordStrea
 export function readPart(
   calls: ClientCalls,
   selection: RangeSelection & Pick<RangeRequest, "countsRest">,
-  { consistency, maxStalenessMs, pinnedTo }: Reading,
+  { consistency, maxStalenessMs, pinnedTo }: ReadMode,
   { first, limits }: { readonly first: number | null; readonly limits: RequestLimits },
 ): Promise<RangeReply> {
   const freshness =

@@ -2,11 +2,7 @@ import type { ClientReply } from "@quorate/wire";
 import type { ByteSource } from "../arguments/byte-argument.ts";
 import type { ClientCalls } from "../connection/client-calls.ts";
 import type { GetOptions, GetResult, RequestOptions } from "../connection/client-options.ts";
-import {
-  GET_MISREADINGS,
-  LIST_MISREADINGS,
-  RANGE_MISREADINGS,
-} from "../arguments/foreign-options.ts";
+import { GET_RULES, LIST_RULES, RANGE_RULES } from "../arguments/foreign-options.ts";
 import { PassedOptions, REQUEST_OPTIONS } from "../arguments/options-argument.ts";
 import { type Keys, keysArgument, oneKeyArgument } from "../values/keys.ts";
 import { type HistoryOptions, type HistoryStream, readHistory, revisionAt } from "./history.ts";
@@ -16,7 +12,7 @@ import {
   type ListOptions,
   RANGE_OPTIONS,
   type RangeOptions,
-  readingArgument,
+  readModeArgument,
   selectionArgument,
 } from "./range-options.ts";
 import { RangeReader, type RecordStream } from "./range-reader.ts";
@@ -38,8 +34,8 @@ export class Reads {
 
   get(key: ByteSource, options?: OrDefault<GetOptions>): Promise<ValueResult> {
     const keyBytes = oneKeyArgument(key, "list");
-    const passed = new PassedOptions(options, REQUEST_OPTIONS, GET_MISREADINGS);
-    const { consistency, maxStalenessMs, pinnedTo } = readingArgument(
+    const passed = new PassedOptions(options, REQUEST_OPTIONS, GET_RULES);
+    const { consistency, maxStalenessMs, pinnedTo } = readModeArgument(
       passed,
       this.#calls.context.nodes,
     );
@@ -70,23 +66,23 @@ export class Reads {
 
   list(keys: Keys, options: OrDefault<ListOptions>): Promise<ListResult> {
     const range = keysArgument(keys, options);
-    const passed = new PassedOptions(options, LIST_OPTIONS, LIST_MISREADINGS);
+    const passed = new PassedOptions(options, LIST_OPTIONS, LIST_RULES);
     const selection = selectionArgument(range, passed);
     return list(
       this.#calls,
       selection,
-      readingArgument(passed, this.#calls.context.nodes),
+      readModeArgument(passed, this.#calls.context.nodes),
       this.#calls.limitsOf(passed),
     );
   }
 
   range(keys: Keys, options: OrDefault<RangeOptions>): RecordStream {
     const range = keysArgument(keys, options);
-    const passed = new PassedOptions(options, RANGE_OPTIONS, RANGE_MISREADINGS);
+    const passed = new PassedOptions(options, RANGE_OPTIONS, RANGE_RULES);
     const selection = selectionArgument(range, passed);
-    const reading = readingArgument(passed, this.#calls.context.nodes);
+    const readMode = readModeArgument(passed, this.#calls.context.nodes);
     const limits = this.#calls.limitsOf(passed);
-    return new RangeReader(this.#calls, { selection, reading, limits });
+    return new RangeReader(this.#calls, { selection, readMode, limits });
   }
 
   history(keys: Keys, options: OrDefault<HistoryOptions>): HistoryStream {

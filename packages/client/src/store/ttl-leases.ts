@@ -11,7 +11,7 @@ import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { CallScope, limitsLeft } from "./call-scope.ts";
 import type { PassedOptions, RequestLimits } from "../arguments/options-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
-import { clockGapOf, SUSPENSION_MIN_MS } from "./lease.ts";
+import { uptimeGapMs, SUSPENSION_MIN_MS } from "./lease.ts";
 import { newLeaseId } from "./lease-calls.ts";
 
 const TTL_MIN_MS: number = LIMITS.leaseTtlMinMs.value;
@@ -23,8 +23,8 @@ const WINDOW_FRACTION = 0.02;
 const WINDOWS_MAX = 4096;
 const ATTEMPTS_MAX = 3;
 
-/** The window of a key that is put now. */
-interface Place {
+/** Identifies the expiry window of a key that is put now. */
+interface WindowId {
   readonly ttlMs: number;
   readonly name: string;
   readonly endMs: number;
@@ -32,7 +32,7 @@ interface Place {
 
 /** The keys whose deadlines lie in one short span of time. */
 interface Window {
-  /** {@link clockGapOf} when the window began. */
+  /** {@link uptimeGapMs} when the window began. */
   readonly clockGapMs: number;
   /** Lasts until the end of the window. Null until a second key needs it. */
   shared: Promise<LeaseId> | null;
@@ -54,15 +54,19 @@ export function ttlArgument(ttlMs: unknown): number | null {
 export function ttlOption(passed: PassedOptions): number | null {
   const ttlMs = ttlArgument(passed.get("ttlMs"));
   if (ttlMs === null) return null;
-  const rival = ["lease", "ignoreLease"].find((name) => passed.isChosen(name));
-  if (rival === undefined) return ttlMs;
-  throw invalidArgument(rival, passed.get(rival), `no ${rival}, because ttlMs is set`);
+  const conflicting = ["lease", "ignoreLease"].find((name) => passed.isChosen(name));
+  if (conflicting === undefined) return ttlMs;
+  throw invalidArgument(
+    conflicting,
+    passed.get(conflicting),
+    `no ${conflicting}, because ttlMs is set`,
+  );
 }
 
 /** The leases behind the `ttlMs` option, for a client and all its namespaces. */
 export class TtlLeases {
   readonly #calls: ClientCalls;
-  /** By width and end, least recently begun first. */
+  /** Keyed by width and end time, oldest first. */
   readonly #windows = new Map<string, Window>();
 
   constructor(calls: ClientCalls) {
@@ -71,30 +75,32 @@ export class TtlLeases {
 
   /**
    * Runs `write` with a lease for each of `ttlsMs`. If the cluster refuses a shared lease, or one
-   * that ran out while the write waited for a leader, it runs again with new leases. Those
-   * of the last attempt are its own, so no other key can make it fail.
+   * that expired while the write waited for a leader, it retries with new leases. The last attempt
+   * uses unshared leases, so no other key can make it fail.
    */
   async write<Result>(
     ttlsMs: readonly number[],
     limits: RequestLimits,
     write: (leaseOf: (ttlMs: number) => LeaseId, limits: RequestLimits) => Promise<Result>,
   ): Promise<Result> {
-    const left = limitsLeft(this.#calls.context.platform.stack, limits);
+    const remainingLimits = limitsLeft(this.#calls.context.platform.stack, limits);
     const distinctMs = [...new Set(ttlsMs)];
     for (let attempt = 1; ; attempt++) {
-      const places = distinctMs.map((ttlMs) => this.#placeOf(ttlMs));
+      const windowIds = distinctMs.map((ttlMs) => this.#windowFor(ttlMs));
       const isLast = attempt === ATTEMPTS_MAX;
       const leases = await Promise.all(
-        places.map((place) =>
-          isLast ? this.#grant(place.ttlMs, left()) : this.#leaseAt(place, left),
+        windowIds.map((windowId) =>
+          isLast
+            ? this.#grant(windowId.ttlMs, remainingLimits())
+            : this.#leaseFor(windowId, remainingLimits),
         ),
       );
       const leaseOf = (ttlMs: number): LeaseId => leases[distinctMs.indexOf(ttlMs)] as LeaseId;
       try {
-        return await write(leaseOf, left());
+        return await write(leaseOf, remainingLimits());
       } catch (error) {
         if (isLast || leases.length === 0 || !isLeaseRefused(error)) throw error;
-        for (const [at, { name }] of places.entries()) {
+        for (const [at, { name }] of windowIds.entries()) {
           if (this.#windows.get(name)?.granted === leases[at]) this.#windows.delete(name);
         }
       }
@@ -102,39 +108,40 @@ export class TtlLeases {
   }
 
   /** Windows lie on a grid whose width doubles with the TTL, so that varying TTLs share them too. */
-  #placeOf(ttlMs: number): Place {
+  #windowFor(ttlMs: number): WindowId {
     const doublings = Math.floor(Math.log2((ttlMs * WINDOW_FRACTION) / WINDOW_MIN_MS));
     const widthMs = WINDOW_MIN_MS * 2 ** Math.max(0, doublings);
     const endMs = Math.ceil((this.#nowMs() + ttlMs) / widthMs) * widthMs;
     return { ttlMs, name: `${widthMs} ${endMs}`, endMs };
   }
 
-  async #leaseAt(place: Place, left: () => RequestLimits): Promise<LeaseId> {
-    const { name, ttlMs, endMs } = place;
-    const clockGapMs = clockGapOf(this.#calls.context.platform);
+  async #leaseFor(windowId: WindowId, remainingLimits: () => RequestLimits): Promise<LeaseId> {
+    const { name, ttlMs, endMs } = windowId;
+    const clockGapMs = uptimeGapMs(this.#calls.context.platform);
     const window = this.#windows.get(name);
     // The clock stood still while the machine was suspended, but the cluster's did not.
     if (window === undefined || clockGapMs - window.clockGapMs >= SUSPENSION_MIN_MS) {
-      this.#begin(name, { clockGapMs, shared: null, granted: null });
+      this.#addWindow(name, { clockGapMs, shared: null, granted: null });
       // A key that turns out to be alone in its window expires exactly on time.
-      return await this.#grant(ttlMs, left());
+      return await this.#grant(ttlMs, remainingLimits());
     }
     if (window.granted !== null) return window.granted;
     while (window.shared !== null) {
-      const lease = await this.#join(window.shared, left());
+      const lease = await this.#awaitSharedLease(window.shared, remainingLimits());
       if (lease !== null) return lease;
     }
-    window.shared = this.#grant(Math.max(ttlMs, Math.ceil(endMs - this.#nowMs())), left()).catch(
-      (error: unknown) => {
-        window.shared = null;
-        throw error;
-      },
-    );
+    window.shared = this.#grant(
+      Math.max(ttlMs, Math.ceil(endMs - this.#nowMs())),
+      remainingLimits(),
+    ).catch((error: unknown) => {
+      window.shared = null;
+      throw error;
+    });
     window.granted = await window.shared;
     return window.granted;
   }
 
-  #begin(name: string, window: Window): void {
+  #addWindow(name: string, window: Window): void {
     this.#windows.set(name, window);
     if (this.#windows.size <= WINDOWS_MAX) return;
     const [oldest = name] = this.#windows.keys();
@@ -142,7 +149,10 @@ export class TtlLeases {
   }
 
   /** Null if the grant failed: it has the timeout and the signal of another put. */
-  async #join(shared: Promise<LeaseId>, limits: RequestLimits): Promise<LeaseId | null> {
+  async #awaitSharedLease(
+    shared: Promise<LeaseId>,
+    limits: RequestLimits,
+  ): Promise<LeaseId | null> {
     const scope = new CallScope(this.#calls, limits, "the put");
     try {
       return await scope.race(() => shared.catch(() => null));

@@ -3,17 +3,17 @@ import { type ClientReply, type KeyRange, REQUEST_ERRORS } from "@quorate/wire";
 import { addAbortListener, removeAbortListener } from "../runtime/abort-listeners.ts";
 import { AttemptLog } from "../connection/attempt-log.ts";
 import type { ClientCalls, ClientPart } from "../connection/client-calls.ts";
-import { afterDenial, DENIED_MAX_MS } from "../connection/denial-pause.ts";
+import { retryAfterDenial, DENIED_MAX_MS } from "../connection/denial-pause.ts";
 import { atDeadline } from "../runtime/long-timer.ts";
 import type { LinkRequest } from "../connection/node-link.ts";
 import { AnswerError, describeAttempt, RequestError } from "../runtime/request-error.ts";
 import { retryPauseMs } from "../runtime/retry-pause.ts";
 import { ValueQueue } from "../runtime/value-queue.ts";
-import { denialOf } from "../security/denial.ts";
+import { denialCode } from "../security/denial.ts";
 import { ChangeCollector } from "./change-collector.ts";
 import type { Watch, WatchChange, WatchOptions } from "./watch-options.ts";
 import { type ServedWatch, WatchedNodes } from "./watched-nodes.ts";
-import { WATCH_MISREADINGS } from "../arguments/foreign-options.ts";
+import { WATCH_RULES } from "../arguments/foreign-options.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { LIMIT_OPTIONS, listenerOption, PassedOptions } from "../arguments/options-argument.ts";
 import { type Keys, keysArgument } from "../values/keys.ts";
@@ -33,7 +33,7 @@ const WATCH_OPTIONS = [...LIMIT_OPTIONS, "startRevision", "prevKv", "noPut", "no
 );
 
 /** State shared by all watches of a client. */
-export interface SharedWatching {
+export interface SharedWatchState {
   /** Total size of the unread changes. */
   unreadBytes: number;
   readonly nodes: WatchedNodes;
@@ -47,7 +47,7 @@ export interface ClientWatchOptions extends KeyRange {
   readonly prefersLeader: boolean;
   readonly progressNotify: boolean;
   /** Whether `permissionDenied` ends it at once. */
-  readonly endsWithPermission: boolean;
+  readonly endsOnPermissionDenied: boolean;
   /** How long it retries after other denials, once it has opened. */
   readonly deniedMaxMs: number;
   readonly onConnect: (revision: number) => void;
@@ -61,7 +61,7 @@ class ClientWatch implements Watch, ClientPart, ServedWatch {
   readonly opened: Promise<number>;
   readonly #opening: Deferred<number> = deferred<number>();
   readonly #calls: ClientCalls;
-  readonly #shared: SharedWatching;
+  readonly #shared: SharedWatchState;
   readonly #options: ClientWatchOptions;
   readonly #queue: ValueQueue<WatchChange> = new ValueQueue();
   readonly #collector: ChangeCollector;
@@ -75,19 +75,19 @@ class ClientWatch implements Watch, ClientPart, ServedWatch {
   #stopSearching: (() => void) | null = null;
   /** Fires when the watch has been without a node for too long. */
   #deadline: StackTimer | null = null;
-  #failedAt: string | null = null;
+  #failedEndpoint: string | null = null;
   /** The latest denial since a node last served the watch, and when the first one came. */
   #denial: { readonly error: RequestError; readonly sinceMs: number } | null = null;
   #hasOpened = false;
   #retryCount = 0;
   #readRevision = 0;
   /** The stream was closed in the middle of a revision, which will be sent again from its start. */
-  #isTorn = false;
+  #wasClosedMidRevision = false;
   #countedBytes = 0;
-  #isOver = false;
+  #hasEnded = false;
 
   /** @throws RequestError `closed`. */
-  constructor(calls: ClientCalls, shared: SharedWatching, options: ClientWatchOptions) {
+  constructor(calls: ClientCalls, shared: SharedWatchState, options: ClientWatchOptions) {
     this.#calls = calls;
     this.#shared = shared;
     this.#options = options;
@@ -119,7 +119,7 @@ class ClientWatch implements Watch, ClientPart, ServedWatch {
   next(): Promise<IteratorResult<WatchChange, undefined>> {
     this.#readRevision = this.#queue.first?.revision ?? this.#readRevision;
     const next = this.#queue.next();
-    this.#count();
+    this.#updateUnreadBytes();
     if (this.#stream === null && this.#stopSearching === null && this.#hasCaughtUp()) {
       this.#findNode();
     }
@@ -148,28 +148,28 @@ class ClientWatch implements Watch, ClientPart, ServedWatch {
     this.#finish(error);
   }
 
-  leave(endpoint: string, why: AnswerError | ConnectionError, better: string | null): void {
+  leaveNode(endpoint: string, why: AnswerError | ConnectionError, better: string | null): void {
     if (this.#stream === null || this.#endpoint !== endpoint) return;
-    this.#leave();
-    this.#lost(why, better);
+    this.#closeStream();
+    this.#onNodeLost(why, better);
   }
 
   #finish(error: RequestError | null): void {
-    if (this.#isOver) return;
+    if (this.#hasEnded) return;
     this.#queue.clear();
     this.#close(error);
   }
 
   /** Ends the watch. Unread changes remain readable. */
   #close(error: RequestError | null): void {
-    this.#isOver = true;
+    this.#hasEnded = true;
     this.#calls.remove(this);
     removeAbortListener(this.#options.signal, this.#onAbort);
     this.#stopSearching?.();
-    this.#served();
-    this.#leave();
+    this.#cancelDeadline();
+    this.#closeStream();
     this.#queue.end(error);
-    this.#count();
+    this.#updateUnreadBytes();
     this.#opening.reject(error ?? canceledError());
   }
 
@@ -180,9 +180,9 @@ class ClientWatch implements Watch, ClientPart, ServedWatch {
     this.#startDeadline();
     // After a failure, choose a node that has a leader: others may also be partitioned, or removed.
     const watched = this.#shared.nodes;
-    const preferred = this.#options.prefersLeader ? nodes.leader : watched.sharedWith(this);
+    const preferred = this.#options.prefersLeader ? nodes.leader : watched.findNodeWatching(this);
     const connected =
-      this.#failedAt === null ? (preferred ?? nodes.anyConnected(watched.laggard)) : null;
+      this.#failedEndpoint === null ? (preferred ?? nodes.anyConnected(watched.laggard)) : null;
     if (connected !== null) {
       this.#open(connected);
       return;
@@ -192,17 +192,17 @@ class ClientWatch implements Watch, ClientPart, ServedWatch {
         need: "led",
         avoid,
         onFound: (endpoint) => this.#open(endpoint),
-        onDenied: (error) => this.#denied(error),
+        onDenied: (error) => this.#onDenied(error),
       });
-    let stopSearch = find(this.#failedAt);
+    let stopSearch = find(this.#failedEndpoint);
     // The lost node may have restarted, and be the only reachable one that has a leader.
-    const widening = platform.stack.after(AVOID_MS, () => {
+    const avoidTimer = platform.stack.after(AVOID_MS, () => {
       const stopNarrowSearch = stopSearch;
       stopSearch = find(null);
       stopNarrowSearch();
     });
     this.#stopSearching = () => {
-      widening.cancel();
+      avoidTimer.cancel();
       stopSearch();
     };
   }
@@ -211,80 +211,81 @@ class ClientWatch implements Watch, ClientPart, ServedWatch {
     const { key, rangeEnd, prevKv, noPut, noDelete, progressNotify } = this.#options;
     const startRevision = this.#collector.nextRevision;
     const minRevision = this.#calls.revision;
-    const wanted = { key, rangeEnd, startRevision, prevKv, noPut, noDelete, minRevision };
-    const wishes = progressNotify ? ({ wantsProgress: true } as const) : {};
+    const fields = { key, rangeEnd, startRevision, prevKv, noPut, noDelete, minRevision };
+    const optionalFields = progressNotify ? ({ wantsProgress: true } as const) : {};
     this.#stopSearching?.();
     this.#stopSearching = null;
     this.#endpoint = endpoint;
     this.#shared.nodes.add(endpoint, this);
     this.#stream = this.#calls.context.nodes
       .link(endpoint)
-      .request((requestId) => ({ type: "Watch", requestId, ...wanted, ...wishes }), {
+      .request((requestId) => ({ type: "Watch", requestId, ...fields, ...optionalFields }), {
         onReply: (reply) => this.#receive(reply),
-        onFailure: (error) => this.#lost(error),
+        onFailure: (error) => this.#onNodeLost(error),
       });
   }
 
   #receive(reply: ClientReply): void {
     switch (reply.type) {
       case "WatchCreated":
-        this.#created(reply.startRevision);
+        this.#onCreated(reply.startRevision);
         this.#options.onConnect(reply.revision);
         this.#calls.saw(reply.revision);
         if (this.#options.progressNotify) this.#shared.nodes.probeIfDue(this.#endpoint, this);
         break;
       case "WatchEvents":
         this.#retryCount = 0;
-        this.#failedAt = null;
+        this.#failedEndpoint = null;
         if (reply.events.length > 0) this.#shared.nodes.noteEvents(this.#endpoint);
         if (!this.#hasCapacity()) {
-          this.#isTorn = this.#collector.bytes > 0;
-          this.#leave();
+          this.#wasClosedMidRevision = this.#collector.bytes > 0;
+          this.#closeStream();
           break;
         }
         this.#collector.add(reply);
         this.#calls.saw(reply.revision);
-        this.#count();
+        this.#updateUnreadBytes();
         break;
       case "ErrorReply":
-        this.#refused(new AnswerError(reply));
+        this.#onErrorReply(new AnswerError(reply));
         break;
       default: {
         const message = `it sent an unexpected ${reply.type} on a watch`;
-        this.#leave();
-        this.#lost(new ConnectionError("protocol", this.#endpoint, { message }));
+        this.#closeStream();
+        this.#onNodeLost(new ConnectionError("protocol", this.#endpoint, { message }));
       }
     }
   }
 
-  #created(startRevision: number): void {
-    this.#served();
+  #onCreated(startRevision: number): void {
+    this.#cancelDeadline();
     this.#hasOpened = true;
     this.#denial = null;
     if (this.#collector.nextRevision === 0) this.#collector.nextRevision = startRevision;
     this.#opening.resolve(this.#collector.nextRevision);
   }
 
-  #refused(error: AnswerError): void {
+  #onErrorReply(error: AnswerError): void {
     if (REQUEST_ERRORS[error.code].retry !== "never") {
-      this.#lost(error);
+      this.#onNodeLost(error);
       return;
     }
     const { code, message } = error;
     const refusal = new RequestError(code, "notApplied", { message, cause: error });
-    this.#ended();
+    this.#onStreamEnded();
     // No node can continue the watch, but the changes received so far are still valid.
-    if (denialOf(error) === null) this.#close(refusal);
-    else this.#denied(refusal);
+    if (denialCode(error) === null) this.#close(refusal);
+    else this.#onDenied(refusal);
   }
 
   /** A watch that has worked waits for its credentials or its permission to be restored. */
-  #denied(error: RequestError): void {
+  #onDenied(error: RequestError): void {
     const { context } = this.#calls;
-    const { endsWithPermission, deniedMaxMs, onDisconnect } = this.#options;
+    const { endsOnPermissionDenied, deniedMaxMs, onDisconnect } = this.#options;
     const nowMs = context.platform.stack.nowMs();
     const sinceMs = this.#denial?.sinceMs ?? nowMs;
-    const isFinal = !this.#hasOpened || (endsWithPermission && error.code === "permissionDenied");
+    const isFinal =
+      !this.#hasOpened || (endsOnPermissionDenied && error.code === "permissionDenied");
     if (isFinal || nowMs - sinceMs >= deniedMaxMs) {
       this.#close(error);
       return;
@@ -293,14 +294,14 @@ class ClientWatch implements Watch, ClientPart, ServedWatch {
     this.#startDeadline();
     onDisconnect(error);
     this.#stopSearching?.();
-    this.#stopSearching = afterDenial(context, () => this.#findNode());
+    this.#stopSearching = retryAfterDenial(context, () => this.#findNode());
   }
 
   /** @param next the node to use instead. Null: search for one. */
-  #lost(error: ConnectionError | AnswerError, next: string | null = null): void {
+  #onNodeLost(error: ConnectionError | AnswerError, next: string | null = null): void {
     const { nodes, platform } = this.#calls.context;
-    this.#ended();
-    this.#failedAt = this.#endpoint;
+    this.#onStreamEnded();
+    this.#failedEndpoint = this.#endpoint;
     this.#log.add(this.#endpoint, nodes.nodeIdAt(this.#endpoint), error);
     const message = `the watch lost its node: ${error.message}`;
     this.#options.onDisconnect(
@@ -317,17 +318,17 @@ class ClientWatch implements Watch, ClientPart, ServedWatch {
   }
 
   /** Closes the stream at its node, if there is one. */
-  #leave(): void {
+  #closeStream(): void {
     this.#stream?.abandon();
-    this.#ended();
+    this.#onStreamEnded();
   }
 
   /** The stream has ended. An incomplete revision will be sent again from its start. */
-  #ended(): void {
+  #onStreamEnded(): void {
     this.#stream = null;
     this.#shared.nodes.remove(this.#endpoint, this);
     this.#collector.drop();
-    this.#count();
+    this.#updateUnreadBytes();
   }
 
   #startDeadline(): void {
@@ -336,7 +337,7 @@ class ClientWatch implements Watch, ClientPart, ServedWatch {
   }
 
   /** Cancels the deadline: a node serves the watch, or it no longer needs one. */
-  #served(): void {
+  #cancelDeadline(): void {
     this.#deadline?.cancel();
     this.#deadline = null;
   }
@@ -358,14 +359,14 @@ class ClientWatch implements Watch, ClientPart, ServedWatch {
 
   /** Whether the program has read enough for the stream to be reopened. */
   #hasCaughtUp(): boolean {
-    if (this.#isOver) return false;
+    if (this.#hasEnded) return false;
     if (this.#queue.isEmpty) return true;
-    if (this.#isTorn) return false;
+    if (this.#wasClosedMidRevision) return false;
     const isOwnLow = this.#countedBytes < UNREAD_MAX_BYTES / 2;
     return isOwnLow && this.#shared.unreadBytes < ALL_UNREAD_MAX_BYTES / 2;
   }
 
-  #count(): void {
+  #updateUnreadBytes(): void {
     const bytes = this.#queue.bytes + this.#collector.bytes;
     this.#shared.unreadBytes += bytes - this.#countedBytes;
     this.#countedBytes = bytes;
@@ -379,7 +380,7 @@ function canceledError(): RequestError {
 /** Opens the client's watches. */
 export class Watches {
   readonly #calls: ClientCalls;
-  readonly #shared: SharedWatching;
+  readonly #shared: SharedWatchState;
 
   constructor(calls: ClientCalls) {
     this.#calls = calls;
@@ -394,13 +395,13 @@ export class Watches {
    */
   watch(keys: Keys, options: OrDefault<WatchOptions>, at: "leader" | "any" = "any"): Watch {
     const range = keysArgument(keys, options);
-    const passed = new PassedOptions(options, WATCH_OPTIONS, WATCH_MISREADINGS);
+    const passed = new PassedOptions(options, WATCH_OPTIONS, WATCH_RULES);
     const { endpoints } = this.#calls.context.nodes;
     if (endpoints.length === 0) throw invalidArgument("endpoints", [], "at least one host:port");
     return new ClientWatch(this.#calls, this.#shared, {
       ...range,
       prefersLeader: at === "leader",
-      endsWithPermission: at === "leader",
+      endsOnPermissionDenied: at === "leader",
       ...passed.limits(Infinity),
       deniedMaxMs: passed.limits(DENIED_MAX_MS).timeoutMs,
       startRevision: passed.count("startRevision", 0) ?? 0,

@@ -3,8 +3,8 @@ import type { RangeRequest } from "@quorate/wire";
 import type { CallContext } from "../connection/call.ts";
 import type { LinkRequest } from "../connection/node-link.ts";
 import { AnswerError } from "../runtime/request-error.ts";
-import { latin1Of } from "../values/keys.ts";
-import { Confirmations, momentOf } from "./confirmations.ts";
+import { toLatin1 } from "../values/keys.ts";
+import { Confirmations, readClock } from "./confirmations.ts";
 
 const PROBE_INTERVAL_MS = 2000;
 /** An election takes less than one interval, and a program that blocks its event loop misses one reply. */
@@ -17,8 +17,8 @@ const COMPARISON_ROUNDS = 2;
 const AVOID_LAGGARD_MS = 60_000;
 
 /** A reply older than this says nothing about how its node is doing now. */
-const REPLY_KEPT_MS = 5000;
-/** Counts, because the key may hold a large value. */
+const REPLY_MAX_AGE_MS = 5000;
+/** A probe only counts the key, because its value may be large. */
 const COUNT_ONE_KEY: Omit<RangeRequest, "type" | "requestId" | "key" | "minRevision"> = {
   rangeEnd: new Uint8Array(0),
   revision: 0,
@@ -39,13 +39,16 @@ const COUNT_ONE_KEY: Omit<RangeRequest, "type" | "requestId" | "key" | "minRevis
 export interface ServedWatch {
   /** The start of its range: a key that the client is permitted to read. */
   readonly firstKey: Uint8Array;
-  /** The node does not keep up with the cluster. `better` is one that does, if any is known. */
-  leave(endpoint: string, why: AnswerError | ConnectionError, better: string | null): void;
+  /**
+   * Moves the watch off a node that lags behind the cluster. `better` is a node that does not, if
+   * any is known.
+   */
+  leaveNode(endpoint: string, why: AnswerError | ConnectionError, better: string | null): void;
 }
 
 interface WatchedNode {
   readonly watches: Set<ServedWatch>;
-  /** How many of them have each first key. */
+  /** The number of watches that start at each key. */
   readonly firstKeys: Map<string, number>;
   /** Consecutive intervals with neither events nor a reply to a probe. */
   misses: number;
@@ -53,8 +56,8 @@ interface WatchedNode {
   comparisons: number;
   /** Null: no status request is in flight. */
   status: LinkRequest | null;
-  /** What it has shown in this interval. */
-  signs: { hasEvents: boolean; isCaughtUp: boolean; hasLeader: boolean };
+  /** What was observed of the node in this interval. */
+  health: { hasEvents: boolean; isCaughtUp: boolean; hasLeader: boolean };
   refusal: AnswerError | null;
 }
 
@@ -77,7 +80,7 @@ export class WatchedNodes {
       const node = this.#nodes.get(endpoint);
       if (node === undefined) return;
       node.refusal = refusal;
-      node.signs.isCaughtUp ||= refusal === null;
+      node.health.isCaughtUp ||= refusal === null;
     });
   }
 
@@ -92,8 +95,8 @@ export class WatchedNodes {
    * A responsive node that already serves a watch from the same key, if any. It sends both watches
    * the same events in one message, which the client decodes once.
    */
-  sharedWith({ firstKey }: ServedWatch): string | null {
-    const key = latin1Of(firstKey);
+  findNodeWatching({ firstKey }: ServedWatch): string | null {
+    const key = toLatin1(firstKey);
     for (const [endpoint, { firstKeys, misses }] of this.#nodes) {
       if (firstKeys.has(key) && misses === 0 && endpoint !== this.laggard) return endpoint;
     }
@@ -107,7 +110,7 @@ export class WatchedNodes {
       misses: 0,
       comparisons: 0,
       status: null,
-      signs: { hasEvents: false, isCaughtUp: true, hasLeader: false },
+      health: { hasEvents: false, isCaughtUp: true, hasLeader: false },
       refusal: null,
     };
     node.watches.add(watch);
@@ -133,7 +136,7 @@ export class WatchedNodes {
   /** The node has sent events. On a slow link, the reply to a probe may be queued behind them. */
   noteEvents(endpoint: string): void {
     const node = this.#nodes.get(endpoint);
-    if (node !== undefined) node.signs.hasEvents = true;
+    if (node !== undefined) node.health.hasEvents = true;
   }
 
   /** A mirror that has reconnected need not wait for the next interval to learn that it is current. */
@@ -148,8 +151,8 @@ export class WatchedNodes {
   }
 
   #check(endpoint: string, node: WatchedNode): void {
-    const { hasEvents, isCaughtUp, hasLeader } = node.signs;
-    node.signs = { hasEvents: false, isCaughtUp: false, hasLeader: false };
+    const { hasEvents, isCaughtUp, hasLeader } = node.health;
+    node.health = { hasEvents: false, isCaughtUp: false, hasLeader: false };
     // On a slow link, one message of events can take several intervals.
     const isReceiving = this.#context.nodes.link(endpoint).idleMs("Watch") < PROBE_INTERVAL_MS;
     node.misses = hasEvents || isReceiving || isCaughtUp ? 0 : node.misses + 1;
@@ -159,7 +162,7 @@ export class WatchedNodes {
       const areAllSlow = better === null && hasLeader && this.#reachesOtherNode(endpoint);
       if (!areAllSlow) {
         const message = `it has not caught up with the cluster for ${MISSES_MAX * PROBE_INTERVAL_MS} ms`;
-        this.#leave(endpoint, node, message, better);
+        this.#moveWatches(endpoint, node, message, better);
         return;
       }
     }
@@ -184,10 +187,10 @@ export class WatchedNodes {
           node.status = null;
           if (reply.type !== "StatusReply") return;
           const { revision, leaderId } = reply.status;
-          node.signs.hasLeader = leaderId !== null;
+          node.health.hasLeader = leaderId !== null;
           if (other === null || revision >= other.revision) return;
           const message = `it lags at revision ${revision}, and ${other.endpoint} had reached ${other.revision} more than ${LAG_MIN_MS} ms ago`;
-          this.#leave(endpoint, node, message, other.endpoint);
+          this.#moveWatches(endpoint, node, message, other.endpoint);
         },
         onFailure: () => {
           node.status = null;
@@ -204,17 +207,17 @@ export class WatchedNodes {
     });
   }
 
-  #leave(endpoint: string, node: WatchedNode, message: string, better: string | null): void {
+  #moveWatches(endpoint: string, node: WatchedNode, message: string, better: string | null): void {
     const untilMs = this.#context.platform.stack.nowMs() + AVOID_LAGGARD_MS;
     if (better !== null) this.#laggard = { endpoint, untilMs };
     const why =
       node.refusal ?? new ConnectionError("timeout", endpoint, { message, accepted: true });
-    for (const watch of node.watches) watch.leave(endpoint, why, better);
+    for (const watch of node.watches) watch.leaveNode(endpoint, why, better);
   }
 }
 
 function countFirstKey({ firstKeys }: WatchedNode, { firstKey }: ServedWatch, step: 1 | -1): void {
-  const key = latin1Of(firstKey);
+  const key = toLatin1(firstKey);
   const count = (firstKeys.get(key) ?? 0) + step;
   if (count === 0) firstKeys.delete(key);
   else firstKeys.set(key, count);
@@ -249,8 +252,9 @@ class NodeProbes {
   send(endpoint: string, key: Uint8Array): void {
     if (this.#inFlight.has(endpoint)) return;
     const { nodes, platform } = this.#context;
-    const sent = momentOf(platform);
-    // A cluster that was rolled back must not confirm a copy that has its lost revisions.
+    const sent = readClock(platform);
+    // A cluster that was rolled back must not confirm a mirror that holds revisions which the
+    // cluster has lost.
     const read = { ...COUNT_ONE_KEY, key, minRevision: nodes.lineage.revision };
     const probe = nodes
       .link(endpoint)
@@ -299,7 +303,7 @@ class NodeProbes {
   }
 
   #recent(): ProbeReply[] {
-    const sinceMs = this.#context.platform.stack.nowMs() - REPLY_KEPT_MS;
+    const sinceMs = this.#context.platform.stack.nowMs() - REPLY_MAX_AGE_MS;
     return this.#replies.filter(({ receivedMs }) => receivedMs > sinceMs);
   }
 }

@@ -1,9 +1,9 @@
 import { keyAfterPrefix, type KeyRange, withLegalBounds } from "@quorate/wire";
 import { boundArgument, type ByteSource, keyArgument } from "../arguments/byte-argument.ts";
-import { BOUND_MISREADINGS } from "../arguments/foreign-options.ts";
+import { BOUND_RULES } from "../arguments/foreign-options.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
-import { PASS_AS_OPTION, refuseMisplaced } from "../arguments/misplaced-options.ts";
-import { type Fields, refuseMisreadings } from "../arguments/misreadings.ts";
+import { PASS_AS_OPTION, rejectMisplaced } from "../arguments/misplaced-options.ts";
+import { type Fields, enforceOptionRules } from "../arguments/misreadings.ts";
 
 /**
  * A selection of keys, in byte order: one key, all keys with a `prefix`, or the range `from`
@@ -28,7 +28,7 @@ const EMPTY_RANGE: KeyRange = { key: new Uint8Array([1]), rangeEnd: new Uint8Arr
 const EXPECTED = "a key, { prefix }, or { from, to }";
 
 const SELECTORS = ["prefix", "from", "to"];
-const SELECT_HERE = "select the keys with { prefix } or { from, to } as the first argument";
+const SELECTOR_ADVICE = "select the keys with { prefix } or { from, to } as the first argument";
 /** Options that change the result of a call with a selection. */
 const OPTIONS = [
   ["limit", "revision", "keysOnly", "countOnly", "order", "sortBy", "consistency"],
@@ -41,7 +41,7 @@ const OPTIONS = [
  * @throws RequestError `invalid` or `tooLarge`.
  */
 export function keysArgument(keys: unknown, options?: unknown): KeyRange {
-  refuseMixedUp(keys, options);
+  rejectMisplacedFields(keys, options);
   if (!isSelection(keys)) return { key: keyArgument(keys), rangeEnd: NO_END };
   const { prefix, from, to } = keys;
   const hasBounds = (from ?? null) !== null || (to ?? null) !== null;
@@ -51,7 +51,7 @@ export function keysArgument(keys: unknown, options?: unknown): KeyRange {
   }
   // An empty object is more likely a mistake than a request for every key.
   if (!hasBounds) throw invalidArgument("keys", keys, EXPECTED);
-  refuseMisreadings("keys", keys, SELECTORS, BOUND_MISREADINGS);
+  enforceOptionRules("keys", keys, SELECTORS, BOUND_RULES);
   const first = boundArgument("from", from ?? "");
   const key = first.byteLength === 0 ? FIRST_KEY : first;
   if ((to ?? null) === null) return withLegalBounds({ key, rangeEnd: FIRST_KEY });
@@ -61,19 +61,19 @@ export function keysArgument(keys: unknown, options?: unknown): KeyRange {
   return Buffer.compare(key, rangeEnd) < 0 ? withLegalBounds({ key, rangeEnd }) : EMPTY_RANGE;
 }
 
-/** The key of a call on one key. `several` is the method that takes a selection instead. */
-export function oneKeyArgument(key: unknown, several: string): Uint8Array {
+/** The key of a call on one key. `rangeMethod` names the method that takes a selection instead. */
+export function oneKeyArgument(key: unknown, rangeMethod: string): Uint8Array {
   if (!isSelection(key) || !SELECTORS.some((name) => name in key)) return keyArgument(key);
-  throw invalidArgument("key", key, `one key (for several, call ${several})`);
+  throw invalidArgument("key", key, `one key (for several, call ${rangeMethod})`);
 }
 
-function refuseMixedUp(keys: unknown, options: unknown): void {
+function rejectMisplacedFields(keys: unknown, options: unknown): void {
   if (isSelection(keys)) {
-    refuseMisplaced("keys", keys, { names: OPTIONS, other: options, advice: PASS_AS_OPTION });
+    rejectMisplaced("keys", keys, { names: OPTIONS, other: options, advice: PASS_AS_OPTION });
   }
   if (options === undefined) return;
   const names = isUnderPrefix(keys, options) ? ["from", "to"] : SELECTORS;
-  refuseMisplaced("options", options, { names, other: keys, advice: SELECT_HERE });
+  rejectMisplaced("options", options, { names, other: keys, advice: SELECTOR_ADVICE });
 }
 
 /** Whether a `prefix` among the options adds nothing, such as that in a program's configuration. */
@@ -85,7 +85,7 @@ function isUnderPrefix(keys: unknown, options: unknown): boolean {
 }
 
 /** The inverse of {@link keysArgument}. */
-export function keysOf({ key, rangeEnd }: KeyRange): Keys {
+export function rangeToKeys({ key, rangeEnd }: KeyRange): Keys {
   if (rangeEnd.byteLength === 0) return key;
   return isUnbounded(rangeEnd) ? { from: key } : { from: key, to: rangeEnd };
 }
@@ -112,6 +112,6 @@ function isPlain(value: object): boolean {
 }
 
 /** One character per byte. Unlike UTF-8 text, it is unique for binary keys and sorts bytewise. */
-export function latin1Of({ buffer, byteOffset, byteLength }: Uint8Array): string {
+export function toLatin1({ buffer, byteOffset, byteLength }: Uint8Array): string {
   return Buffer.from(buffer, byteOffset, byteLength).toString("latin1");
 }

@@ -29,7 +29,7 @@ export interface ValueUse {
 }
 
 /** Copies its bytes, so that the receive buffer can be freed and no other record sees a change. */
-class OwnRecord implements StoredRecord {
+class CopiedRecord implements StoredRecord {
   // Only declared, so that the constructor decides what kind of property `value` is.
   declare readonly key: Uint8Array;
   declare readonly value: Uint8Array;
@@ -46,13 +46,13 @@ class OwnRecord implements StoredRecord {
   static readonly #COPY_ON_ACCESS: PropertyDescriptor = {
     enumerable: true,
     configurable: true,
-    get(this: OwnRecord) {
+    get(this: CopiedRecord) {
       if (this.#use !== null) this.#use.wantsBytes = true;
       if (this.#sharedValue !== null) this.#copiedValue = new Uint8Array(this.#sharedValue);
       this.#sharedValue = null;
       return this.#copiedValue;
     },
-    set(this: OwnRecord, value: Uint8Array) {
+    set(this: CopiedRecord, value: Uint8Array) {
       this.#sharedValue = null;
       this.#copiedValue = value;
     },
@@ -64,7 +64,7 @@ class OwnRecord implements StoredRecord {
     this.key = new Uint8Array(record.key);
     if (use !== null) {
       this.#sharedValue = record.value;
-      Object.defineProperty(this, "value", OwnRecord.#COPY_ON_ACCESS);
+      Object.defineProperty(this, "value", CopiedRecord.#COPY_ON_ACCESS);
     } else {
       this.value = new Uint8Array(record.value);
     }
@@ -88,15 +88,15 @@ class OwnRecord implements StoredRecord {
   }
 }
 
-printable(OwnRecord.prototype);
+printable(CopiedRecord.prototype);
 
 const [TEXT_READER, JSON_READER] = (["text", "json"] as const).map((name): PropertyDescriptor => ({
-  value: OwnRecord.prototype[name],
+  value: CopiedRecord.prototype[name],
 })) as [PropertyDescriptor, PropertyDescriptor];
 
 /** Wraps a record for the application. */
 export function storedRecord(record: KeyRecord): StoredRecord {
-  return new OwnRecord(record, null);
+  return new CopiedRecord(record, null);
 }
 
 /**
@@ -104,9 +104,9 @@ export function storedRecord(record: KeyRecord): StoredRecord {
  * `json` read those bytes, and only a program that asks for `value` pays for a copy. Once it
  * has asked, it will probably ask again, and deferring would only add to the cost.
  */
-export function sharingRecord(record: KeyRecord, use: ValueUse): StoredRecord {
+export function lazilyCopiedRecord(record: KeyRecord, use: ValueUse): StoredRecord {
   const isDeferred = !use.wantsBytes && record.value.length > CHEAP_COPY_MAX_BYTES;
-  return new OwnRecord(record, isDeferred ? use : null);
+  return new CopiedRecord(record, isDeferred ? use : null);
 }
 
 /**
@@ -115,11 +115,11 @@ export function sharingRecord(record: KeyRecord, use: ValueUse): StoredRecord {
  */
 export function storedValue(found: KeyValue): StoredValue {
   const { createRevision, modRevision, version } = found;
-  const own = { value: new Uint8Array(found.value), createRevision, modRevision, version };
+  const copy = { value: new Uint8Array(found.value), createRevision, modRevision, version };
   // Separate `defineProperty` calls take half the time of one `defineProperties`.
-  Object.defineProperty(own, "text", TEXT_READER);
-  Object.defineProperty(own, "json", JSON_READER);
-  return printable(own) as unknown as StoredValue;
+  Object.defineProperty(copy, "text", TEXT_READER);
+  Object.defineProperty(copy, "json", JSON_READER);
+  return printable(copy) as unknown as StoredValue;
 }
 
 /**

@@ -38,7 +38,7 @@ export interface Lineage {
   readonly name: string;
   readonly replaces: readonly OriginId[];
   readonly head: SegmentHeader | ArchiveProblem;
-  readonly fulls: readonly ArchivePart[];
+  readonly fullBackups: readonly ArchivePart[];
   /** The highest revision and time that any of its parts mentions. */
   readonly end: ArchivePoint;
 }
@@ -70,8 +70,8 @@ export function successorsOf(lineage: Lineage, all: readonly Lineage[]): Lineage
   for (const earlier of found) {
     const { origin, fork } = parseLineageName(earlier.name);
     for (const other of all) {
-      const own = parseLineageName(other.name);
-      if (own.origin === origin ? own.fork > fork : other.replaces.includes(origin)) {
+      const parsed = parseLineageName(other.name);
+      if (parsed.origin === origin ? parsed.fork > fork : other.replaces.includes(origin)) {
         found.add(other);
       }
     }
@@ -80,7 +80,7 @@ export function successorsOf(lineage: Lineage, all: readonly Lineage[]): Lineage
   return [...found].toSorted((left, right) => right.end.revision - left.end.revision);
 }
 
-export function highestOf(points: readonly ArchivePoint[]): ArchivePoint {
+export function maxPoint(points: readonly ArchivePoint[]): ArchivePoint {
   return {
     revision: points.reduce((most, { revision }) => Math.max(most, revision), 0),
     timeMs: points.reduce((most, { timeMs }) => Math.max(most, timeMs), 0),
@@ -88,7 +88,7 @@ export function highestOf(points: readonly ArchivePoint[]): ArchivePoint {
 }
 
 /** Describes a part that failed its checks. Throws other errors. */
-export function problemOf(name: string, index: LogIndex, error: unknown): ArchiveProblem {
+export function toProblem(name: string, index: LogIndex, error: unknown): ArchiveProblem {
   if (!(error instanceof BackupError)) throw error;
   return { name, index, what: error.message };
 }
@@ -102,20 +102,20 @@ async function readLineage(
   folder: string,
   hasHead: boolean,
 ): Promise<Lineage | null> {
-  // The head is written last, so whatever it promises is in the listings that follow.
+  // The head is written last, so everything that it refers to is in the listings that follow.
   const head = await readHead(source, folder, hasHead);
-  const fulls = await listFulls(source, folder);
+  const fullBackups = await listFulls(source, folder);
   const groups = await listGroups(source, folder);
-  if (!hasHead && fulls.length === 0 && groups.length === 0) return null;
-  const ends = [highestOf(fulls), ...("what" in head ? [] : [head])];
+  if (!hasHead && fullBackups.length === 0 && groups.length === 0) return null;
+  const ends = [maxPoint(fullBackups), ...("what" in head ? [] : [head])];
   // A writer that was paused may have begun the last group, behind its successor.
   for (const group of groups.slice(-3)) {
-    ends.push(highestOf(await listSegments(source, folder, group)));
+    ends.push(maxPoint(await listSegments(source, folder, group)));
   }
-  const parts = { folder, head, fulls, end: highestOf(ends) };
+  const parts = { folder, head, fullBackups, end: maxPoint(ends) };
   if (!("what" in head)) return { ...parts, name: head.history, replaces: head.replaces };
-  const name = folder === "" ? source.rootName : lastPartOf(folder);
-  return { ...parts, name, replaces: await replacesIn(source, fulls.at(-1)) };
+  const name = folder === "" ? source.rootName : baseName(folder);
+  return { ...parts, name, replaces: await readReplacedOrigins(source, fullBackups.at(-1)) };
 }
 
 async function readHead(
@@ -130,15 +130,15 @@ async function readHead(
     const { header, entries } = decodeSegment(bytes);
     if (entries.length > 0) throw damaged("it is a segment");
     // A lineage's folder may have been copied under another name.
-    if (folder === "" || header.history === lastPartOf(folder)) return header;
+    if (folder === "" || header.history === baseName(folder)) return header;
     throw damaged(`it belongs to the lineage ${header.history}`);
   } catch (error) {
-    const problem = problemOf(name, Infinity, error);
+    const problem = toProblem(name, Infinity, error);
     return { ...problem, what: `${problem.what}; without it, the newest changes may be missing` };
   }
 }
 
-async function replacesIn(
+async function readReplacedOrigins(
   source: ArchiveSource,
   full: ArchivePart | undefined,
 ): Promise<readonly OriginId[]> {
@@ -154,6 +154,6 @@ async function replacesIn(
   return [];
 }
 
-function lastPartOf(folder: string): string {
+function baseName(folder: string): string {
   return folder.slice(folder.lastIndexOf("/") + 1);
 }

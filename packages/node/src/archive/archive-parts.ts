@@ -19,13 +19,13 @@ import {
 import { finishBackupContent } from "../kv/snapshot/backup-content.ts";
 import type { KvRestorer } from "../kv/snapshot/kv-restorer.ts";
 import type { ArchiveSource, Lineage } from "./archive-catalog.ts";
-import { damaged, problemOf } from "./archive-catalog.ts";
+import { damaged, toProblem } from "./archive-catalog.ts";
 
 /** Most segments are tiny, and each costs a round trip to the target. */
 const AHEAD_SEGMENTS = 32;
 const AHEAD_BYTES = 16 * 1024 * 1024;
 
-export async function readFull(
+export async function readFullBackup(
   source: ArchiveSource,
   lineage: Lineage,
   full: ArchivePart,
@@ -33,12 +33,12 @@ export async function readFull(
 ): Promise<BackupHeader | ArchiveProblem> {
   const decoder = new BackupDecoder((content) => restorer.write(content));
   try {
-    let isThere = false;
+    let hasData = false;
     for await (const chunk of source.stream(full.name)) {
-      isThere = true;
+      hasData = true;
       decoder.write(chunk);
     }
-    if (!isThere) throw damaged("it is missing or empty");
+    if (!hasData) throw damaged("it is missing or empty");
     const { header } = decoder.finish();
     if (header.origin !== parseLineageName(lineage.name).origin) {
       throw damaged(`it belongs to the lineage ${header.origin}`);
@@ -47,7 +47,7 @@ export async function readFull(
     finishBackupContent(restorer, header);
     return header;
   } catch (error) {
-    return problemOf(full.name, full.index, error);
+    return toProblem(full.name, full.index, error);
   }
 }
 
@@ -60,35 +60,37 @@ export async function* readLog(
   lineage: Lineage,
   index: LogIndex,
 ): AsyncGenerator<(Segment & { readonly name: string }) | ArchiveProblem> {
-  let reached = index;
-  let beyond: ListedSegment | null = null;
+  let reachedIndex = index;
+  let afterGap: ListedSegment | null = null;
   // A listing that overlaps with writes may show a segment without the one before it.
-  for (let listings = 0; listings === 0 || (listings === 1 && beyond !== null); listings += 1) {
-    beyond = null;
-    for await (const [listed, bytes] of readAhead(source, listLog(source, lineage, reached))) {
-      if (listed.firstIndex > reached + 1) {
-        beyond = listed;
+  for (let listings = 0; listings === 0 || (listings === 1 && afterGap !== null); listings += 1) {
+    afterGap = null;
+    for await (const [listed, bytes] of readAhead(source, listLog(source, lineage, reachedIndex))) {
+      if (listed.firstIndex > reachedIndex + 1) {
+        afterGap = listed;
         break;
       }
-      const segment = await checkSegment(lineage, listed, bytes, reached);
+      const segment = await checkSegment(lineage, listed, bytes, reachedIndex);
       yield segment;
       if ("what" in segment) return;
-      reached = listed.index;
+      reachedIndex = listed.index;
     }
   }
   const { head, folder } = lineage;
-  const last = beyond === null ? ("what" in head ? 0 : head.index) : beyond.firstIndex - 1;
-  if (last <= reached) return;
+  const last = afterGap === null ? ("what" in head ? 0 : head.index) : afterGap.firstIndex - 1;
+  if (last <= reachedIndex) return;
   const next =
-    beyond === null ? null : await checkSegment(lineage, beyond, source.get(beyond.name), reached);
+    afterGap === null
+      ? null
+      : await checkSegment(lineage, afterGap, source.get(afterGap.name), reachedIndex);
   // Only the next object that the writer stored can tell that it never had these entries.
-  const witness = next === null ? head : "what" in next ? next : next.header;
-  const lastLost = "what" in witness ? last : Math.min(last, witness.previousIndex);
-  const isGap = lastLost <= reached;
+  const nextHeader = next === null ? head : "what" in next ? next : next.header;
+  const lastLost = "what" in nextHeader ? last : Math.min(last, nextHeader.previousIndex);
+  const isGap = lastLost <= reachedIndex;
   const what = isGap
-    ? `the log entries ${reached + 1} to ${last} were never archived, because the cluster had already dropped them`
-    : `the segments with the log entries ${reached + 1} to ${lastLost} are missing`;
-  yield { name: inFolder(folder, "log"), what, index: reached, isGap };
+    ? `the log entries ${reachedIndex + 1} to ${last} were never archived, because the cluster had already dropped them`
+    : `the segments with the log entries ${reachedIndex + 1} to ${lastLost} are missing`;
+  yield { name: inFolder(folder, "log"), what, index: reachedIndex, isGap };
 }
 
 /** Yields those of the segments that pass their checks. */
@@ -109,13 +111,15 @@ export async function firstMissingIndex(
   lineage: Lineage,
   index: LogIndex,
 ): Promise<LogIndex | null> {
-  let reached = index;
+  let reachedIndex = index;
   for await (const segment of listLog(source, lineage, index)) {
-    if (segment.firstIndex > reached + 1) return reached + 1;
-    reached = segment.index;
+    if (segment.firstIndex > reachedIndex + 1) return reachedIndex + 1;
+    reachedIndex = segment.index;
   }
-  const parts = [lineage.head, ...lineage.fulls];
-  return parts.some((part) => !("what" in part) && part.index > reached) ? reached + 1 : null;
+  const parts = [lineage.head, ...lineage.fullBackups];
+  return parts.some((part) => !("what" in part) && part.index > reachedIndex)
+    ? reachedIndex + 1
+    : null;
 }
 
 /** After the segments that continue the log, yields the first one beyond a gap, if there is one. */
@@ -127,22 +131,22 @@ async function* listLog(
   const groups = await listGroups(source, folder);
   // A writer that was paused may have begun a group in the middle of its successor's.
   const first = Math.max(0, groups.findLastIndex((group) => group <= index + 1) - 2);
-  let reached = index;
-  let beyond: ListedSegment | null = null;
+  let reachedIndex = index;
+  let afterGap: ListedSegment | null = null;
   for (const group of groups.slice(first)) {
-    if (beyond !== null && group > beyond.firstIndex) break;
+    if (afterGap !== null && group > afterGap.firstIndex) break;
     for (const segment of await listSegments(source, folder, group)) {
-      if (segment.index <= reached) continue;
-      if (segment.firstIndex > reached + 1) {
-        if (segment.firstIndex < (beyond?.firstIndex ?? Infinity)) beyond = segment;
+      if (segment.index <= reachedIndex) continue;
+      if (segment.firstIndex > reachedIndex + 1) {
+        if (segment.firstIndex < (afterGap?.firstIndex ?? Infinity)) afterGap = segment;
         break;
       }
       yield segment;
-      reached = segment.index;
-      if (beyond !== null && beyond.firstIndex <= reached + 1) beyond = null;
+      reachedIndex = segment.index;
+      if (afterGap !== null && afterGap.firstIndex <= reachedIndex + 1) afterGap = null;
     }
   }
-  if (beyond !== null) yield beyond;
+  if (afterGap !== null) yield afterGap;
 }
 
 async function* readAhead(
@@ -163,12 +167,15 @@ async function* readAhead(
   yield* queue;
 }
 
-/** @param reached The replay's last entry, which is inside a segment that straddles its full backup. */
+/**
+ * @param reachedIndex The replay's last entry, which is inside a segment that straddles its full
+ * backup.
+ */
 async function checkSegment(
   lineage: Lineage,
   listed: ListedSegment,
   reading: Promise<Uint8Array | null>,
-  reached: LogIndex,
+  reachedIndex: LogIndex,
 ): Promise<(Segment & { readonly name: string }) | ArchiveProblem> {
   try {
     const bytes = await reading;
@@ -183,7 +190,7 @@ async function checkSegment(
     }
     return { header, entries, name: listed.name };
   } catch (error) {
-    return problemOf(listed.name, reached, error);
+    return toProblem(listed.name, reachedIndex, error);
   }
 }
 

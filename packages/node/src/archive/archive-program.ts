@@ -5,7 +5,8 @@ import { type ArchiveSource, damaged } from "./archive-catalog.ts";
 import { checkArchive } from "./check-archive.ts";
 import { restoreArchive } from "./restore-archive.ts";
 
-type Listed = ReturnType<ArchiveLister["list"]> extends AsyncIterable<infer Entry> ? Entry : never;
+type ListEntry =
+  ReturnType<ArchiveLister["list"]> extends AsyncIterable<infer Entry> ? Entry : never;
 
 export async function runArchiveJob({ rootName, restore }: ArchiveJob): Promise<unknown> {
   const source = parentSource(rootName);
@@ -40,7 +41,7 @@ function parentSource(rootName: string): ArchiveSource {
     rootName,
     get: (name) => call("get", name),
     async *list(folder) {
-      yield* await call<Listed[]>("list", folder);
+      yield* await call<ListEntry[]>("list", folder);
     },
     async *stream(name) {
       let chunk = await call<Uint8Array | null>("stream", name);

@@ -13,8 +13,8 @@ import { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { KvRestorer } from "../kv/snapshot/kv-restorer.ts";
 import { BackupStream } from "../service/backup/backup-stream.ts";
 import type { ArchiveSource, Lineage } from "./archive-catalog.ts";
-import { damaged, problemOf } from "./archive-catalog.ts";
-import { readFull, readLog } from "./archive-parts.ts";
+import { damaged, toProblem } from "./archive-catalog.ts";
+import { readFullBackup, readLog } from "./archive-parts.ts";
 import { revisionTimeMs, timedEntries, type TimedEntry } from "./archive-times.ts";
 
 /**
@@ -22,7 +22,7 @@ import { revisionTimeMs, timedEntries, type TimedEntry } from "./archive-times.t
  * reads no clock, so the same parts and goal always give the same bytes.
  */
 export class ArchiveReplay {
-  /** Whether a stamp is missing on either side of the place where it stopped. */
+  /** Whether an entry on either side of the stopping point has no timestamp. */
   isApproximate: boolean;
   /** False once an entry has failed, so that the store is not in the state that it has `reached`. */
   isSound = true;
@@ -41,8 +41,8 @@ export class ArchiveReplay {
   #latestMs = 0;
   #accessKnownUntilMs: number;
   /** Where the store last computed a hash, and the last such point that a leader has confirmed. */
-  #hashed: ArchivePosition;
-  #confirmed: ArchivePosition;
+  #hashedPosition: ArchivePosition;
+  #confirmedPosition: ArchivePosition;
   #hasDiverged = false;
 
   static async load(
@@ -51,7 +51,7 @@ export class ArchiveReplay {
     full: ArchivePart,
   ): Promise<ArchiveReplay | ArchiveProblem> {
     const store = new KvStateMachine();
-    const base = await readFull(source, lineage, full, store.restore() as KvRestorer);
+    const base = await readFullBackup(source, lineage, full, store.restore() as KvRestorer);
     return "what" in base ? base : new ArchiveReplay(source, lineage, store, base);
   }
 
@@ -71,16 +71,16 @@ export class ArchiveReplay {
     this.earliestMs = changedMs ?? base.timeMs;
     this.stampMs = this.earliestMs;
     this.startMs = base.timeMs;
-    this.#startBy("what" in head ? Infinity : head.timeMs);
+    this.#capStartTime("what" in head ? Infinity : head.timeMs);
     this.#last = { ...base, timeMs: Math.max(base.timeMs, this.earliestMs) };
     this.#accessKnownUntilMs = base.timeMs;
-    this.#hashed = this.reached;
-    this.#confirmed = this.reached;
+    this.#hashedPosition = this.reached;
+    this.#confirmedPosition = this.reached;
   }
 
-  /** The newest point that it can vouch for. */
+  /** The newest position at which the replayed state is known to be correct. */
   get reached(): ArchivePosition {
-    if (this.#hasDiverged) return this.#confirmed;
+    if (this.#hasDiverged) return this.#confirmedPosition;
     const timeMs = Math.max(this.startMs, this.#latestMs, this.stampMs);
     return { index: this.#last.index, revision: this.store.revision, timeMs };
   }
@@ -103,7 +103,7 @@ export class ArchiveReplay {
       for (const { entry, timeMs: atMs, isApproximate } of timedEntries(segment)) {
         if (entry.index <= this.#last.index) continue;
         if (atMs !== null) {
-          this.#startBy(atMs - 1);
+          this.#capStartTime(atMs - 1);
           if (atMs > timeMs && entry.index > earlierIndex) {
             this.isApproximate ||= isApproximate;
             return "goal";
@@ -114,7 +114,7 @@ export class ArchiveReplay {
           this.#apply({ entry, timeMs: atMs, isApproximate });
         } catch (error) {
           this.isSound = false;
-          return problemOf(segment.name, this.reached.index, error);
+          return toProblem(segment.name, this.reached.index, error);
         }
         if (store.revision >= revision) return "goal";
       }
@@ -127,14 +127,14 @@ export class ArchiveReplay {
     const { clusterId, origin, replaces, node } = this.#base;
     const { index, term, timeMs } = this.#last;
     const point = { clusterId, origin, replaces, node, index, term, timeMs, isStale: false };
-    const known = { ...point, accessKnownUntilMs: this.#accessKnownUntilMs };
-    const stream = new BackupStream(this.store, known);
+    const header = { ...point, accessKnownUntilMs: this.#accessKnownUntilMs };
+    const stream = new BackupStream(this.store, header);
     while (!stream.isEnded) yield stream.read();
     stream.release();
   }
 
   /** The time in the backup's header is from a clock that may be ahead of the leader's, or behind. */
-  #startBy(timeMs: number): void {
+  #capStartTime(timeMs: number): void {
     this.startMs = Math.max(this.earliestMs, Math.min(this.startMs, timeMs));
   }
 
@@ -162,8 +162,8 @@ export class ArchiveReplay {
       const { index } = result.difference;
       throw damaged(`the replayed state at index ${index} is not the one that its leader recorded`);
     }
-    if (result.isConfirmed === true) this.#confirmed = this.#hashed;
-    this.#hashed = this.reached;
+    if (result.isConfirmed === true) this.#confirmedPosition = this.#hashedPosition;
+    this.#hashedPosition = this.reached;
   }
 }
 

@@ -1,6 +1,6 @@
 /*
- * Finds a time in an archive. Only the stamps that leaders put on log entries count, as in the store's
- * history. The times in the names of objects are from whichever node sent them.
+ * Finds a time in an archive. Only the timestamps ("stamps") that leaders put on log entries count,
+ * as in the store's history. The times in the names of objects are from whichever node sent them.
  */
 import type { HistoryCursor, LogEntry, LogIndex } from "@quorate/wire";
 import type { Segment } from "@quorate/wire/backup";
@@ -20,12 +20,15 @@ export interface TimedEntry {
   readonly entry: LogEntry;
   /** Null unless it is a command. */
   readonly timeMs: number | null;
-  /** It has no stamp, so it has the next one in its segment, or else the time of its archiving. */
+  /**
+   * The entry has no stamp, so `timeMs` is the next stamp in its segment, or else the time of its
+   * archiving.
+   */
   readonly isApproximate: boolean;
 }
 
 /** Consecutive entries that are all later than some time, or none of which is. */
-export interface Stretch {
+export interface EntryRun {
   readonly firstIndex: LogIndex;
   lastIndex: LogIndex;
   readonly isLater: boolean;
@@ -35,7 +38,7 @@ export function timedEntries({ header, entries }: Segment): TimedEntry[] {
   let { timeMs } = header;
   const timed = entries.toReversed().map((entry) => {
     if (entry.kind !== "command") return { entry, timeMs: null, isApproximate: false };
-    const stampMs = stampOf(entry.data);
+    const stampMs = readTimestamp(entry.data);
     timeMs = stampMs ?? timeMs;
     return { entry, timeMs, isApproximate: stampMs === null };
   });
@@ -46,34 +49,34 @@ export function timedEntries({ header, entries }: Segment): TimedEntry[] {
  * Divides the log wherever its stamps cross `timeMs`. That happens more than once if a clock went
  * back, which may be anywhere in the log. Unreadable parts are left out.
  */
-export async function divideLog(
+export async function splitLogAtTime(
   source: ArchiveSource,
   lineage: Lineage,
   timeMs: number,
-): Promise<Stretch[]> {
-  const found: Stretch[] = [];
+): Promise<EntryRun[]> {
+  const runs: EntryRun[] = [];
   const groups = await listGroups(source, lineage.folder);
   while (groups.length > 0) {
-    const unsettled = groups.splice(0, GROUPS_AT_ONCE).map(async (group) => {
+    const segmentsToRead = groups.splice(0, GROUPS_AT_ONCE).map(async (group) => {
       const segments = await listSegments(source, lineage.folder, group);
       const last = await readIntact(source, lineage, segments.slice(-1)).next();
       const { index = 0, groupStamps } = last.value?.header ?? {};
       const { earliestMs = 0, latestMs = Infinity } = groupStamps ?? {};
       if (earliestMs <= timeMs && timeMs < latestMs) return segments;
-      found.push({ firstIndex: group, lastIndex: index, isLater: latestMs > timeMs });
+      runs.push({ firstIndex: group, lastIndex: index, isLater: latestMs > timeMs });
       return segments.filter((segment) => segment.index > index);
     });
     for await (const segment of readIntact(
       source,
       lineage,
-      (await Promise.all(unsettled)).flat(),
+      (await Promise.all(segmentsToRead)).flat(),
     )) {
-      found.push(...divideSegment(lineage, segment, timeMs));
+      runs.push(...splitSegmentAtTime(lineage, segment, timeMs));
     }
   }
-  const oldestIndex = lineage.fulls[0]?.index ?? 0;
-  const kept = found.filter(({ lastIndex }) => lastIndex >= oldestIndex);
-  return joined(kept.toSorted((left, right) => left.firstIndex - right.firstIndex));
+  const oldestIndex = lineage.fullBackups[0]?.index ?? 0;
+  const kept = runs.filter(({ lastIndex }) => lastIndex >= oldestIndex);
+  return mergeRuns(kept.toSorted((left, right) => left.firstIndex - right.firstIndex));
 }
 
 /** The last time at which the cluster is known to have had no unarchived change, or 0. */
@@ -122,12 +125,16 @@ const ALL_CHANGES = {
   cursor: null,
 };
 
-function divideSegment({ fulls }: Lineage, segment: Segment, timeMs: number): Stretch[] {
+function splitSegmentAtTime(
+  { fullBackups }: Lineage,
+  segment: Segment,
+  timeMs: number,
+): EntryRun[] {
   // Entries without a stamp may have reached a full backup sooner than their segment.
-  const saved = fulls.findLast(
+  const saved = fullBackups.findLast(
     (full) => full.index <= segment.header.index && full.timeMs <= timeMs,
   );
-  const single = timedEntries(segment).flatMap(
+  const singleEntryRuns = timedEntries(segment).flatMap(
     ({ entry: { index }, timeMs: atMs, isApproximate }) => {
       const isSaved = isApproximate && index <= (saved?.index ?? 0);
       return atMs === null
@@ -135,23 +142,26 @@ function divideSegment({ fulls }: Lineage, segment: Segment, timeMs: number): St
         : [{ firstIndex: index, lastIndex: index, isLater: atMs > timeMs && !isSaved }];
     },
   );
-  return joined(single);
+  return mergeRuns(singleEntryRuns);
 }
 
-function joined(stretches: readonly Stretch[]): Stretch[] {
-  const result: Stretch[] = [];
-  for (const stretch of stretches) {
+function mergeRuns(runs: readonly EntryRun[]): EntryRun[] {
+  const result: EntryRun[] = [];
+  for (const run of runs) {
     const last = result.at(-1);
     // The segments of two writers may overlap.
-    if (stretch.lastIndex <= (last?.lastIndex ?? 0)) continue;
-    if (last?.isLater === stretch.isLater) last.lastIndex = stretch.lastIndex;
-    else result.push(stretch);
+    if (run.lastIndex <= (last?.lastIndex ?? 0)) continue;
+    if (last?.isLater === run.isLater) last.lastIndex = run.lastIndex;
+    else result.push(run);
   }
   return result;
 }
 
-/** Changes of users have always had a time. From the level of stamps on, so has every command. */
-function stampOf(data: Uint8Array): number | null {
+/**
+ * Changes of users have always had a time. From the store level that added stamps, every command
+ * has one.
+ */
+function readTimestamp(data: Uint8Array): number | null {
   const stampedMs = wallClockOf(data);
   if (stampedMs !== null) return stampedMs;
   const command = decodeCommand(data);

@@ -8,13 +8,13 @@ import { listFulls } from "@quorate/wire/backup";
 import { KvRestorer } from "../kv/snapshot/kv-restorer.ts";
 import type { ArchiveSource, Lineage } from "./archive-catalog.ts";
 import { findLineages, successorsOf } from "./archive-catalog.ts";
-import { readFull } from "./archive-parts.ts";
+import { readFullBackup } from "./archive-parts.ts";
 import { ArchiveReplay } from "./archive-replay.ts";
 import { completeUntilMs } from "./archive-times.ts";
 import { noFullBackup } from "./replay-to-goal.ts";
 
 /** A span, and the last entry in it. */
-type Replayed = ArchiveSpan & { readonly index: number };
+type ReplayedSpan = ArchiveSpan & { readonly index: number };
 
 /** Verifies every full backup, and replays each lineage from its oldest one, and after each break. */
 export async function checkArchive(source: ArchiveSource): Promise<CheckedLineage[]> {
@@ -35,13 +35,13 @@ async function checkLineage(
 ): Promise<Pick<CheckedLineage, "spans" | "problems"> | null> {
   const { head, folder } = lineage;
   const problems: ArchiveProblem[] = "what" in head ? [head] : [];
-  if (lineage.fulls.length === 0) {
+  if (lineage.fullBackups.length === 0) {
     return { spans: [], problems: [...problems, noFullBackup(lineage)] };
   }
-  const spans: Replayed[] = [];
-  let { fulls } = lineage;
+  const spans: ReplayedSpan[] = [];
+  let { fullBackups } = lineage;
   let [checkedName, reachedIndex] = ["", -1];
-  for (let full; (full = firstAfter(fulls, checkedName)) !== undefined;) {
+  for (let full; (full = firstAfter(fullBackups, checkedName)) !== undefined;) {
     checkedName = full.name;
     const { span, problem } = await checkFrom(source, lineage, full, full.index <= reachedIndex);
     if (span !== undefined) spans.push(span);
@@ -53,9 +53,9 @@ async function checkLineage(
     );
     problems[same === -1 ? problems.length : same] = problem;
     // The archiver may have deleted that part, and written newer backups.
-    fulls = await listFulls(source, folder);
+    fullBackups = await listFulls(source, folder);
   }
-  const [oldest] = fulls;
+  const [oldest] = fullBackups;
   if (oldest === undefined) return null;
   const isKept = ({ index }: { readonly index: number }): boolean => index >= oldest.index;
   return {
@@ -71,8 +71,8 @@ async function checkLineage(
 }
 
 /** Names sort by index, and differ also for a backup that replaced a damaged one at the same index. */
-function firstAfter(fulls: readonly ArchivePart[], name: string): ArchivePart | undefined {
-  return fulls.find((full) => full.name > name);
+function firstAfter(fullBackups: readonly ArchivePart[], name: string): ArchivePart | undefined {
+  return fullBackups.find((full) => full.name > name);
 }
 
 /** @param isCovered An earlier replay has passed this backup, so it only needs to be verified. */
@@ -81,9 +81,9 @@ async function checkFrom(
   lineage: Lineage,
   full: ArchivePart,
   isCovered: boolean,
-): Promise<{ span?: Replayed; problem?: ArchiveProblem }> {
+): Promise<{ span?: ReplayedSpan; problem?: ArchiveProblem }> {
   const replay = await (isCovered
-    ? readFull(source, lineage, full, new KvRestorer(null))
+    ? readFullBackup(source, lineage, full, new KvRestorer(null))
     : ArchiveReplay.load(source, lineage, full));
   if (!(replay instanceof ArchiveReplay)) return "what" in replay ? { problem: replay } : {};
   const outcome = await replay.run({});

@@ -1,4 +1,7 @@
-/* Chooses the full backup from which one lineage is replayed, and judges where the replay has ended. */
+/*
+ * Chooses the full backup from which one lineage is replayed, and checks where the replay has
+ * ended.
+ */
 import type {
   ArchiveGoal,
   ArchivePart,
@@ -14,16 +17,19 @@ import { ArchiveReplay } from "./archive-replay.ts";
 import { completeUntilMs, hasChangeAfter } from "./archive-times.ts";
 import type { Crossing } from "./time-crossing.ts";
 
-const SAME = "Other parts gave the same state";
-const LATE =
+const SAME_STATE_NOTE = "Other parts gave the same state";
+const LATE_BACKUP_NOTE =
   "A full backup gave the same keys, but its users and leases may be newer than that point";
-const CUT = "The state has the intact changes, and may lack others of their last millisecond";
-const UNSEEN =
+const TRUNCATED_NOTE =
+  "The state has the intact changes, and may lack others of their last millisecond";
+const CLOCK_SKEW_NOTE =
   "If a leader's clock was ahead and then set back, the state may lack changes from before that time";
 
-export type Replayed = Omit<RestoredArchive, "later"> & { readonly backup: Iterable<Uint8Array> };
-export type Broken = Extract<ArchiveRefusal, { kind: "broken" }>;
-/** A time comes with its place in the log. */
+export type ReplayResult = Omit<RestoredArchive, "later"> & {
+  readonly backup: Iterable<Uint8Array>;
+};
+export type BrokenArchive = Extract<ArchiveRefusal, { kind: "broken" }>;
+/** If the goal is a time, this includes that time's position in the log. */
 type Goal = ArchiveGoal & Partial<Crossing>;
 
 /** Whether a backup may have the keys of the goal, with users and leases that have changed since. */
@@ -34,9 +40,9 @@ function isLate(full: ArchivePart, { revision, timeMs, earlierIndex = 0 }: Goal)
 }
 
 /** The full backups to try, best first. */
-function basesFor({ fulls }: Lineage, goal: Goal): ArchivePart[] {
+function candidateBackups({ fullBackups }: Lineage, goal: Goal): ArchivePart[] {
   const { revision = Infinity, laterIndex = Infinity } = goal;
-  const bases = fulls.filter((full) => full.revision <= revision && full.index < laterIndex);
+  const bases = fullBackups.filter((full) => full.revision <= revision && full.index < laterIndex);
   const timely = bases.filter((full) => !isLate(full, goal));
   return [...timely.toReversed(), ...bases.filter((full) => isLate(full, goal))];
 }
@@ -45,12 +51,12 @@ export async function replayTo(
   source: ArchiveSource,
   lineage: Lineage,
   goal: Goal,
-): Promise<Replayed | ArchiveRefusal> {
+): Promise<ReplayResult | ArchiveRefusal> {
   const { folder } = lineage;
   const { timeMs: goalMs = Infinity, earlierIndex = 0 } = goal;
   const bypassed: ArchiveProblem[] = [];
-  let broken: Broken = { kind: "broken", problems: [], newest: null };
-  for (const full of basesFor(lineage, goal)) {
+  let broken: BrokenArchive = { kind: "broken", problems: [], newest: null };
+  for (const full of candidateBackups(lineage, goal)) {
     // An older backup needs the same segments.
     if (broken.newest !== null && !isLate(full, goal)) continue;
     const replay = await ArchiveReplay.load(source, lineage, full);
@@ -63,24 +69,27 @@ export async function replayTo(
     const { index, revision, timeMs } = replay.reached;
     const problem = outcome === "end" ? problemAtEnd(lineage, goal, index) : outcome;
     // Otherwise no flag could name the changes of users and leases after the last revision.
-    const isLastMoment = replay.isSound && goal.timeMs === timeMs;
-    if (problem === "goal" || isLastMoment) {
+    const isAtGoalTime = replay.isSound && goal.timeMs === timeMs;
+    if (problem === "goal" || isAtGoalTime) {
       const warnings = warningsFor(full, goal, [...broken.problems, ...bypassed]);
-      if (problem === "goal") warnings.push(...(await unseenAfter(source, lineage, goal)));
-      else warnings.push(withEffect(problem, CUT));
-      return conclude(source, lineage, goal, { replay, warnings, isAtEnd: outcome === "end" });
+      if (problem === "goal") warnings.push(...(await clockSkewWarnings(source, lineage, goal)));
+      else warnings.push(withEffect(problem, TRUNCATED_NOTE));
+      return finishReplay(source, lineage, goal, { replay, warnings, isAtEnd: outcome === "end" });
     }
     broken = { kind: "broken", problems: [problem], newest: { folder, revision, timeMs } };
   }
-  return refuse(source, lineage, { ...broken, problems: [...broken.problems, ...bypassed] });
+  return explainFailure(source, lineage, {
+    ...broken,
+    problems: [...broken.problems, ...bypassed],
+  });
 }
 
-async function conclude(
+async function finishReplay(
   source: ArchiveSource,
   lineage: Lineage,
   goal: Goal,
   ended: { replay: ArchiveReplay; warnings: ArchiveProblem[]; isAtEnd: boolean },
-): Promise<Replayed | ArchiveRefusal> {
+): Promise<ReplayResult | ArchiveRefusal> {
   const { folder, head } = lineage;
   const { replay, warnings: bypassed, isAtEnd } = ended;
   const { revision, timeMs: reachedMs } = replay.reached;
@@ -88,12 +97,13 @@ async function conclude(
   const restored = { kind: "restored", folder, bypassed, backup: replay.backup() } as const;
   const { timeMs } = goal;
   if (timeMs === undefined) return { ...restored, untilMs, isApproximate: false };
-  // The highest time names the end too, but says nothing of lower ones if a clock has gone back since.
+  // The highest time reached also selects the end of the log. A lower time does not, if a clock has
+  // gone back since.
   if (untilMs !== null && timeMs > untilMs && timeMs !== reachedMs) {
-    return outside(source, lineage, untilMs);
+    return outOfRangeRefusal(source, lineage, untilMs);
   }
   if (isAfterHead(head, goal, revision)) {
-    return outside(source, lineage, await completeUntilMs(source, lineage));
+    return outOfRangeRefusal(source, lineage, await completeUntilMs(source, lineage));
   }
   // The clock may also have gone back where the archive has no log.
   if (hasChangeAfter(replay.store, timeMs)) {
@@ -105,7 +115,7 @@ async function conclude(
 }
 
 /** Warns if unarchived changes with earlier stamps may follow the stamp at which a replay stopped. */
-async function unseenAfter(
+async function clockSkewWarnings(
   source: ArchiveSource,
   lineage: Lineage,
   { timeMs = 0, laterIndex = Infinity }: Goal,
@@ -114,12 +124,12 @@ async function unseenAfter(
   const { folder, head } = lineage;
   const index = await firstMissingIndex(source, lineage, laterIndex);
   if (index !== null) {
-    const what = `it has a later gap, at entry ${index}. ${UNSEEN}`;
+    const what = `it has a later gap, at entry ${index}. ${CLOCK_SKEW_NOTE}`;
     return [{ name: inFolder(folder, "log"), index, what }];
   }
-  if ("what" in head) return [withEffect(head, UNSEEN)];
+  if ("what" in head) return [withEffect(head, CLOCK_SKEW_NOTE)];
   if (head.index < laterIndex || (await completeUntilMs(source, lineage)) >= timeMs) return [];
-  const what = `it is dated before that time. ${UNSEEN}`;
+  const what = `it is dated before that time. ${CLOCK_SKEW_NOTE}`;
   return [{ name: headName(folder), index: head.index, what }];
 }
 
@@ -134,23 +144,23 @@ function isAfterHead(
 }
 
 /** Explains why no full backup led to the goal. */
-async function refuse(
+async function explainFailure(
   source: ArchiveSource,
   lineage: Lineage,
-  broken: Broken,
+  broken: BrokenArchive,
 ): Promise<ArchiveRefusal> {
-  if (lineage.fulls.length === 0) return { ...broken, problems: [noFullBackup(lineage)] };
+  if (lineage.fullBackups.length === 0) return { ...broken, problems: [noFullBackup(lineage)] };
   const [first] = broken.problems;
   if (first === undefined) {
     const untilMs = await completeUntilMs(source, lineage);
-    return outside(source, lineage, untilMs === 0 ? lineage.end.timeMs : untilMs);
+    return outOfRangeRefusal(source, lineage, untilMs === 0 ? lineage.end.timeMs : untilMs);
   }
   const isOnlyGap = broken.problems.every(({ isGap }) => isGap === true);
   const afterGap = isOnlyGap ? await firstPointAfter(source, lineage, first.index) : null;
   return afterGap === null ? broken : { ...broken, afterGap };
 }
 
-async function outside(
+async function outOfRangeRefusal(
   source: ArchiveSource,
   lineage: Lineage,
   untilMs: number,
@@ -168,7 +178,7 @@ async function firstPointAfter(
   lineage: Lineage,
   index: number,
 ): Promise<ArchivePoint | null> {
-  for (const full of lineage.fulls.filter((one) => one.index > index)) {
+  for (const full of lineage.fullBackups.filter((one) => one.index > index)) {
     const replay = await ArchiveReplay.load(source, lineage, full);
     if ("what" in replay) continue;
     // This applies nothing, but sees the next stamp.
@@ -183,10 +193,10 @@ function warningsFor(
   goal: Goal,
   bypassed: readonly ArchiveProblem[],
 ): ArchiveProblem[] {
-  if (!isLate(full, goal)) return bypassed.map((part) => withEffect(part, SAME));
+  if (!isLate(full, goal)) return bypassed.map((part) => withEffect(part, SAME_STATE_NOTE));
   const oldest = { name: full.name, index: full.index, what: "nothing older is archived" };
   const isBeforeLog = bypassed.length === 0 && goal.earlierIndex === 0;
-  return (isBeforeLog ? [oldest] : bypassed).map((part) => withEffect(part, LATE));
+  return (isBeforeLog ? [oldest] : bypassed).map((part) => withEffect(part, LATE_BACKUP_NOTE));
 }
 
 function withEffect(problem: ArchiveProblem, effect: string): ArchiveProblem {
@@ -200,13 +210,13 @@ export function noFullBackup({ folder }: Lineage): ArchiveProblem {
 
 /** Only the head tells whether the end of the log is the end of the lineage. */
 function problemAtEnd(
-  { folder, head, fulls }: Lineage,
+  { folder, head, fullBackups }: Lineage,
   goal: ArchiveGoal,
   index: number,
 ): ArchiveProblem | "goal" {
   if ("what" in head) return head;
   // A later backup shows that the lineage went on, even if the archiver died before it wrote the head.
-  const isLast = fulls.every((full) => full.index <= index);
+  const isLast = fullBackups.every((full) => full.index <= index);
   if (isLast && goal.revision === undefined) return "goal";
   return { name: inFolder(folder, "log"), what: `it ends at index ${index}`, index };
 }

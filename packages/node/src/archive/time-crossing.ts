@@ -2,7 +2,7 @@ import type { LogIndex } from "@quorate/wire";
 import type { ArchiveRefusal } from "@quorate/wire/backup";
 import type { ArchiveSource, Lineage } from "./archive-catalog.ts";
 import { ArchiveReplay } from "./archive-replay.ts";
-import type { Stretch } from "./archive-times.ts";
+import type { EntryRun } from "./archive-times.ts";
 
 /** The place in a log at which a time passed. Entries between the two have no stamp, or are missing. */
 export interface Crossing {
@@ -19,17 +19,17 @@ export interface Crossing {
 export async function findCrossing(
   source: ArchiveSource,
   lineage: Lineage,
-  stretches: readonly Stretch[],
+  runs: readonly EntryRun[],
 ): Promise<Crossing | ArchiveRefusal> {
-  const before = (at: number): Crossing => ({
-    earlierIndex: stretches[at - 1]?.lastIndex ?? 0,
-    laterIndex: stretches[at]?.firstIndex ?? Infinity,
+  const crossingBefore = (at: number): Crossing => ({
+    earlierIndex: runs[at - 1]?.lastIndex ?? 0,
+    laterIndex: runs[at]?.firstIndex ?? Infinity,
   });
-  const start = stretches[0]?.isLater === false ? 1 : 0;
-  const disordered = stretches.slice(start, stretches.findLastIndex(({ isLater }) => !isLater) + 1);
-  let crossing = before(start);
+  const start = runs[0]?.isLater === false ? 1 : 0;
+  const disordered = runs.slice(start, runs.findLastIndex(({ isLater }) => !isLater) + 1);
+  let crossing = crossingBefore(start);
   if (disordered.length === 0) return crossing;
-  // A clock went back. That does not matter for a stretch in which neither keys nor users changed.
+  // A clock went back. That does not matter for a run in which neither keys nor users changed.
   let state = await stateAt(source, lineage, crossing.earlierIndex);
   let revisions = [state?.revision];
   let hasLaterChange = false;
@@ -38,8 +38,9 @@ export async function findCrossing(
     state = await stateAt(source, lineage, lastIndex);
     const hasChanged = state === null || state.version !== previous?.version;
     if (isLater) hasLaterChange ||= hasChanged;
-    else if (!hasLaterChange) [crossing, revisions] = [before(start + at + 1), [state?.revision]];
-    else if (hasChanged) revisions.push(state?.revision);
+    else if (!hasLaterChange) {
+      [crossing, revisions] = [crossingBefore(start + at + 1), [state?.revision]];
+    } else if (hasChanged) revisions.push(state?.revision);
   }
   if (revisions.length === 1) return crossing;
   const known = new Set(revisions.filter((revision) => revision !== undefined));
@@ -52,7 +53,7 @@ async function stateAt(
   lineage: Lineage,
   index: LogIndex,
 ): Promise<{ revision: number; version: string } | null> {
-  const full = lineage.fulls.findLast((one, at) => at === 0 || one.index <= index);
+  const full = lineage.fullBackups.findLast((one, at) => at === 0 || one.index <= index);
   const replay = full === undefined ? null : await ArchiveReplay.load(source, lineage, full);
   if (replay === null || "what" in replay) return null;
   await replay.run({ timeMs: -Infinity, earlierIndex: index });

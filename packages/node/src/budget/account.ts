@@ -1,7 +1,7 @@
 import type { Clock } from "../ports/clock.ts";
-import type { Holder, Need, Pool, User, Waiter } from "./pool.ts";
-import type { Owner, Use } from "./shares.ts";
-import { ALLOWANCE_BYTES, attainableWithin, largestWithin, Usage, USES } from "./shares.ts";
+import type { PoolAccount, MemoryNeed, Pool, User, Waiter } from "./pool.ts";
+import type { Owner, MemoryUse } from "./shares.ts";
+import { ALLOWANCE_BYTES, maxAttainableBytes, maxRequestBytes, Usage, USES } from "./shares.ts";
 
 /** A search for clients to disconnect visits every account, so a failed one is not repeated at once. */
 const SEARCH_PAUSE_MS = 100;
@@ -16,8 +16,11 @@ export interface Shortfall {
 export interface Reservation {
   readonly isGranted: boolean;
   /** Changes a granted reservation to what is really held, whether or not that fits. */
-  resize(bytes: number, use?: Use): void;
-  /** Ends the wait early: `done` is called now, with a grant if room can be made. Otherwise does nothing. */
+  resize(bytes: number, use?: MemoryUse): void;
+  /**
+   * Ends the wait early: `done` is called now, with a grant if memory can be freed. Does nothing if
+   * it is not waiting.
+   */
   decide(): void;
   /** Returns the memory, or stops waiting. Idempotent. */
   release(): void;
@@ -28,13 +31,13 @@ export interface Ledger {
   readonly clock: Clock;
   poolOf(owner: Owner): Pool;
   /** Counts and describes a refusal. */
-  refuse(owner: Owner, use: Use, bytes: number): Shortfall;
+  refuse(owner: Owner, use: MemoryUse, bytes: number): Shortfall;
   /** Counts a disconnect, and returns the reason for the client. */
   noteEviction(owner: Owner, bytes: number): string;
 }
 
 /** The memory that a node holds for one connection. Every charge must be released again. */
-export class Account implements Holder {
+export class Account implements PoolAccount {
   readonly usage: Usage = new Usage();
   readonly waiting: Set<Waiter> = new Set();
   user: User;
@@ -61,13 +64,13 @@ export class Account implements Holder {
 
   /** The most that one request of this account can ever get. */
   get largestBytes(): number {
-    return largestWithin(this.#pool.capacityBytes);
+    return maxRequestBytes(this.#pool.capacityBytes);
   }
 
   /** The most that it can get by waiting, beside the connections and watches that are open. */
   get attainableBytes(): number {
     const { capacityBytes, usage: pool } = this.#pool;
-    return attainableWithin(capacityBytes, { pool, user: this.user.usage, account: this.usage });
+    return maxAttainableBytes(capacityBytes, { pool, user: this.user.usage, account: this.usage });
   }
 
   /** Moves all that it holds to `owner`: after a login, or when credentials stop being valid. */
@@ -79,19 +82,19 @@ export class Account implements Holder {
     this.#pool.remove(this);
     this.#owner = owner;
     this.#pool = this.#ledger.poolOf(owner);
-    this.#join();
+    this.#attachToUser();
     for (const use of USES) this.#pool.add(this, use, this.usage[use]);
     if (this.waiting.size > 0) this.#pool.block(this);
     this.#pool.settleOverdraft();
   }
 
   /** Whether `bytes` would be granted now. Essential work keeps a lease alive, or deletes. */
-  hasRoom(use: Use, bytes: number, isEssential = false): boolean {
+  hasRoom(use: MemoryUse, bytes: number, isEssential = false): boolean {
     return !this.isClosed && this.#pool.fits(this, { use, bytes, isEssential });
   }
 
   /** For work that cannot wait. Returns null if `bytes` were charged. */
-  tryCharge(use: Use, bytes: number, isEssential = false): Shortfall | null {
+  tryCharge(use: MemoryUse, bytes: number, isEssential = false): Shortfall | null {
     const isPrivileged = use === "connections" && this.#owner.kind === "privileged";
     const need = { use, bytes, isEssential: isEssential || isPrivileged };
     if (!this.findRoom(need)) return this.#ledger.refuse(this.#owner, use, bytes);
@@ -103,9 +106,9 @@ export class Account implements Holder {
    * For memory that exists already. If the pool is overdrawn by it, the largest user's largest
    * connection is closed, which may be this one.
    */
-  charge(use: Use, bytes: number): void {
+  charge(use: MemoryUse, bytes: number): void {
     if (this.isClosed && use !== "pending") return;
-    if (this.isClosed && this.usage.total === 0) this.#join();
+    if (this.isClosed && this.usage.total === 0) this.#attachToUser();
     const { usage } = this;
     const wasIdle = usage.requests + usage.replies <= ALLOWANCE_BYTES;
     usage.add(use, bytes);
@@ -115,13 +118,14 @@ export class Account implements Holder {
     if (this.isClosed && usage.total === 0) this.#pool.remove(this);
   }
 
-  release(use: Use, bytes: number): void {
+  release(use: MemoryUse, bytes: number): void {
     this.charge(use, -bytes);
   }
 
   /**
-   * For memory that only makes a client faster. `recall` is called once other work lacks room, and must
-   * then repay it. Returns the function that repays it, or null if other work is waiting already.
+   * For memory that only makes a client faster. `recall` is called once other work needs the
+   * memory, and must then release it. Returns the function that releases it, or null if other work
+   * is waiting already.
    */
   borrow(bytes: number, recall: () => void): (() => void) | null {
     const endLoan = this.#pool.lend(recall);
@@ -145,7 +149,7 @@ export class Account implements Holder {
    * waiters for the same use are served in order. The caller bounds their number.
    */
   reserve(
-    use: Use,
+    use: MemoryUse,
     bytes: number,
     done: (shortfall: Shortfall | null) => void,
     isEssential = false,
@@ -153,8 +157,8 @@ export class Account implements Holder {
     return this.reserveFor({ use, bytes, isEssential }, done);
   }
 
-  /** The same, for any kind of need. */
-  reserveFor(need: Need, done: (shortfall: Shortfall | null) => void): Reservation {
+  /** Like {@link reserve}, with all fields of a {@link MemoryNeed}. */
+  reserveFor(need: MemoryNeed, done: (shortfall: Shortfall | null) => void): Reservation {
     const { use, bytes, isEssential } = need;
     const claim = new Claim(this, need, this.#ledger, done);
     const isNext = isEssential || !this.#waitsFor(use);
@@ -170,9 +174,9 @@ export class Account implements Holder {
     return claim;
   }
 
-  /** Whether `need` fits now, if necessary at the cost of stalled or much larger clients. */
-  findRoom(need: Need): boolean {
-    return !this.isClosed && (this.#pool.fits(this, need) || this.#makeRoom(need));
+  /** Whether `need` fits now, if necessary after evicting stalled or much larger clients. */
+  findRoom(need: MemoryNeed): boolean {
+    return !this.isClosed && (this.#pool.fits(this, need) || this.#evictFor(need));
   }
 
   /** Releases all but `pending`, and refuses the waiters. Later releases of the rest do nothing. */
@@ -191,18 +195,18 @@ export class Account implements Holder {
     this.#ledger.clock.soon(() => this.#onEvicted(reason));
   }
 
-  #join(): void {
+  #attachToUser(): void {
     this.user = this.#pool.userOf(this.#owner);
     this.user.holders.add(this);
   }
 
-  #waitsFor(use: Use): boolean {
+  #waitsFor(use: MemoryUse): boolean {
     if (this.waiting.size === 0) return false;
     for (const waiter of this.waiting) if (waiter.use === use) return true;
     return false;
   }
 
-  #makeRoom(need: Need): boolean {
+  #evictFor(need: MemoryNeed): boolean {
     const nowMs = this.#ledger.clock.nowMs();
     if (nowMs < this.#searchMs + SEARCH_PAUSE_MS) return false;
     if (this.#pool.makeRoom(this, need)) return true;
@@ -214,8 +218,8 @@ export class Account implements Holder {
 class Claim implements Reservation, Waiter {
   readonly isEssential: boolean;
   readonly isUpload: boolean;
-  readonly keepsWaiting: Need["keepsWaiting"];
-  use: Use;
+  readonly keepsWaiting: MemoryNeed["keepsWaiting"];
+  use: MemoryUse;
   bytes: number;
   sinceMs = 0;
   isGranted = false;
@@ -226,7 +230,7 @@ class Claim implements Reservation, Waiter {
 
   constructor(
     account: Account,
-    need: Need,
+    need: MemoryNeed,
     ledger: Ledger,
     done: (shortfall: Shortfall | null) => void,
   ) {
@@ -263,7 +267,7 @@ class Claim implements Reservation, Waiter {
     this.#ledger.clock.soon(() => this.settle(false));
   }
 
-  resize(bytes: number, use: Use = this.use): void {
+  resize(bytes: number, use: MemoryUse = this.use): void {
     if (!this.isGranted) return;
     const [before, usedBefore] = [this.bytes, this.use];
     this.bytes = bytes;

@@ -1,13 +1,13 @@
 import type { Clock } from "../ports/clock.ts";
 import { Account, type Ledger, type Shortfall } from "./account.ts";
 import { Pool, type User } from "./pool.ts";
-import type { Owner, Use } from "./shares.ts";
-import { largestWithin, USES } from "./shares.ts";
+import type { Owner, MemoryUse } from "./shares.ts";
+import { maxRequestBytes, USES } from "./shares.ts";
 
 const MIB = 1024 * 1024;
-/** Strangers get an eighth of the budget, within these bounds. */
-const STRANGERS_MIN_BYTES = 8 * MIB;
-const STRANGERS_MAX_BYTES = 32 * MIB;
+/** Unauthenticated clients ("strangers") get an eighth of the budget, within these bounds. */
+const UNAUTHENTICATED_MIN_BYTES = 8 * MIB;
+const UNAUTHENTICATED_MAX_BYTES = 32 * MIB;
 
 export const LISTED_USERS = 5;
 
@@ -26,17 +26,20 @@ export class MemoryBudget {
   readonly totalBytes: number;
   readonly users: Pool;
   readonly strangers: Pool;
-  readonly refusals: Map<Use, number> = new Map(USES.map((use) => [use, 0]));
+  readonly refusals: Map<MemoryUse, number> = new Map(USES.map((use) => [use, 0]));
   evictions = 0;
   readonly #onShortage: MemoryBudgetOptions["onShortage"];
   readonly #ledger: Ledger;
 
   constructor({ totalBytes, clock, onShortage }: MemoryBudgetOptions) {
-    const eighth = Math.max(STRANGERS_MIN_BYTES, Math.min(STRANGERS_MAX_BYTES, totalBytes / 8));
-    const strangersBytes = Math.floor(Math.min(eighth, totalBytes / 4));
+    const eighth = Math.max(
+      UNAUTHENTICATED_MIN_BYTES,
+      Math.min(UNAUTHENTICATED_MAX_BYTES, totalBytes / 8),
+    );
+    const unauthenticatedBytes = Math.floor(Math.min(eighth, totalBytes / 4));
     this.totalBytes = totalBytes;
-    this.users = new Pool(totalBytes - strangersBytes, clock);
-    this.strangers = new Pool(strangersBytes, clock);
+    this.users = new Pool(totalBytes - unauthenticatedBytes, clock);
+    this.strangers = new Pool(unauthenticatedBytes, clock);
     this.#onShortage = onShortage;
     this.#ledger = {
       clock,
@@ -69,9 +72,9 @@ export class MemoryBudget {
     return kind === "stranger" ? this.strangers : this.users;
   }
 
-  #refuse(owner: Owner, use: Use, bytes: number): Shortfall {
+  #refuse(owner: Owner, use: MemoryUse, bytes: number): Shortfall {
     const pool = this.#poolOf(owner);
-    const largestBytes = largestWithin(pool.capacityBytes);
+    const largestBytes = maxRequestBytes(pool.capacityBytes);
     const heldBytes = pool.users.get(owner.name)?.usage.total ?? 0;
     const limit = this.#describe(pool);
     this.refusals.set(use, (this.refusals.get(use) ?? 0) + 1);
@@ -101,7 +104,7 @@ export class MemoryBudget {
   }
 }
 
-const REMEDIES: Readonly<Record<Use, string>> = {
+const REMEDIES: Readonly<Record<MemoryUse, string>> = {
   connections: "close some connections, or use another node",
   watches: "cancel some watches, or use another node",
   waiters: "wait for fewer locks at once, or use another node",

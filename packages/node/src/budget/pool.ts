@@ -1,8 +1,8 @@
 import type { Clock, Timer } from "../ports/clock.ts";
-import type { Demand, Owner, Use } from "./shares.ts";
-import { ALLOWANCE_BYTES, fits, largestWithin, Usage } from "./shares.ts";
+import type { Demand, Owner, MemoryUse } from "./shares.ts";
+import { ALLOWANCE_BYTES, fits, maxRequestBytes, Usage } from "./shares.ts";
 
-/** Work that has waited this long gets room at the cost of stalled or much larger clients. */
+/** Work that has waited this long may evict stalled or much larger clients. */
 const EVICT_AFTER_MS = 500;
 /** Work that has waited this long is refused. This also ends any deadlock between waiters. */
 export const WAIT_MAX_MS = 4000;
@@ -15,7 +15,7 @@ export interface User {
   readonly owner: Owner;
   readonly usage: Usage;
   /** Includes closed ones whose accepted requests are still pending. */
-  readonly holders: Set<Holder>;
+  readonly holders: Set<PoolAccount>;
   /** The part of its usage that was granted to uploads. Their owners keep it up to date. */
   uploadBytes: number;
   /** The part of that whose clients send slowly, or have stopped. */
@@ -23,7 +23,7 @@ export interface User {
 }
 
 /** An account, as its pool sees it. */
-export interface Holder {
+export interface PoolAccount {
   readonly usage: Usage;
   readonly user: User;
   /** In order of arrival. */
@@ -34,7 +34,7 @@ export interface Holder {
 }
 
 export interface Waiter {
-  readonly use: Use;
+  readonly use: MemoryUse;
   readonly bytes: number;
   readonly isEssential: boolean;
   readonly isUpload?: boolean;
@@ -45,7 +45,10 @@ export interface Waiter {
   settle(isGranted: boolean): void;
 }
 
-export type Need = Pick<Waiter, "use" | "bytes" | "isEssential" | "isUpload" | "keepsWaiting">;
+export type MemoryNeed = Pick<
+  Waiter,
+  "use" | "bytes" | "isEssential" | "isUpload" | "keepsWaiting"
+>;
 
 /** Memory that a set of users shares: what each holds, what waits for it, and whom to disconnect. */
 export class Pool {
@@ -53,7 +56,7 @@ export class Pool {
   readonly usage: Usage = new Usage();
   readonly users: Map<string, User> = new Map();
   readonly #clock: Clock;
-  readonly #blocked = new Set<Holder>();
+  readonly #blocked = new Set<PoolAccount>();
   readonly #loans = new Set<() => void>();
   /** The largest user, as far as the last charges and searches have shown. */
   #largest: Usage = new Usage();
@@ -80,20 +83,20 @@ export class Pool {
     return user;
   }
 
-  remove(holder: Holder): void {
+  remove(holder: PoolAccount): void {
     const { owner, holders } = holder.user;
     this.#blocked.delete(holder);
     if (holders.delete(holder) && holders.size === 0) this.users.delete(owner.name);
   }
 
-  add(holder: Holder, use: Use, bytes: number): void {
+  add(holder: PoolAccount, use: MemoryUse, bytes: number): void {
     holder.user.usage.add(use, bytes);
     this.usage.add(use, bytes);
     if (holder.user.usage.total > this.#largest.total) this.#largest = holder.user.usage;
     if (bytes < 0 && this.#blocked.size > 0) this.#grantSoon();
   }
 
-  fits(holder: Holder, need: Need, freedBytes = 0): boolean {
+  fits(holder: PoolAccount, need: MemoryNeed, freedBytes = 0): boolean {
     const { use, bytes, isEssential } = need;
     const demand: Demand = {
       use,
@@ -117,18 +120,18 @@ export class Pool {
   }
 
   /** Disconnects other clients for `need`, as far as that is fair. Returns whether it fits now. */
-  makeRoom(holder: Holder, need: Need): boolean {
+  makeRoom(holder: PoolAccount, need: MemoryNeed): boolean {
     this.#recallLoans();
-    // The limit on uploads is no shortage: they soon end, or turn out to be slow.
+    // The limit on uploads is no reason to evict: they soon end, or turn out to be slow.
     if ((uploadBytesBefore(holder.user, need) ?? 0) > 0) return false;
-    if (need.bytes > largestWithin(this.capacityBytes)) return false;
+    if (need.bytes > maxRequestBytes(this.capacityBytes)) return false;
     this.#largest = largest(this.users.values())?.usage ?? this.#largest;
     // Where only its own share is in the way, no disconnect of another user would help.
-    const isByOthers = this.fits(holder, need, this.usage.total - holder.user.usage.total);
+    const isBlockedByOthers = this.fits(holder, need, this.usage.total - holder.user.usage.total);
     while (!this.fits(holder, need)) {
-      const victim = isByOthers
-        ? (this.#stalled(holder, this.users.values()) ?? this.#oversized(holder, need))
-        : this.#stalled(holder, [holder.user]);
+      const victim = isBlockedByOthers
+        ? (this.#findStalled(holder, this.users.values()) ?? this.#findOversized(holder, need))
+        : this.#findStalled(holder, [holder.user]);
       if (victim === null) return false;
       victim.evict();
     }
@@ -136,7 +139,7 @@ export class Pool {
   }
 
   /** Call when `holder` has a new waiter. */
-  block(holder: Holder): void {
+  block(holder: PoolAccount): void {
     this.#blocked.add(holder);
     this.#recallLoans();
     this.#sweeper ??= this.#clock.after(SWEEP_MS, () => this.#sweep());
@@ -158,29 +161,31 @@ export class Pool {
     for (const recall of this.#loans) recall();
   }
 
-  #isSmall({ user }: Holder, { bytes }: Need): boolean {
+  #isSmall({ user }: PoolAccount, { bytes }: MemoryNeed): boolean {
     return 4 * (user.usage.total + bytes) <= this.#largest.total;
   }
 
-  /** The largest stalled connection, of a user that holds no less than the one in need. */
-  #stalled(needy: Holder, users: Iterable<User>): Holder | null {
+  /** The largest stalled connection of a user that holds at least as much as the requester's. */
+  #findStalled(requester: PoolAccount, users: Iterable<User>): PoolAccount | null {
     const staleMs = this.#clock.nowMs() - STALLED_MS;
-    const isStalled = (holder: Holder): boolean => {
+    const isStalled = (holder: PoolAccount): boolean => {
       const { replies, requests } = holder.usage;
-      // A request that waits for memory is not late by its client's fault.
+      // A client whose request waits for memory does not count as stalled.
       const bytes = replies + (holder.waiting.size === 0 ? requests : 0);
-      return holder !== needy && bytes > ALLOWANCE_BYTES && holder.progressMs <= staleMs;
+      return holder !== requester && bytes > ALLOWANCE_BYTES && holder.progressMs <= staleMs;
     };
-    const larger = [...users].filter(({ usage }) => usage.total >= needy.user.usage.total);
+    const larger = [...users].filter(({ usage }) => usage.total >= requester.user.usage.total);
     return largest(larger.flatMap(({ holders }) => [...holders].filter(isStalled)));
   }
 
-  /** The largest connection of a user that holds twice what the one in need would. */
-  #oversized(needy: Holder, need: Need): Holder | null {
+  /** The largest connection of a user that holds twice what the requester's would. */
+  #findOversized(requester: PoolAccount, need: MemoryNeed): PoolAccount | null {
     // Pending requests free their memory by themselves, but a small user should not wait for that.
-    if (!this.#isSmall(needy, need) && this.fits(needy, need, this.usage.pending)) return null;
+    if (!this.#isSmall(requester, need) && this.fits(requester, need, this.usage.pending)) {
+      return null;
+    }
     const user = largest(this.users.values());
-    const isTwice = (user?.usage.reclaimable ?? 0) >= 2 * (needy.user.usage.total + need.bytes);
+    const isTwice = (user?.usage.reclaimable ?? 0) >= 2 * (requester.user.usage.total + need.bytes);
     return user !== null && isTwice ? largest(user.holders) : null;
   }
 
@@ -196,9 +201,9 @@ export class Pool {
 
   /** Serves the smallest holders first. Waiters from before `overdueMs` may evict. */
   #grant(overdueMs: number): void {
-    const heldBy = ({ usage, user }: Holder): number => usage.total + user.usage.total;
+    const heldBy = ({ usage, user }: PoolAccount): number => usage.total + user.usage.total;
     for (const holder of [...this.#blocked].toSorted((a, b) => heldBy(a) - heldBy(b))) {
-      const blockedUses = new Set<Use>();
+      const blockedUses = new Set<MemoryUse>();
       for (const waiter of holder.waiting) {
         if (!this.#blocked.has(holder)) break;
         if (blockedUses.has(waiter.use) && !waiter.isEssential) continue;
@@ -240,7 +245,10 @@ export class Pool {
 }
 
 /** Null unless the limit on uploads applies. Slow ones must not hold up the rest, which then need only fit. */
-function uploadBytesBefore({ uploadBytes, slowUploadBytes }: User, need: Need): number | null {
+function uploadBytesBefore(
+  { uploadBytes, slowUploadBytes }: User,
+  need: MemoryNeed,
+): number | null {
   return need.isUpload === true && 2 * slowUploadBytes <= uploadBytes ? uploadBytes : null;
 }
 

@@ -2,7 +2,7 @@ import type { MemoryBudget } from "./memory-budget.ts";
 import type { Owner } from "./shares.ts";
 
 /** On a full port, this many connections may still be logging in: one may be an administrator's. */
-const STRANGERS_SPARE = 8;
+const SPARE_LOGINS = 8;
 
 /** An established connection of a client. */
 export interface PortClient {
@@ -24,8 +24,8 @@ export class PortClients {
   /** Whether a new connection of `owner` would stay. */
   admits(owner: Owner): boolean {
     if (owner.kind !== "user" || this.#clients.size < this.#connectionsMax) return true;
-    const { strangers, byUser, largest } = this.#census();
-    if (this.#clients.size - strangers.length < this.#connectionsMax) return true;
+    const { unauthenticated, byUser, largest } = this.#groupByUser();
+    if (this.#clients.size - unauthenticated.length < this.#connectionsMax) return true;
     return largest.length > (byUser.get(owner.name)?.length ?? 0) + 1;
   }
 
@@ -33,7 +33,7 @@ export class PortClients {
   add(client: PortClient): void {
     this.#clients.add(client);
     while (this.#clients.size > this.#connectionsMax) {
-      const victim = this.#victim(client);
+      const victim = this.#chooseVictim(client);
       if (victim === undefined) return;
       this.#clients.delete(victim);
       victim.disconnect();
@@ -45,28 +45,32 @@ export class PortClients {
   }
 
   /** A user loses its newest connection, because the older ones are more likely to hold leases and watches. */
-  #victim(added: PortClient): PortClient | undefined {
-    const { strangers, largest } = this.#census();
-    if (this.#clients.size - strangers.length <= this.#connectionsMax) {
-      return strangers.length > STRANGERS_SPARE ? strangers[0] : undefined;
+  #chooseVictim(added: PortClient): PortClient | undefined {
+    const { unauthenticated, largest } = this.#groupByUser();
+    if (this.#clients.size - unauthenticated.length <= this.#connectionsMax) {
+      return unauthenticated.length > SPARE_LOGINS ? unauthenticated[0] : undefined;
     }
     const isSpared = added.owner().kind === "privileged" && largest.at(-1) === added;
     return largest.at(isSpared ? -2 : -1);
   }
 
-  #census(): { strangers: PortClient[]; byUser: Map<string, PortClient[]>; largest: PortClient[] } {
-    const strangers: PortClient[] = [];
+  #groupByUser(): {
+    unauthenticated: PortClient[];
+    byUser: Map<string, PortClient[]>;
+    largest: PortClient[];
+  } {
+    const unauthenticated: PortClient[] = [];
     const byUser = new Map<string, PortClient[]>();
     let largest: PortClient[] = [];
     for (const client of this.#clients) {
       const { kind, name } = client.owner();
-      const own = kind === "stranger" ? strangers : (byUser.get(name) ?? []);
-      own.push(client);
+      const group = kind === "stranger" ? unauthenticated : (byUser.get(name) ?? []);
+      group.push(client);
       if (kind === "stranger") continue;
-      byUser.set(name, own);
-      if (own.length > largest.length) largest = own;
+      byUser.set(name, group);
+      if (group.length > largest.length) largest = group;
     }
-    return { strangers, byUser, largest };
+    return { unauthenticated, byUser, largest };
   }
 }
 
@@ -75,7 +79,7 @@ export class PortClients {
  * the reserve, because it needs one to renew its leases or to delete. So may a follower's link for it,
  * a little beyond the user's share: the link may carry the renewals of all its clients there.
  */
-export function hasRoomToConnect(
+export function hasMemoryToConnect(
   budget: MemoryBudget,
   owner: Owner,
   bytes: number,

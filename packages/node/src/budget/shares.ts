@@ -14,7 +14,7 @@ export const USES = [
   "backups",
 ] as const;
 
-export type Use = (typeof USES)[number];
+export type MemoryUse = (typeof USES)[number];
 
 /** The user that an account's memory counts against. */
 export interface Owner {
@@ -45,7 +45,7 @@ export class Usage {
     return this.connections + this.watches + this.waiters;
   }
 
-  add(use: Use, bytes: number): void {
+  add(use: MemoryUse, bytes: number): void {
     this.total += bytes;
     this[use] += bytes;
   }
@@ -53,7 +53,7 @@ export class Usage {
 
 /** A request for memory, and what its sender holds already. */
 export interface Demand {
-  readonly use: Use;
+  readonly use: MemoryUse;
   readonly bytes: number;
   /** It keeps a lease alive or frees space in the store. */
   readonly isEssential: boolean;
@@ -69,13 +69,13 @@ export interface Demand {
 export const ALLOWANCE_BYTES: number = 8 * 1024;
 
 /** The part of a pool that only essential work may use. Small users may use half of it. */
-const RESERVE = 1 / 16;
+const RESERVE_FRACTION = 1 / 16;
 
 /**
  * An upload is a large request whose first part is buffered while it waits, as in HTTP/2. A user's uploads
  * in progress get only this part of a pool, which leaves room for the buffers of the rest.
  */
-const UPLOADS = 1 / 6;
+const UPLOAD_FRACTION = 1 / 6;
 
 /**
  * Whether a pool with `freeBytes` can meet `demand`. The sender must leave a margin free that grows
@@ -91,18 +91,24 @@ export function fits(demand: Demand, capacityBytes: number, freeBytes: number): 
   } else if (account.requests + account.pending + account.replies + bytes <= ALLOWANCE_BYTES) {
     if (use !== "backups") return true;
   }
-  const keptBytes = RESERVE * capacityBytes;
+  const reserveBytes = RESERVE_FRACTION * capacityBytes;
   if (demand.uploadBytes === 0) {
     // The buffers of the waiting uploads are freed only by serving them, so they do not hold up the first.
     const waivedBytes = (account.requests + user.requests) / 4;
-    if (freeBytes - bytes >= margin - waivedBytes + keptBytes) return true;
-  } else if (demand.uploadBytes !== null && demand.uploadBytes + bytes > UPLOADS * capacityBytes) {
+    if (freeBytes - bytes >= margin - waivedBytes + reserveBytes) return true;
+  } else if (
+    demand.uploadBytes !== null &&
+    demand.uploadBytes + bytes > UPLOAD_FRACTION * capacityBytes
+  ) {
     return false;
   }
-  return freeBytes - bytes >= (demand.isSmall ? keptBytes / 2 : margin + keptBytes);
+  return freeBytes - bytes >= (demand.isSmall ? reserveBytes / 2 : margin + reserveBytes);
 }
 
-/** Connections, watches and waits are never given back unasked, so they must leave room for their user's requests. */
+/**
+ * Connections, watches and waits hold memory until the client ends them, so they must leave some
+ * for their user's requests.
+ */
 function hasShareFor({ use, bytes, account, user }: Demand, capacityBytes: number): boolean {
   // More than half is only for further connections, and not for one connection's keep-alive streams.
   const share = use === "connections" && account.lasting <= capacityBytes / 4 ? 5 / 8 : 1 / 2;
@@ -110,15 +116,15 @@ function hasShareFor({ use, bytes, account, user }: Demand, capacityBytes: numbe
 }
 
 /** The most that one request can get once all work in progress has ended. It follows from {@link fits}. */
-export function attainableWithin(
+export function maxAttainableBytes(
   capacityBytes: number,
   { pool, user, account }: Readonly<Record<"pool" | "user" | "account", Usage>>,
 ): number {
   const takenBytes = pool.lasting + (account.lasting + user.lasting) / 4;
-  return largestWithin(capacityBytes) - Math.ceil(takenBytes / 1.5);
+  return maxRequestBytes(capacityBytes) - Math.ceil(takenBytes / 1.5);
 }
 
 /** The most that one request can get, from an empty pool. */
-export function largestWithin(capacityBytes: number): number {
-  return Math.floor((capacityBytes * (1 - RESERVE)) / 1.5);
+export function maxRequestBytes(capacityBytes: number): number {
+  return Math.floor((capacityBytes * (1 - RESERVE_FRACTION)) / 1.5);
 }

@@ -9,7 +9,10 @@ export function connectionBytes(isEncrypted: boolean): number {
   return isEncrypted ? ENCRYPTED_BYTES : PLAIN_BYTES;
 }
 
-/** Sockets have no account before their hello, so their number follows from the strangers' pool. */
+/**
+ * Sockets have no account before their hello, so their number follows from the pool for
+ * unauthenticated clients.
+ */
 export function unauthenticatedLimits(
   { strangers }: MemoryBudget,
   hasTls: boolean,

@@ -6,7 +6,7 @@ import { decodeFile, expandHome, parseLenientJson } from "@quorate/wire/text";
 import type { ConfigFault } from "./config-error.ts";
 import { ConfigError } from "./config-error.ts";
 import type { Environment } from "./environment.ts";
-import { readEnvironment, variableOf } from "./environment.ts";
+import { readEnvironment, variableName } from "./environment.ts";
 import type { NodeConfig, RawSettings } from "./node-config.ts";
 import { MISSING, parseNodeConfig } from "./node-config.ts";
 import { TLS_FILE_SETTINGS } from "./security-config.ts";
@@ -69,23 +69,23 @@ export function readCommandLine(
     ...variables.faults,
     ...(file.fault === null ? [] : [file.fault]),
     // Settings that seem to be missing may be in the unreadable file.
-    ...faultsOf(given, file.settings).filter(
+    ...collectFaults(given, file.settings).filter(
       ({ problem }) => file.fault === null || problem !== MISSING,
     ),
-  ].map((fault) => (isVariable(fault.key) ? { ...fault, key: variableOf(fault.key) } : fault));
+  ].map((fault) => (isVariable(fault.key) ? { ...fault, key: variableName(fault.key) } : fault));
   if (faults.length > 0) throw new ConfigError(faults);
   const config = parseNodeConfig(given, file.settings, memoryLimitBytes);
   if (check === undefined) return { kind: "run", config };
   const sources = new Map([
     ...Object.keys(file.settings).map((key) => [key, String(path)] as const),
     ...Object.keys(given).map(
-      (key) => [key, isVariable(key) ? variableOf(key) : `--${key}`] as const,
+      (key) => [key, isVariable(key) ? variableName(key) : `--${key}`] as const,
     ),
   ]);
   return { kind: "check", config, sources };
 }
 
-function faultsOf(given: RawSettings, file: RawSettings): readonly ConfigFault[] {
+function collectFaults(given: RawSettings, file: RawSettings): readonly ConfigFault[] {
   try {
     parseNodeConfig(given, file);
     return [];
@@ -96,32 +96,35 @@ function faultsOf(given: RawSettings, file: RawSettings): readonly ConfigFault[]
 }
 
 /** The settings in a file. If it cannot be read, they are empty and `fault` gives the reason. */
-interface ReadSettings {
+interface ConfigFileResult {
   readonly settings: RawSettings;
   readonly fault: ConfigFault | null;
 }
 
 /** Reads a configuration file. Accepts byte-order marks and trailing commas. */
-export function readConfigFile(path: unknown): ReadSettings {
-  if (typeof path !== "string") return refuse("has no value", "--config FILE");
+export function readConfigFile(path: unknown): ConfigFileResult {
+  if (typeof path !== "string") return fileFault("has no value", "--config FILE");
   const file = expandHome(path, homedir, existsSync);
   let content: unknown;
   try {
     const text = decodeFile(readFileSync(file));
-    if (text === null) return refuse(`${path} is not UTF-8`, "save it as UTF-8");
+    if (text === null) return fileFault(`${path} is not UTF-8`, "save it as UTF-8");
     content = parseLenientJson(text);
   } catch (error) {
     const why = error instanceof Error ? error.message : "unknown";
-    return refuse(`${path} cannot be read: ${why}`, "the path of a file with one JSON object");
+    return fileFault(`${path} cannot be read: ${why}`, "the path of a file with one JSON object");
   }
   if (typeof content === "object" && content !== null && !Array.isArray(content)) {
-    return { settings: withFilesIn(dirname(file), content as RawSettings), fault: null };
+    return { settings: resolvePaths(dirname(file), content as RawSettings), fault: null };
   }
-  return refuse(`${path} does not contain a JSON object`, 'one JSON object, as in {"name": "n1"}');
+  return fileFault(
+    `${path} does not contain a JSON object`,
+    'one JSON object, as in {"name": "n1"}',
+  );
 }
 
 /** Resolves the paths of TLS files and `app`, so that a configuration's folder can be copied anywhere. */
-function withFilesIn(folder: string, settings: RawSettings): RawSettings {
+function resolvePaths(folder: string, settings: RawSettings): RawSettings {
   const resolved = [...TLS_FILE_SETTINGS, "app"].flatMap((key) => {
     const path = settings[key];
     return typeof path === "string" && /^[^~$]/u.test(path) ? [[key, resolve(folder, path)]] : [];
@@ -129,6 +132,6 @@ function withFilesIn(folder: string, settings: RawSettings): RawSettings {
   return { ...settings, ...Object.fromEntries(resolved) } as RawSettings;
 }
 
-function refuse(problem: string, remedy: string): ReadSettings {
+function fileFault(problem: string, remedy: string): ConfigFileResult {
   return { settings: {}, fault: { key: "config", problem, remedy } };
 }

@@ -10,7 +10,7 @@ const DERIVED: ReadonlySet<string> = new Set(["name", "listen", "advertise"]);
 
 /** A table of every setting, with its value in `config` and its source. No setting is a secret. */
 export function describeSettings(config: NodeConfig, sources: SettingSources): string {
-  const values = valuesOf(config);
+  const values = settingValues(config);
   const rows = [
     ["SETTING", "SOURCE", "VALUE"],
     ...Object.values(SETTINGS).map(({ flag, field, default: fallback }) => {
@@ -31,7 +31,7 @@ function defaultSource(key: string, { storeLimits = STORE_LIMITS }: NodeConfig):
   return DERIVED.has(key) ? "initial-cluster" : "default";
 }
 
-function valuesOf(config: NodeConfig): Partial<Record<keyof SettingValues, unknown>> {
+function settingValues(config: NodeConfig): Partial<Record<keyof SettingValues, unknown>> {
   const { security, storeLimits = STORE_LIMITS } = config;
   return {
     ...config,

@@ -1,6 +1,6 @@
 import type { ConfigFault } from "./config-error.ts";
 import type { RawSettings } from "./node-config.ts";
-import { settingLike, SETTINGS, settingOf } from "./settings.ts";
+import { findSimilarSetting, SETTINGS, findSetting } from "./settings.ts";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -18,7 +18,7 @@ const SWITCH_WORDS = new Map([
 const SERVICE_LINK = /^(?<service>.+?)_(?:SERVICE_(?:HOST|PORT(?:_.+)?)|PORT(?:_\d+_[A-Z_]+)?)$/u;
 
 /** The variable for a setting, or for `config`. */
-export function variableOf(key: string): string {
+export function variableName(key: string): string {
   if (key === "hold-upgrades") return HOLD_VARIABLE;
   return PREFIX + key.toUpperCase().replaceAll("-", "_");
 }
@@ -40,8 +40,8 @@ export function readEnvironment(environment: Environment): {
       .slice(variable.indexOf("_") + 1)
       .toLowerCase()
       .replaceAll("_", "-");
-    if (variableOf(key) === variable && (key === "config" || settingOf(key) !== undefined)) {
-      const isSwitch = settingOf(key)?.placeholder === null;
+    if (variableName(key) === variable && (key === "config" || findSetting(key) !== undefined)) {
+      const isSwitch = findSetting(key)?.placeholder === null;
       settings[key] = isSwitch ? (SWITCH_WORDS.get(text.trim().toLowerCase()) ?? text) : text;
     } else if (!isServiceLink(variable, environment)) {
       faults.push(unknownVariable(variable, key));
@@ -56,12 +56,16 @@ function isServiceLink(variable: string, environment: Environment): boolean {
 }
 
 function unknownVariable(variable: string, key: string): ConfigFault {
-  const meant = key.startsWith("config") ? "config" : (settingLike(key) ?? nearestSetting(key));
+  const suggestion = key.startsWith("config")
+    ? "config"
+    : (findSimilarSetting(key) ?? nearestSetting(key));
   return {
     key: variable,
-    problem: `is not a known setting${meant === undefined ? "" : `; write ${variableOf(meant)}`}`,
+    problem: `is not a known setting${suggestion === undefined ? "" : `; write ${variableName(suggestion)}`}`,
     remedy:
-      meant === undefined ? "unset it; quorated --help lists the settings" : variableOf(meant),
+      suggestion === undefined
+        ? "unset it; quorated --help lists the settings"
+        : variableName(suggestion),
   };
 }
 

@@ -1,4 +1,4 @@
-/* The settings of etcd's API: where it listens, and the URL that its clients are told. */
+/* The settings of etcd's API: where it listens, and the URL that it advertises to clients. */
 import type { Address } from "@quorate/wire/net";
 import { formatAddress, parseAddress } from "@quorate/wire/net";
 import type { ConfigFault } from "./config-error.ts";
@@ -40,18 +40,19 @@ export function etcdFaults(raw: Readonly<Record<string, unknown>>): ConfigFault[
 type Addresses = EtcdConfig & { readonly advertiseAddress: string };
 
 /** The host by which etcd's clients know this node. Null without the API. */
-export function etcdHostOf(config: Addresses): string | null {
+export function advertisedEtcdHost(config: Addresses): string | null {
   const { etcdListen, etcdAdvertise, advertiseAddress } = config;
   if (etcdListen === undefined) return null;
-  const own = parseAddress(etcdAdvertise?.replace(SCHEME, "") ?? etcdListen)?.host;
-  if (own !== undefined && !ALL_INTERFACES.has(own)) return own;
+  const etcdHost = parseAddress(etcdAdvertise?.replace(SCHEME, "") ?? etcdListen)?.host;
+  if (etcdHost !== undefined && !ALL_INTERFACES.has(etcdHost)) return etcdHost;
   return parseAddress(advertiseAddress)?.host ?? null;
 }
 
 /** `bound` has the port, which the system may have picked. An explicit scheme wins: a proxy may end TLS. */
 export function etcdClientUrl(config: Addresses, bound: Address, usesTls: boolean): string {
-  const { etcdAdvertise = formatAddress({ ...bound, host: etcdHostOf(config) ?? bound.host }) } =
-    config;
+  const {
+    etcdAdvertise = formatAddress({ ...bound, host: advertisedEtcdHost(config) ?? bound.host }),
+  } = config;
   if (SCHEME.test(etcdAdvertise)) return etcdAdvertise;
   return `${usesTls ? "https" : "http"}://${etcdAdvertise}`;
 }

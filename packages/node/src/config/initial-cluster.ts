@@ -24,8 +24,10 @@ export function parseMembers(raw: unknown): Parsed<readonly Member[]> {
       return fault(`the address of ${id}, ${show(address)}, is not host:port`);
     }
     if (members.some((member) => member.id === id)) return fault(`${id} is listed twice`);
-    const twin = members.find((member) => member.address === address);
-    if (twin !== undefined) return fault(`${twin.id} and ${id} have the same address ${address}`);
+    const duplicate = members.find((member) => member.address === address);
+    if (duplicate !== undefined) {
+      return fault(`${duplicate.id} and ${id} have the same address ${address}`);
+    }
     members.push({ id, address });
   }
   return { kind: "value", value: members.toSorted((a, b) => (a.id < b.id ? -1 : 1)) };

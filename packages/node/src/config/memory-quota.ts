@@ -3,7 +3,10 @@ import { STORE_LIMITS } from "../kv/state/store-limits.ts";
 
 const MIB = 1024 * 1024;
 
-/* A node's peak memory stays below BASE + FACTOR * quota: see docs/guides/sizing.md. */
+/*
+ * The sizing rule: a node's peak memory stays below BASE + FACTOR * quota. See
+ * docs/guides/sizing.md.
+ */
 const BASE_BYTES = 320 * MIB;
 const FACTOR = 3;
 
@@ -30,7 +33,7 @@ export function memoryLimitBytes(): number {
  * The default quota. A store that outgrew the memory would get every member killed at the same
  * time, and again at each start, so that nobody could even delete keys.
  */
-export function quotaWithin(limitBytes: number): Pick<StoreLimits, "maxBytes" | "keyMinBytes"> {
+export function defaultQuotaFor(limitBytes: number): Pick<StoreLimits, "maxBytes" | "keyMinBytes"> {
   if (limitBytes === Infinity) return { maxBytes: STORE_LIMITS.maxBytes };
   const fittingBytes = Math.floor((limitBytes - BASE_BYTES) / FACTOR / MIB) * MIB;
   const maxBytes = Math.min(STORE_LIMITS.maxBytes, Math.max(QUOTA_MIN_BYTES, fittingBytes));
@@ -43,7 +46,7 @@ export function quotaWithin(limitBytes: number): Pick<StoreLimits, "maxBytes" | 
  * The memory that a node may hold for its clients. The rule includes the first two terms. Half of
  * what the limit has beyond the rule is added, because freed buffers await collection.
  */
-export function budgetWithin(limitBytes: number, quotaBytes: number): number {
+export function clientBudgetFor(limitBytes: number, quotaBytes: number): number {
   const spareBytes = limitBytes === Infinity ? 0 : limitBytes - BASE_BYTES - FACTOR * quotaBytes;
   const extraBytes = Math.min(BUDGET_EXTRA_MAX_BYTES, Math.max(0, spareBytes) / 2);
   return Math.floor((BUDGET_BASE_BYTES + quotaBytes / 4 + extraBytes) / MIB) * MIB;

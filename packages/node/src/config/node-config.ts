@@ -3,11 +3,11 @@ import { STORE_LIMITS } from "../kv/state/store-limits.ts";
 import type { ConfigFault } from "./config-error.ts";
 import { ConfigError } from "./config-error.ts";
 import { etcdFaults } from "./etcd-config.ts";
-import { quotaWithin } from "./memory-quota.ts";
+import { defaultQuotaFor } from "./memory-quota.ts";
 import { show } from "./parsed.ts";
-import { securityFaults, securityOf, isSecurityConfig } from "./security-config.ts";
+import { securityFaults, buildSecurityConfig, isSecurityConfig } from "./security-config.ts";
 import type { SettingValues, NodeConfig } from "./settings.ts";
-import { settingLike, SETTINGS, settingOf, withDefaults } from "./settings.ts";
+import { findSimilarSetting, SETTINGS, findSetting, withDefaults } from "./settings.ts";
 import { ownAddressIn, startModeFaults } from "./start-mode.ts";
 import type { Check } from "./value-types.ts";
 import { WHOLE } from "./value-types.ts";
@@ -54,13 +54,13 @@ export function parseNodeConfig(
 
 function unknownKeys(flags: RawSettings, file: RawSettings): ConfigFault[] {
   return [...new Set([...Object.keys(flags), ...Object.keys(file)])]
-    .filter((key) => settingOf(key) === undefined)
+    .filter((key) => findSetting(key) === undefined)
     .map((key) => {
-      const meant = settingLike(key);
+      const suggestion = findSimilarSetting(key);
       return {
         key,
-        problem: `is not a known setting${meant === undefined ? "" : `; write ${meant}`}`,
-        remedy: meant ?? `one of ${Object.keys(SETTINGS).join(", ")}`,
+        problem: `is not a known setting${suggestion === undefined ? "" : `; write ${suggestion}`}`,
+        remedy: suggestion ?? `one of ${Object.keys(SETTINGS).join(", ")}`,
       };
     });
 }
@@ -70,7 +70,7 @@ type Values = Partial<SettingValues>;
 function parseValues(raw: RawSettings, faults: ConfigFault[]): Values {
   const values: Values = {};
   for (const key of Object.keys(raw)) {
-    const setting = settingOf(key);
+    const setting = findSetting(key);
     if (setting === undefined) continue;
     const parsed = setting.parse(raw[key]);
     if (parsed.kind === "value") Object.assign(values, { [setting.field]: parsed.value });
@@ -113,14 +113,17 @@ function timingFaults(values: Values): ConfigFault[] {
 
 function assemble(given: Values, memoryLimitBytes: number): NodeConfig {
   const { nodeId = "", initialCluster = [], advertiseAddress = "" } = given;
-  const own = nodeId === "" ? "" : (ownAddressIn(initialCluster, nodeId) ?? advertiseAddress);
-  const values = { nodeId, listenAddress: own, advertiseAddress: own, ...given };
-  const storeLimits = given.maxBytes === undefined ? quotaWithin(memoryLimitBytes) : {};
+  const ownAddress =
+    nodeId === "" ? "" : (ownAddressIn(initialCluster, nodeId) ?? advertiseAddress);
+  const values = { nodeId, listenAddress: ownAddress, advertiseAddress: ownAddress, ...given };
+  const storeLimits = given.maxBytes === undefined ? defaultQuotaFor(memoryLimitBytes) : {};
   const config: Partial<NodeConfig> = {};
   for (const { field, group, presence, default: fallback } of Object.values(SETTINGS)) {
     const isSet = (values[field] ?? false) !== false;
     if (group === "security" || (!isSet && presence === undefined)) continue;
-    if (group === "storeLimits") Object.assign(config, { storeLimits }, securityOf(values));
+    if (group === "storeLimits") {
+      Object.assign(config, { storeLimits }, buildSecurityConfig(values));
+    }
     Object.assign(group === undefined ? config : storeLimits, {
       [field]: values[field] ?? fallback,
     });
@@ -128,7 +131,7 @@ function assemble(given: Values, memoryLimitBytes: number): NodeConfig {
   return config as NodeConfig;
 }
 
-const FOUND_AT_START = ["nodeId", "listenAddress", "advertiseAddress"];
+const DISCOVERED_FIELDS = ["nodeId", "listenAddress", "advertiseAddress"];
 
 function isLimits(value: unknown): boolean {
   if (typeof value !== "object" || value === null) return false;
@@ -177,7 +180,7 @@ export function checkNodeConfig(config: NodeConfig): void {
   for (const [key, [isValid, expected]] of CHECKS) {
     const value = config[key as keyof NodeConfig];
     if (isValid(value)) continue;
-    if (value === "" && config.autoJoin === true && FOUND_AT_START.includes(key)) continue;
+    if (value === "" && config.autoJoin === true && DISCOVERED_FIELDS.includes(key)) continue;
     faults.push({ key, problem: `${show(value)} is not a valid value`, remedy: expected });
   }
   if (faults.length > 0) throw new ConfigError(faults);

@@ -5,11 +5,11 @@ export type Parsed<T> =
 
 /** Formats a value for an error message: short, and on one line. */
 export function show(raw: unknown): string {
-  const text = raw === undefined ? "nothing" : textOf(raw);
+  const text = raw === undefined ? "nothing" : stringify(raw);
   return text.length > 60 ? `${text.slice(0, 57)}...` : text;
 }
 
-function textOf(raw: unknown): string {
+function stringify(raw: unknown): string {
   if (typeof raw === "bigint") return `${raw}n`;
   if (typeof raw === "function" || typeof raw === "symbol") return `a ${typeof raw}`;
   try {

@@ -56,11 +56,13 @@ export function parseTlsNames(raw: unknown): Parsed<readonly string[]> {
   const names = (Array.isArray(listed) ? (listed as unknown[]) : [raw])
     .map((name) => (typeof name === "string" ? name.trim() : name))
     .filter((name) => name !== "");
-  const wrong = names.findIndex((name) => typeof name !== "string" || !isCertificateHost(name));
-  if (wrong === -1) return { kind: "value", value: names as string[] };
+  const invalidIndex = names.findIndex(
+    (name) => typeof name !== "string" || !isCertificateHost(name),
+  );
+  if (invalidIndex === -1) return { kind: "value", value: names as string[] };
   return {
     kind: "fault",
-    problem: `${show(names[wrong])} is not a host name or an IP address`,
+    problem: `${show(names[invalidIndex])} is not a host name or an IP address`,
     remedy: "names without ports, such as db.example,10.0.0.5",
   };
 }
@@ -93,12 +95,14 @@ export function securityFaults(raw: Readonly<Record<string, unknown>>): ConfigFa
 }
 
 /** The field `security` of a configuration, which a plaintext node does not have. */
-export function securityOf(values: Partial<SecurityValues>): { security?: SecurityConfig } {
-  const source = sourceOf(values);
+export function buildSecurityConfig(values: Partial<SecurityValues>): {
+  security?: SecurityConfig;
+} {
+  const source = selectTlsSource(values);
   return source === null ? {} : { security: { source, isSecure: values.isSecure ?? false } };
 }
 
-function sourceOf(values: Partial<SecurityValues>): TlsSource | null {
+function selectTlsSource(values: Partial<SecurityValues>): TlsSource | null {
   const { clusterKey: path, names = [], cert, key, ca, crl = null } = values;
   if (path !== undefined) return { kind: "clusterKey", path, names };
   if (cert === undefined || key === undefined || ca === undefined) return null;

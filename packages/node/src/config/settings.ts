@@ -94,7 +94,7 @@ export interface NodeConfig extends EtcdConfig {
 }
 
 /** The fields that have no default. */
-type Particular =
+type FieldWithoutDefault =
   | keyof EtcdConfig
   | "nodeId"
   | "dataDirectory"
@@ -107,7 +107,7 @@ type Particular =
   | "security";
 
 /** The configuration as a node's parts read it: see {@link withDefaults}. */
-export type EffectiveConfig = Partial<NodeConfig> & Required<Omit<NodeConfig, Particular>>;
+export type EffectiveConfig = Partial<NodeConfig> & Required<Omit<NodeConfig, FieldWithoutDefault>>;
 
 type Group = "storeLimits" | "security";
 
@@ -116,7 +116,7 @@ export type SettingValues = Required<
   Omit<NodeConfig, Group> & Omit<StoreLimits, "keyMinBytes"> & SecurityValues
 >;
 
-interface Row<T> extends ValueType<T> {
+interface SettingSpec<T> extends ValueType<T> {
   /** The daemon's flag, which is also the key in its configuration file. */
   readonly flag: string;
   /** `%s` stands for the default. */
@@ -131,15 +131,17 @@ interface Row<T> extends ValueType<T> {
   readonly presence?: "filled" | "required";
 }
 
-type Rows = {
-  readonly [F in keyof SettingValues]: Row<SettingValues[F]> &
-    (F extends Particular | keyof SecurityValues ? unknown : { readonly default: unknown });
+type SettingSpecs = {
+  readonly [F in keyof SettingValues]: SettingSpec<SettingValues[F]> &
+    (F extends FieldWithoutDefault | keyof SecurityValues
+      ? unknown
+      : { readonly default: unknown });
 };
 
 const MIB = 1024 * 1024;
 
 /** All settings by field, in the order of the help. */
-const ROWS: Rows = {
+const SPECS: SettingSpecs = {
   nodeId: {
     flag: "name",
     help: "name of this node; unique in its cluster",
@@ -392,7 +394,7 @@ const ROWS: Rows = {
   },
 };
 
-export interface Setting extends Row<unknown> {
+export interface Setting extends SettingSpec<unknown> {
   readonly field: keyof SettingValues;
   /** The help, with the default in it. */
   readonly description: string;
@@ -400,13 +402,13 @@ export interface Setting extends Row<unknown> {
 
 /** All settings by flag. */
 export const SETTINGS: Readonly<Record<string, Setting>> = Object.fromEntries(
-  (Object.keys(ROWS) as (keyof Rows)[]).map((field) => {
-    const row = ROWS[field];
-    return [row.flag, { ...row, field, description: row.help.replace("%s", defaultText(row)) }];
+  (Object.keys(SPECS) as (keyof SettingSpecs)[]).map((field) => {
+    const spec = SPECS[field];
+    return [spec.flag, { ...spec, field, description: spec.help.replace("%s", defaultText(spec)) }];
   }),
 );
 
-function defaultText({ placeholder, default: value }: Row<unknown>): string {
+function defaultText({ placeholder, default: value }: SettingSpec<unknown>): string {
   const mib = Number(value) / MIB;
   if (placeholder !== "BYTES" || !Number.isInteger(mib) || mib === 0) return String(value);
   return mib % 1024 === 0 ? `${mib / 1024} GiB` : `${mib} MiB`;
@@ -423,17 +425,17 @@ export function withDefaults(config: Partial<NodeConfig>): EffectiveConfig {
   return filled as EffectiveConfig;
 }
 
-export function settingOf(flag: string): Setting | undefined {
+export function findSetting(flag: string): Setting | undefined {
   return Object.hasOwn(SETTINGS, flag) ? SETTINGS[flag] : undefined;
 }
 
 /** Makes `dataDir`, `data_dir` and `data-dir` one name. */
-export function plainName(name: string): string {
+export function normalizeName(name: string): string {
   return name.toLowerCase().replaceAll(/[-_]/gu, "");
 }
 
 /** The setting that `name` spells differently, or without its unit. */
-export function settingLike(name: string): string | undefined {
-  const plain = plainName(name).replace("interval", "");
-  return Object.keys(SETTINGS).find((key) => [plain, `${plain}ms`].includes(plainName(key)));
+export function findSimilarSetting(name: string): string | undefined {
+  const plain = normalizeName(name).replace("interval", "");
+  return Object.keys(SETTINGS).find((key) => [plain, `${plain}ms`].includes(normalizeName(key)));
 }

@@ -33,12 +33,12 @@ function unlistedFaults(values: Values): ConfigFault[] {
   if (members.some(({ id }) => id === name)) return [];
   const isAuto = values.autoJoin === true;
   if (isAuto && (advertise ?? ownAddressIn(members, name)) !== null) return [];
-  const listed = `add ${name}=host:port, or set name to one of ${members.map(({ id }) => id).join(", ")}`;
+  const advice = `add ${name}=host:port, or set name to one of ${members.map(({ id }) => id).join(", ")}`;
   return [
     {
       key: "initial-cluster",
       problem: `does not include this node, ${show(name)}`,
-      remedy: isAuto ? `--advertise HOST:PORT for a new member; or ${listed}` : listed,
+      remedy: isAuto ? `--advertise HOST:PORT for a new member; or ${advice}` : advice,
     },
   ];
 }

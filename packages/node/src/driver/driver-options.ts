@@ -6,7 +6,7 @@ import type { Storage } from "../ports/storage.ts";
 import type { Transport } from "../ports/transport.ts";
 import type { ContradictionError, Observer, RaftConfig, RaftCore } from "../raft/index.ts";
 import type { DriverObserver } from "./driver-outcomes.ts";
-import type { SnapshotRoom } from "./snapshot-room.ts";
+import type { SnapshotDiskSpace } from "./snapshot-room.ts";
 
 export type CreateCore = (...given: ConstructorParameters<typeof RaftCore>) => RaftCore;
 
@@ -27,7 +27,7 @@ export interface RaftDriverOptions<Result> {
   /** Opened with `storage`. */
   readonly snapshots: SnapshotStore;
   /** Absent: every snapshot is assumed to fit. */
-  readonly room?: SnapshotRoom | undefined;
+  readonly room?: SnapshotDiskSpace | undefined;
   /** Bytes of applied entries that trigger a snapshot (Raft §7). */
   readonly snapshotLogBytes: number;
   /** Rate limit for sending snapshots, for all followers together. */
@@ -35,7 +35,7 @@ export interface RaftDriverOptions<Result> {
   /** Maximum bytes of a snapshot per message. Default: `CHUNK_MAX_BYTES`. */
   readonly snapshotChunkMaxBytes?: number;
   readonly observer: DriverObserver<Result>;
-  /** Is told the core's reasons as it decides. */
+  /** Notified of each decision of the core, with its reason. */
   readonly coreObserver?: Observer;
   /** The leader contradicts committed entries: halt the driver. Default: the error is thrown. */
   readonly onContradicted?: (error: ContradictionError) => void;

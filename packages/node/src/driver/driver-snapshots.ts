@@ -7,7 +7,7 @@ import type { Output, RaftCore, RaftView, SnapshotPoint } from "../raft/index.ts
 import type { DriverObserver, SnapshotStatus, SnapshotWork } from "./driver-outcomes.ts";
 import { SnapshotIntake } from "./snapshot-intake.ts";
 import { INSTALL_CHUNK_BYTES, STARTUP_CHUNK_BYTES, SnapshotRestorer } from "./snapshot-restorer.ts";
-import type { SnapshotRoom } from "./snapshot-room.ts";
+import type { SnapshotDiskSpace } from "./snapshot-room.ts";
 import { SnapshotSender } from "./snapshot-sender.ts";
 import { LOG_RESERVE_BYTES, SnapshotTaker, type LogGrowth } from "./snapshot-taker.ts";
 
@@ -16,7 +16,7 @@ export interface DriverSnapshotsOptions {
   readonly core: RaftCore;
   readonly store: SnapshotStore;
   /** Absent: every snapshot is assumed to fit. */
-  readonly room?: SnapshotRoom | undefined;
+  readonly room?: SnapshotDiskSpace | undefined;
   readonly stateMachine: StateMachine<unknown>;
   readonly clock: Clock;
   readonly random: Random;
@@ -54,7 +54,7 @@ export class DriverSnapshots {
   #stored: SnapshotPoint;
   #storedBytes: number;
   /** A received snapshot, to be loaded once the switch to it is durable. */
-  #awaited: SnapshotPoint | null = null;
+  #pendingInstall: SnapshotPoint | null = null;
   /** The latest snapshot's failed check. A leader's snapshot matters only until `neededUntil`. */
   #rejected: { readonly failure: string; readonly neededUntil: LogIndex } | null = null;
 
@@ -89,7 +89,7 @@ export class DriverSnapshots {
       logBytes: options.logBytes,
       snapshotBytes: () => this.#storedBytes,
       awaitedBytes: () => this.#sender.awaitedBytes,
-      onTaken: (name, work) => this.#taken(name, work),
+      onTaken: (name, work) => this.#onTaken(name, work),
       onRejected: (name, reason) => this.#reject(null, name, reason),
     });
     this.#intake = new SnapshotIntake({
@@ -124,7 +124,7 @@ export class DriverSnapshots {
 
   /** No entry may be applied until the received snapshot is loaded. */
   get isInstalling(): boolean {
-    return this.#awaited !== null;
+    return this.#pendingInstall !== null;
   }
 
   get logGrowth(): LogGrowth | null {
@@ -150,10 +150,10 @@ export class DriverSnapshots {
   /**
    * Handles the snapshot parts of `output`. Call it before applying the entries of the same output.
    */
-  take(output: Output, view: RaftView): void {
+  handleOutput(output: Output, view: RaftView): void {
     if (output.installed !== null) {
       this.#taker.restart();
-      this.#awaited = output.installed;
+      this.#pendingInstall = output.installed;
     }
     for (const chunk of output.snapshotChunks) this.#intake.take(chunk);
     for (const peer of output.snapshotsToSend) this.#sender.request(peer, view);
@@ -173,7 +173,7 @@ export class DriverSnapshots {
     this.#rejected = null;
     this.#storedBytes = this.#readSize();
     this.#sender.stored(point, view);
-    if (this.#awaited?.lastIncludedIndex === point.lastIncludedIndex) this.#install(point);
+    if (this.#pendingInstall?.lastIncludedIndex === point.lastIncludedIndex) this.#install(point);
   }
 
   /** Nothing listens at the address of `peer`. */
@@ -205,7 +205,7 @@ export class DriverSnapshots {
 
   /** See {@link SnapshotTaker.startEarly}. */
   takeEarly(): boolean {
-    const isBusy = this.#options.stateMachine.isMidEntry === true || this.#awaited !== null;
+    const isBusy = this.#options.stateMachine.isMidEntry === true || this.#pendingInstall !== null;
     return isBusy || this.#taker.startEarly();
   }
 
@@ -213,7 +213,7 @@ export class DriverSnapshots {
   retake(): void {
     const { core, stateMachine } = this.#options;
     const { lastIncludedIndex: index, lastIncludedTerm: term } = this.#stored;
-    const isLoading = this.#awaited !== null || this.#restorer.progress !== null;
+    const isLoading = this.#pendingInstall !== null || this.#restorer.progress !== null;
     if (isLoading || stateMachine.isMidEntry === true || core.view().snapshotIndex > index) return;
     this.#taker.startAgain({ index, term });
   }
@@ -227,12 +227,12 @@ export class DriverSnapshots {
 
   #startIfDue(): void {
     if (this.#options.stateMachine.isMidEntry === true) return;
-    if (this.#awaited === null) this.#taker.startIfDue();
+    if (this.#pendingInstall === null) this.#taker.startIfDue();
   }
 
-  #taken(name: SnapshotName, work: SnapshotWork): boolean {
-    const { core, observer, onInput, room } = this.#options;
-    if (core.snapshotTaken(name.lastIncludedIndex, room?.keepsTrailing) === null) return false;
+  #onTaken(name: SnapshotName, work: SnapshotWork): boolean {
+    const { core, observer, onInput, room: diskSpace } = this.#options;
+    if (core.snapshotTaken(name.lastIncludedIndex, diskSpace?.keepsTrailing) === null) return false;
     observer.onSnapshotTaken?.(name, work);
     onInput();
     return true;
@@ -252,7 +252,7 @@ export class DriverSnapshots {
   #install(point: SnapshotPoint): void {
     const { observer, onRestored } = this.#options;
     this.#restorer.start(point.lastIncludedIndex, INSTALL_CHUNK_BYTES, (name, work) => {
-      this.#awaited = null;
+      this.#pendingInstall = null;
       this.#intake.installed();
       onRestored(point);
       observer.onSnapshotInstalled?.(name, work);

@@ -31,7 +31,7 @@ export class EntryApplier<Result> {
   #lastApplied: LogIndex;
   #backlog = NO_ENTRIES;
   /** An application may be half loaded, so even a read of an applied index must wait. */
-  #isOvertaken = false;
+  #awaitsSnapshot = false;
 
   /** The state machine is at `lastApplied`, or is about to be restored to it. */
   constructor(options: EntryApplierOptions<Result>, lastApplied: LogIndex) {
@@ -71,9 +71,9 @@ export class EntryApplier<Result> {
   }
 
   /** A snapshot up to `index` will replace the state and the entries that were not applied yet. */
-  overtaken(index: LogIndex, leaderId: NodeId | null): void {
+  supersededBySnapshot(index: LogIndex, leaderId: NodeId | null): void {
     this.#backlog = NO_ENTRIES;
-    this.#isOvertaken = true;
+    this.#awaitsSnapshot = true;
     this.#options.proposals.overtaken(index, leaderId);
     this.#options.changes.overtaken(index, leaderId);
   }
@@ -81,13 +81,13 @@ export class EntryApplier<Result> {
   /** The state machine has been restored to `index`. */
   restored(index: LogIndex): void {
     this.#lastApplied = index;
-    this.#isOvertaken = false;
+    this.#awaitsSnapshot = false;
     this.answerReads();
   }
 
   /** Resolves the reads whose read index has been applied. */
   answerReads(): void {
-    if (!this.#isOvertaken) this.#options.reads.answer(this.#lastApplied);
+    if (!this.#awaitsSnapshot) this.#options.reads.answer(this.#lastApplied);
   }
 
   #apply(entry: LogEntry, leaderId: NodeId | null): void {

@@ -19,7 +19,7 @@ interface SentRound {
  * another's.
  */
 export class LeaderLease {
-  readonly #lastsMs: number;
+  readonly #durationMs: number;
   readonly #stallMs: number;
   #term: Term = 0;
   /** Rounds that no quorum has acknowledged yet, oldest first. */
@@ -40,7 +40,7 @@ export class LeaderLease {
     // A voter that reads a heartbeat after its event loop has stalled still counts the stall's late
     // ticks: at most one heartbeat interval of them, and the next tick may be due at once.
     const noVoteMs = electionTimeoutMs - heartbeatIntervalMs - tickIntervalMs;
-    this.#lastsMs = noVoteMs * DRIFT_MARGIN;
+    this.#durationMs = noVoteMs * DRIFT_MARGIN;
     this.#stallMs = heartbeatIntervalMs + tickIntervalMs;
     this.#lastTickMs = nowMs;
   }
@@ -78,7 +78,7 @@ export class LeaderLease {
 
   holds(nowMs: number): boolean {
     const isLate = nowMs - this.#lastTickMs > this.#stallMs;
-    return this.#term !== this.#revokedTerm && !isLate && nowMs < this.#beganMs + this.#lastsMs;
+    return this.#term !== this.#revokedTerm && !isLate && nowMs < this.#beganMs + this.#durationMs;
   }
 
   #drop(): void {

@@ -80,9 +80,9 @@ export class PendingProposals<Result> {
    * unknown.
    */
   overtaken(index: LogIndex, leaderId: NodeId | null): void {
-    const overtaken = this.#byIndex.entries().filter(([at]) => at <= index);
-    for (const [at] of overtaken) this.#byIndex.delete(at);
-    for (const [, pending] of overtaken) this.#fail(pending, "unknown", leaderId);
+    const superseded = this.#byIndex.entries().filter(([at]) => at <= index);
+    for (const [at] of superseded) this.#byIndex.delete(at);
+    for (const [, pending] of superseded) this.#fail(pending, "unknown", leaderId);
   }
 
   /** Resolves the proposals that have timed out as `unknown`. */

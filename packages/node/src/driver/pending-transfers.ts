@@ -41,7 +41,7 @@ export class PendingTransfers {
     const waiting: PendingTransfer[] = [];
     const settled: [Done, TransferOutcome][] = [];
     for (const transfer of this.#pending) {
-      const outcome = outcomeOf(transfer, view, nowTick);
+      const outcome = transferOutcome(transfer, view, nowTick);
       if (outcome === null) waiting.push(transfer);
       else settled.push([transfer.done, outcome]);
     }
@@ -57,7 +57,7 @@ export class PendingTransfers {
   }
 }
 
-function outcomeOf(
+function transferOutcome(
   transfer: PendingTransfer,
   view: RaftView,
   nowTick: number,

@@ -120,7 +120,8 @@ export class RaftDriver<Result> {
       },
       tick: () => this.#tick(),
       sleep: {
-        // People watch the timer of plain elections, and it would stand still during a sleep.
+        // With plain elections the election timer is displayed, and it would appear frozen during a
+        // sleep.
         quietTicks: () =>
           config.plainElections === true || this.#needsTicks() ? 0 : this.#core.quietTicks,
         pass: (count) => {
@@ -468,7 +469,7 @@ export class RaftDriver<Result> {
     this.#scheduleStep();
   }
 
-  /** Whether the driver itself counts ticks. A leader's lease takes a gap between them for a stall. */
+  /** Whether the driver itself counts ticks. A leader's lease treats a gap between them as a stall. */
   #needsTicks(): boolean {
     if (this.#lease !== null && this.#core.role === "leader") return true;
     const pending = this.#proposals.size + this.#changes.size + this.#transfers.size;
@@ -545,9 +546,9 @@ export class RaftDriver<Result> {
     if (output.persist !== null) this.#persist(output.persist);
     this.#observe(view);
     if (output.installed !== null) {
-      this.#applier.overtaken(output.installed.lastIncludedIndex, view.leaderId);
+      this.#applier.supersededBySnapshot(output.installed.lastIncludedIndex, view.leaderId);
     }
-    this.#snapshots.take(output, view);
+    this.#snapshots.handleOutput(output, view);
     this.#apply(output.committedEntries, view.leaderId);
     this.#pauseOrResume();
     this.#answerReads(output, view.leaderId);

@@ -6,7 +6,7 @@ import type { RaftDriver } from "./raft-driver.ts";
 /** The age that is reported when no bound is known. */
 export const UNKNOWN_AGE_MS: number = Number.MAX_SAFE_INTEGER;
 
-interface Parts {
+interface Dependencies {
   readonly identity: Pick<NodeStatus, "electionTimeoutMs" | "heartbeatIntervalMs">;
   readonly clock: Clock;
   readonly driver: Pick<RaftDriver<unknown>, "readIndex">;
@@ -26,13 +26,13 @@ interface Parts {
  * then keeps ageing until a linearizable read proves it fresh.
  */
 export class ReadFreshness {
-  readonly #node: Parts;
+  readonly #node: Dependencies;
   #freshAtMs: number | null = null;
   /** The oldest message whose commit index has not been applied yet. */
-  #awaited: { readonly index: LogIndex; readonly atMs: number } | null = null;
+  #unapplied: { readonly index: LogIndex; readonly atMs: number } | null = null;
   #lastActiveMs: number | null = null;
   /** When the last message from the leader arrived. */
-  #heardMs: number | null = null;
+  #leaderContactMs: number | null = null;
   /**
    * Set from a stall until a linearizable read succeeds. `sinceMs` is the last moment before the
    * stall, and `detectedMs` is when it was detected.
@@ -40,7 +40,7 @@ export class ReadFreshness {
   #stall: { readonly sinceMs: number; readonly detectedMs: number } | null = null;
   #confirmStartMs: number | null = null;
 
-  constructor(node: Parts) {
+  constructor(node: Dependencies) {
     this.#node = node;
   }
 
@@ -65,19 +65,21 @@ export class ReadFreshness {
     if (message.type !== "AppendEntries" || message.term < view.currentTerm) return;
     if (message.leaderId !== from) return;
     const atMs = this.#detectStall();
-    const heardMs = this.#heardMs ?? atMs;
-    this.#heardMs = atMs;
-    if (atMs - heardMs > this.#node.identity.electionTimeoutMs) this.#markStall(heardMs, atMs);
+    const previousContactMs = this.#leaderContactMs ?? atMs;
+    this.#leaderContactMs = atMs;
+    if (atMs - previousContactMs > this.#node.identity.electionTimeoutMs) {
+      this.#markStall(previousContactMs, atMs);
+    }
     if (this.#stall !== null) return;
     if (lastApplied >= message.leaderCommit) this.#freshAtMs = atMs;
-    else this.#awaited ??= { index: message.leaderCommit, atMs };
+    else this.#unapplied ??= { index: message.leaderCommit, atMs };
   }
 
   /** Call when the state machine has advanced to `lastApplied`. */
   applied(lastApplied: LogIndex): void {
-    if (this.#awaited === null || lastApplied < this.#awaited.index) return;
-    this.#freshAtMs = Math.max(this.#freshAtMs ?? 0, this.#awaited.atMs);
-    this.#awaited = null;
+    if (this.#unapplied === null || lastApplied < this.#unapplied.index) return;
+    this.#freshAtMs = Math.max(this.#freshAtMs ?? 0, this.#unapplied.atMs);
+    this.#unapplied = null;
   }
 
   /** The upper bound on the state's age, or {@link UNKNOWN_AGE_MS}. */

@@ -4,7 +4,7 @@ import type { StateMachine } from "../ports/state-machine.ts";
 import type { SnapshotChunk } from "../raft/index.ts";
 import type { ByteProgress } from "./driver-outcomes.ts";
 import { SnapshotCheck } from "./snapshot-check.ts";
-import type { SnapshotRoom } from "./snapshot-room.ts";
+import type { SnapshotDiskSpace } from "./snapshot-room.ts";
 
 /** Limit on chunks queued for the disk. A leader has only a few in flight. */
 const QUEUE_MAX_BYTES = 1024 * 1024;
@@ -12,7 +12,7 @@ const QUEUE_MAX_BYTES = 1024 * 1024;
 export interface SnapshotIntakeOptions {
   readonly store: SnapshotStore;
   /** Absent: every snapshot is assumed to fit. */
-  readonly room?: SnapshotRoom | undefined;
+  readonly room?: SnapshotDiskSpace | undefined;
   readonly stateMachine: Pick<StateMachine<unknown>, "check">;
   /** All bytes before `nextOffset` are stored. */
   readonly onStored: (chunk: SnapshotChunk, nextOffset: number) => void;
@@ -24,7 +24,7 @@ export interface SnapshotIntakeOptions {
   readonly onRejected: (from: NodeId, name: SnapshotName, reason: string) => void;
 }
 
-interface Incoming {
+interface IncomingSnapshot {
   readonly file: SnapshotReceiver;
   readonly totalBytes: number;
   /** The latest chunk, which identifies the node to reply to. */
@@ -34,8 +34,8 @@ interface Incoming {
   queuedBytes: number;
   storedBytes: number;
   /** A file operation is in flight. */
-  isCalling: boolean;
-  isOver: boolean;
+  isIoInFlight: boolean;
+  hasEnded: boolean;
 }
 
 /**
@@ -45,9 +45,9 @@ interface Incoming {
  */
 export class SnapshotIntake {
   readonly #options: SnapshotIntakeOptions;
-  #incoming: Incoming | null = null;
+  #incoming: IncomingSnapshot | null = null;
   /** Operations still in flight on abandoned files. */
-  #abandonedCalls = 0;
+  #abandonedIoCount = 0;
   /** A received snapshot is being installed. No other is accepted until that is done. */
   #isInstalling = false;
 
@@ -69,7 +69,7 @@ export class SnapshotIntake {
       if (!isNewer(message, this.#incoming.chunk.message)) return;
       this.#abandon(this.#incoming);
     }
-    if (this.#abandonedCalls > 0) return;
+    if (this.#abandonedIoCount > 0) return;
     const incoming = this.#incoming ?? this.#begin(chunk);
     if (incoming === null) return;
     incoming.chunk = chunk;
@@ -78,7 +78,7 @@ export class SnapshotIntake {
     if (isNext && waitingBytes <= QUEUE_MAX_BYTES) {
       incoming.queue.push(message.data);
       incoming.queuedBytes += message.data.length;
-    } else if (!incoming.isCalling || incoming.storedBytes === incoming.totalBytes) {
+    } else if (!incoming.isIoInFlight || incoming.storedBytes === incoming.totalBytes) {
       // Verifying a whole file takes long. Keep replying, so that the leader does not give up.
       this.#options.onStored(chunk, incoming.storedBytes);
     }
@@ -97,66 +97,66 @@ export class SnapshotIntake {
     this.#isInstalling = false;
   }
 
-  #abandon(incoming: Incoming): void {
+  #abandon(incoming: IncomingSnapshot): void {
     this.#incoming = null;
-    incoming.isOver = true;
-    if (incoming.isCalling) this.#abandonedCalls += 1;
+    incoming.hasEnded = true;
+    if (incoming.isIoInFlight) this.#abandonedIoCount += 1;
     else incoming.file.abort();
   }
 
   /** Returns null if the snapshot does not fit. */
-  #begin(chunk: SnapshotChunk): Incoming | null {
+  #begin(chunk: SnapshotChunk): IncomingSnapshot | null {
     const { lastIncludedIndex, lastIncludedTerm, snapshotId, totalBytes } = chunk.message;
     const name = { lastIncludedIndex, lastIncludedTerm, snapshotId };
-    const { store, room } = this.#options;
+    const { store, room: diskSpace } = this.#options;
     const file = store.receive(name, totalBytes, (isOutOfSpace) => {
-      if (!this.#endCall(incoming)) this.#abandon(incoming);
-      if (isOutOfSpace) room?.ranOut();
+      if (!this.#endIo(incoming)) this.#abandon(incoming);
+      if (isOutOfSpace) diskSpace?.ranOut();
     });
-    if (file.nextOffset === 0 && room?.tryReceive(totalBytes) === false) {
+    if (file.nextOffset === 0 && diskSpace?.tryReceive(totalBytes) === false) {
       file.abort();
       return null;
     }
-    const incoming: Incoming = {
+    const incoming: IncomingSnapshot = {
       file,
       totalBytes,
       chunk,
       queue: [],
       queuedBytes: file.nextOffset,
       storedBytes: file.nextOffset,
-      isCalling: false,
-      isOver: false,
+      isIoInFlight: false,
+      hasEnded: false,
     };
     this.#incoming = incoming;
     return incoming;
   }
 
-  #advance(incoming: Incoming): void {
-    if (incoming.isCalling) return;
+  #advance(incoming: IncomingSnapshot): void {
+    if (incoming.isIoInFlight) return;
     const data = incoming.queue.shift();
     if (data !== undefined) this.#write(incoming, data);
     else if (incoming.storedBytes === incoming.totalBytes) this.#finish(incoming);
   }
 
-  #write(incoming: Incoming, data: Uint8Array): void {
-    incoming.isCalling = true;
+  #write(incoming: IncomingSnapshot, data: Uint8Array): void {
+    incoming.isIoInFlight = true;
     incoming.file.write(data, () => {
-      if (this.#endCall(incoming)) return;
+      if (this.#endIo(incoming)) return;
       incoming.storedBytes += data.length;
       this.#options.onStored(incoming.chunk, incoming.storedBytes);
       this.#advance(incoming);
     });
   }
 
-  #finish(incoming: Incoming): void {
-    incoming.isCalling = true;
+  #finish(incoming: IncomingSnapshot): void {
+    incoming.isIoInFlight = true;
     const check = new SnapshotCheck(this.#options.stateMachine);
-    incoming.file.finish((isSound) => {
-      if (this.#endCall(incoming)) return;
+    incoming.file.finish((isValid) => {
+      if (this.#endIo(incoming)) return;
       const { chunk, file } = incoming;
       this.#incoming = null;
-      incoming.isOver = true;
-      if (!isSound) {
+      incoming.hasEnded = true;
+      if (!isValid) {
         // No reply: the leader finds out when it retransmits. Otherwise it would retry without a
         // pause.
         if (check.failure === null) this.#options.onDamaged(chunk.from, file.name);
@@ -170,10 +170,10 @@ export class SnapshotIntake {
   }
 
   /** Ends a file operation. Returns whether the file was abandoned in the meantime. */
-  #endCall(incoming: Incoming): boolean {
-    incoming.isCalling = false;
-    if (!incoming.isOver) return false;
-    this.#abandonedCalls -= 1;
+  #endIo(incoming: IncomingSnapshot): boolean {
+    incoming.isIoInFlight = false;
+    if (!incoming.hasEnded) return false;
+    this.#abandonedIoCount -= 1;
     incoming.file.abort();
     return true;
   }
@@ -185,7 +185,7 @@ function isWellFormed({ offset, data, totalBytes, done }: InstallSnapshot): bool
   return endsAt <= totalBytes && done === (endsAt === totalBytes);
 }
 
-function isChunkOf(message: InstallSnapshot, { file, totalBytes }: Incoming): boolean {
+function isChunkOf(message: InstallSnapshot, { file, totalBytes }: IncomingSnapshot): boolean {
   const { name } = file;
   return (
     message.snapshotId === name.snapshotId &&

@@ -17,7 +17,7 @@ export interface SnapshotRestorerOptions {
   readonly clock: Clock;
 }
 
-interface Restoring {
+interface RestoreJob {
   /** Double buffering: one is read from disk while the other is loaded. */
   readonly buffers: readonly [Uint8Array, Uint8Array];
   readonly reader: SnapshotReader;
@@ -34,23 +34,23 @@ interface Restoring {
  */
 export class SnapshotRestorer {
   readonly #options: SnapshotRestorerOptions;
-  #restoring: Restoring | null = null;
+  #job: RestoreJob | null = null;
 
   constructor(options: SnapshotRestorerOptions) {
     this.#options = options;
   }
 
   get progress(): (ByteProgress & { readonly index: LogIndex }) | null {
-    if (this.#restoring === null) return null;
-    const { reader, bytes } = this.#restoring;
+    if (this.#job === null) return null;
+    const { reader, bytes } = this.#job;
     return { index: reader.name.lastIncludedIndex, bytes, totalBytes: reader.totalBytes };
   }
 
   /**
    * Loads the stored snapshot, which ends at `index`. `done` is called once reads see its state.
    */
-  start(index: LogIndex, chunkBytes: number, done: Restoring["done"]): void {
-    assert(this.#restoring === null, "a snapshot is already being restored");
+  start(index: LogIndex, chunkBytes: number, done: RestoreJob["done"]): void {
+    assert(this.#job === null, "a snapshot is already being restored");
     const { store, stateMachine, clock } = this.#options;
     const reader = store.open();
     assert(
@@ -61,7 +61,7 @@ export class SnapshotRestorer {
     const startedMs = clock.nowMs();
     const bufferBytes = Math.min(chunkBytes, reader.totalBytes);
     const buffers = [new Uint8Array(bufferBytes), new Uint8Array(bufferBytes)] as const;
-    const restoring = {
+    const job = {
       buffers,
       reader,
       restorer,
@@ -70,67 +70,67 @@ export class SnapshotRestorer {
       bytes: 0,
       chunks: 0,
     };
-    this.#restoring = restoring;
-    this.#readChunk(restoring, 0);
+    this.#job = job;
+    this.#readChunk(job, 0);
   }
 
   /** Stops loading. The state machine must not be used afterwards. */
   stop(): void {
-    this.#restoring = null;
+    this.#job = null;
   }
 
-  #readChunk(restoring: Restoring, offset: number): void {
-    const { reader, buffers, chunks } = restoring;
+  #readChunk(job: RestoreJob, offset: number): void {
+    const { reader, buffers, chunks } = job;
     reader.read(offset, buffers[chunks % 2] ?? buffers[0], (chunk) => {
       // Yield, so that data ready on the sockets is handled before the next chunk.
       this.#options.clock.soon(() => {
-        if (this.#restoring === restoring) this.#take(restoring, chunk);
+        if (this.#job === job) this.#loadChunk(job, chunk);
         else reader.close();
       });
     });
   }
 
-  #take(restoring: Restoring, chunk: Uint8Array): void {
-    const { reader, restorer } = restoring;
-    restoring.bytes += chunk.length;
-    restoring.chunks += 1;
-    const isLast = chunk.length === 0 || restoring.bytes === reader.totalBytes;
+  #loadChunk(job: RestoreJob, chunk: Uint8Array): void {
+    const { reader, restorer } = job;
+    job.bytes += chunk.length;
+    job.chunks += 1;
+    const isLast = chunk.length === 0 || job.bytes === reader.totalBytes;
     // The disk fills the other buffer meanwhile.
-    if (!isLast) this.#readChunk(restoring, restoring.bytes);
+    if (!isLast) this.#readChunk(job, job.bytes);
     if (chunk.length > 0) restorer.write(chunk);
-    if (isLast) this.#loadApplication(restoring);
+    if (isLast) this.#loadApplication(job);
   }
 
-  #loadApplication(restoring: Restoring): void {
+  #loadApplication(job: RestoreJob): void {
     const { clock } = this.#options;
-    const { reader, restorer } = restoring;
-    const loading = restorer.loadApplication?.(contentOf(reader), clock) ?? null;
+    const { reader, restorer } = job;
+    const loading = restorer.loadApplication?.(readSnapshotChunks(reader), clock) ?? null;
     if (loading === null) {
-      this.#finish(restoring);
+      this.#finish(job);
       return;
     }
     // A failure is thrown from a port's callback, like any other.
     void Promise.allSettled([loading]).then(([outcome]) =>
       clock.soon(() => {
-        if (this.#restoring !== restoring) reader.close();
-        else if (outcome.status === "fulfilled") this.#finish(restoring);
+        if (this.#job !== job) reader.close();
+        else if (outcome.status === "fulfilled") this.#finish(job);
         else throw outcome.reason;
       }),
     );
   }
 
-  #finish(restoring: Restoring): void {
-    const { reader, restorer, startedMs, done } = restoring;
+  #finish(job: RestoreJob): void {
+    const { reader, restorer, startedMs, done } = job;
     reader.close();
-    this.#restoring = null;
+    this.#job = null;
     restorer.finish();
     const durationMs = this.#options.clock.nowMs() - startedMs;
-    done(reader.name, { bytes: restoring.bytes, durationMs });
+    done(reader.name, { bytes: job.bytes, durationMs });
   }
 }
 
 /** Reads a snapshot on demand. Each chunk is valid until the next. */
-export async function* contentOf(
+export async function* readSnapshotChunks(
   reader: SnapshotReader,
   onRead?: (bytes: number) => void,
 ): AsyncIterable<Uint8Array> {

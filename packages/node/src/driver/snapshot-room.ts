@@ -1,5 +1,5 @@
-/** Decides whether the disk has room for a snapshot. */
-export interface SnapshotRoom {
+/** Decides whether there is enough disk space for a snapshot. */
+export interface SnapshotDiskSpace {
   /** The estimated size of a snapshot of the current state. */
   readonly expectedBytes: number;
   /** Whether a snapshot of the current state fits. If so, the caller begins it. */

@@ -23,7 +23,7 @@ export interface SnapshotSenderOptions {
 }
 
 /** A follower that was sent a snapshot of `bytes` in `term`. */
-interface Awaited {
+interface ServedFollower {
   readonly term: Term;
   readonly bytes: number;
   /** The leader's last index when the follower had received the snapshot. */
@@ -49,7 +49,7 @@ export class SnapshotSender {
    * Followers that have received a snapshot. They acknowledge it, and maybe later entries, before
    * they load it, and no message tells when that is done. So they count for the rest of the term.
    */
-  readonly #served = new Map<NodeId, Awaited>();
+  readonly #served = new Map<NodeId, ServedFollower>();
   #view: RaftView | null = null;
   #stored: SnapshotPoint;
   #nextSendMs = 0;
@@ -71,8 +71,8 @@ export class SnapshotSender {
     if (view === null) return null;
     const sizes = [...this.#transfers.values()]
       .filter(
-        ({ isHeard, isRefused, isStored, silentTicks, lastIncludedIndex }) =>
-          (isHeard && !isRefused && silentTicks < this.#timeoutTicks) ||
+        ({ isReachable, isRefused, isStored, silentTicks, lastIncludedIndex }) =>
+          (isReachable && !isRefused && silentTicks < this.#timeoutTicks) ||
           (isStored && logContinuesFrom(lastIncludedIndex, view)),
       )
       .map(({ progress }) => progress.totalBytes);
@@ -108,7 +108,7 @@ export class SnapshotSender {
   request(peer: NodeId, view: RaftView): void {
     const current = this.#transfers.get(peer);
     if (current !== undefined && this.#isUsable(current, view)) {
-      current.isHeard = isResponsive(view, peer);
+      current.isReachable = isResponsive(view, peer);
       current.restart();
     } else {
       this.#end(peer);
@@ -140,7 +140,7 @@ export class SnapshotSender {
   observe(view: RaftView): void {
     this.#view = view;
     if (this.#transfers.size + this.#waiting.size === 0) return;
-    const useless: NodeId[] = [];
+    const obsolete: NodeId[] = [];
     for (const [peer, transfer] of this.#transfers) {
       const { term } = transfer;
       if (term !== view.currentTerm) {
@@ -150,13 +150,13 @@ export class SnapshotSender {
         this.#served.set(peer, { term, bytes, throughIndex: view.lastLogIndex, hasExited: false });
         this.#end(peer);
       } else {
-        transfer.isHeard = isResponsive(view, peer);
+        transfer.isReachable = isResponsive(view, peer);
         // A follower that has the whole snapshot is about to install it, outdated or not.
-        if (!transfer.isStored && !this.#isUsable(transfer, view)) useless.push(peer);
+        if (!transfer.isStored && !this.#isUsable(transfer, view)) obsolete.push(peer);
       }
     }
     // The first transfer had the whole rate and still did not finish, so it goes to the back.
-    const [first, ...others] = useless;
+    const [first, ...others] = obsolete;
     for (const peer of others) this.request(peer, view);
     if (first !== undefined) this.request(first, view);
     for (const peer of this.#waiting) {
@@ -216,7 +216,7 @@ export class SnapshotSender {
       chunkMaxBytes,
       resendTicks,
     });
-    transfer.isHeard = isResponsive(view, to);
+    transfer.isReachable = isResponsive(view, to);
     this.#transfers.set(to, transfer);
   }
 
@@ -237,7 +237,7 @@ export class SnapshotSender {
     if (this.#pause !== null || transfers.some(({ isReading }) => isReading)) return;
     const [next] = transfers
       .filter(({ isReady }) => isReady)
-      .sort((one, other) => one.setbacks - other.setbacks);
+      .sort((one, other) => one.retransmissions - other.retransmissions);
     if (next === undefined) return;
     const waitMs = this.#nextSendMs - clock.nowMs();
     if (waitMs > 0) {

@@ -3,10 +3,10 @@ import type { Clock, Timer } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
 import type { SnapshotName, SnapshotStore, SnapshotWriter } from "../ports/snapshot-store.ts";
 import type { StateMachine, StateSnapshot } from "../ports/state-machine.ts";
-import { ApplyRhythm } from "./apply-rhythm.ts";
+import { ApplyStallDetector } from "./apply-stall-detector.ts";
 import type { SnapshotWork } from "./driver-outcomes.ts";
 import { SnapshotCheck } from "./snapshot-check.ts";
-import type { SnapshotRoom } from "./snapshot-room.ts";
+import type { SnapshotDiskSpace } from "./snapshot-room.ts";
 
 /** Default for the bytes of applied entries that trigger a snapshot. */
 export const SNAPSHOT_LOG_DEFAULT_BYTES: number = 32 * 1024 * 1024;
@@ -44,7 +44,7 @@ const ENTRY_OVERHEAD_BYTES = 32;
  * A log that is this many times over its limit, and larger than the snapshot that is being sent, is
  * compacted even if a follower still needs it.
  */
-const OVERDUE = 4;
+const OVERDUE_FACTOR = 4;
 
 /**
  * For a large state, the log must reach this fraction of its size to trigger a snapshot. That
@@ -82,13 +82,13 @@ export function dueBytes(logBytes: number, snapshotBytes: number): number {
  * down every majority (Diss. §5.1.3). After a snapshot of this size, random jitter lowers the next
  * threshold by up to a fifth.
  */
-const SPREAD_FROM_BYTES = 64 * 1024 * 1024;
-const SPREAD_PERCENT = 20;
+const JITTER_FROM_BYTES = 64 * 1024 * 1024;
+const JITTER_PERCENT = 20;
 
 export interface SnapshotTakerOptions {
   readonly store: SnapshotStore;
   /** Absent: every snapshot is assumed to fit. */
-  readonly room?: SnapshotRoom | undefined;
+  readonly room?: SnapshotDiskSpace | undefined;
   readonly stateMachine: Omit<StateMachine<unknown>, "apply" | "restore">;
   readonly clock: Clock;
   readonly random: Random;
@@ -109,19 +109,19 @@ export interface SnapshotTakerOptions {
   readonly onRejected?: (name: SnapshotName, reason: string) => void;
 }
 
-interface Taking {
+interface SnapshotJob {
   /** Null once it has been read completely. */
   snapshot: StateSnapshot | null;
   readonly writer: SnapshotWriter;
   readonly startedMs: number;
   readonly expectedBytes: number;
   bytes: number;
-  readonly rhythm: ApplyRhythm;
+  readonly stallDetector: ApplyStallDetector;
   /** The timer that ends the current pause, or null. */
   pause: Timer | null;
   /** A writer operation is in flight. */
-  isCalling: boolean;
-  isOver: boolean;
+  isIoInFlight: boolean;
+  hasEnded: boolean;
 }
 
 /**
@@ -137,9 +137,9 @@ export class SnapshotTaker {
    * waits.
    */
   #waitedFromBytes: number | null = null;
-  #spread = 1;
+  #jitterFactor = 1;
   #lastApplied: EntryId | null = null;
-  #taking: Taking | null = null;
+  #job: SnapshotJob | null = null;
 
   constructor(options: SnapshotTakerOptions) {
     this.#options = options;
@@ -147,13 +147,13 @@ export class SnapshotTaker {
 
   /** Index of the snapshot in progress, or null. */
   get takingIndex(): LogIndex | null {
-    return this.#taking?.writer.name.lastIncludedIndex ?? null;
+    return this.#job?.writer.name.lastIncludedIndex ?? null;
   }
 
   /** Null unless a snapshot is in progress. */
   get logGrowth(): LogGrowth | null {
-    if (this.#taking === null) return null;
-    const { writer, bytes, expectedBytes } = this.#taking;
+    if (this.#job === null) return null;
+    const { writer, bytes, expectedBytes } = this.#job;
     // The default, because a small `logBytes` must not slow writes.
     const allowedBytes = dueBytes(SNAPSHOT_LOG_DEFAULT_BYTES, this.#options.snapshotBytes());
     const progress = bytes < expectedBytes ? bytes / expectedBytes : 1;
@@ -171,37 +171,35 @@ export class SnapshotTaker {
 
   /** Call after each event loop iteration that applied entries. */
   appliedAll(): void {
-    const taking = this.#taking;
-    if (taking === null) return;
-    taking.rhythm.applied(this.#options.clock.nowMs());
-    if (taking.pause !== null) this.#schedule(taking);
+    const job = this.#job;
+    if (job === null) return;
+    job.stallDetector.applied(this.#options.clock.nowMs());
+    if (job.pause !== null) this.#schedule(job);
   }
 
   /** False if {@link startIfDue} does nothing until more entries are applied. */
   get mayBeDue(): boolean {
-    return this.#taking !== null || this.#appliedBytes >= this.#limitBytes;
+    return this.#job !== null || this.#appliedBytes >= this.#limitBytes;
   }
 
   get #limitBytes(): number {
-    return this.#spread * dueBytes(this.#options.logBytes, this.#options.snapshotBytes());
+    return this.#jitterFactor * dueBytes(this.#options.logBytes, this.#options.snapshotBytes());
   }
 
   /** Starts a snapshot of the current state, if one is due. */
   startIfDue(): void {
     const limitBytes = this.#limitBytes;
-    if (this.#appliedBytes < limitBytes || this.#taking !== null || this.#lastApplied === null) {
-      return;
-    }
+    if (this.#appliedBytes < limitBytes || this.#job !== null || this.#lastApplied === null) return;
     const awaitedBytes = this.#options.awaitedBytes();
     const allowedBytes =
-      awaitedBytes === null ? limitBytes : Math.max(OVERDUE * limitBytes, awaitedBytes);
+      awaitedBytes === null ? limitBytes : Math.max(OVERDUE_FACTOR * limitBytes, awaitedBytes);
     if (this.#appliedBytes - this.#uncountedBytes(limitBytes) < allowedBytes) return;
     if (!this.#waitsForFreeing()) this.#start(this.#lastApplied);
   }
 
   /** Starts a snapshot that is not due, if it fits. Returns false if there is nothing new to save. */
   startEarly(): boolean {
-    if (this.#taking !== null) return true;
+    if (this.#job !== null) return true;
     if (this.#appliedBytes === 0 || this.#lastApplied === null) return false;
     this.#start(this.#lastApplied);
     return true;
@@ -209,7 +207,7 @@ export class SnapshotTaker {
 
   /** Starts a snapshot if it fits, even if nothing was applied since the one that ends at `stored`. */
   startAgain(stored: EntryId): void {
-    if (this.#taking === null) this.#start(this.#lastApplied ?? stored);
+    if (this.#job === null) this.#start(this.#lastApplied ?? stored);
   }
 
   /** The state is about to be replaced, so the snapshot in progress is obsolete. */
@@ -222,13 +220,13 @@ export class SnapshotTaker {
 
   /** Abandons the snapshot in progress. */
   stop(): void {
-    const taking = this.#taking;
-    if (taking === null) return;
-    this.#taking = null;
-    taking.isOver = true;
-    taking.pause?.cancel();
-    release(taking);
-    if (!taking.isCalling) taking.writer.abort();
+    const job = this.#job;
+    if (job === null) return;
+    this.#job = null;
+    job.hasEnded = true;
+    job.pause?.cancel();
+    release(job);
+    if (!job.isIoInFlight) job.writer.abort();
   }
 
   /**
@@ -252,101 +250,101 @@ export class SnapshotTaker {
   }
 
   #start({ index, term }: EntryId): void {
-    const { store, stateMachine, clock, room } = this.#options;
-    if (room?.tryTake() === false) return;
+    const { store, stateMachine, clock, room: diskSpace } = this.#options;
+    if (diskSpace?.tryTake() === false) return;
     const coveredBytes = this.#appliedBytes;
     const onDiscarded = (isOutOfSpace: boolean): void => {
-      if (taking.isOver) return;
+      if (job.hasEnded) return;
       this.stop();
       this.#appliedBytes += coveredBytes;
-      if (isOutOfSpace) room?.ranOut();
+      if (isOutOfSpace) diskSpace?.ranOut();
     };
     this.#appliedBytes = 0;
     this.#waitedFromBytes = null;
-    const taking: Taking = {
+    const job: SnapshotJob = {
       snapshot: stateMachine.snapshot(),
       writer: store.create(index, term, onDiscarded),
       startedMs: clock.nowMs(),
-      expectedBytes: room?.expectedBytes ?? this.#options.snapshotBytes(),
+      expectedBytes: diskSpace?.expectedBytes ?? this.#options.snapshotBytes(),
       bytes: 0,
-      rhythm: new ApplyRhythm(clock.nowMs()),
+      stallDetector: new ApplyStallDetector(clock.nowMs()),
       pause: null,
-      isCalling: false,
-      isOver: false,
+      isIoInFlight: false,
+      hasEnded: false,
     };
-    this.#taking = taking;
-    this.#schedule(taking);
+    this.#job = job;
+    this.#schedule(job);
   }
 
-  #schedule(taking: Taking): void {
+  #schedule(job: SnapshotJob): void {
     const { clock } = this.#options;
-    taking.pause?.cancel();
-    taking.pause = null;
+    job.pause?.cancel();
+    job.pause = null;
     clock.soon(() => {
-      if (taking.isOver) return;
+      if (job.hasEnded) return;
       // Near the log's allowance, the writes may be waiting for this very snapshot.
       const isAwaited = 2 * this.#appliedBytes > (this.logGrowth?.releasedBytes ?? 0);
-      const mayPause = taking.bytes >= PAUSE_FROM_BYTES && !isAwaited;
-      const pauseMs = mayPause ? taking.rhythm.heldUpMs(clock.nowMs()) : 0;
-      if (pauseMs === 0) this.#writeChunk(taking);
-      else taking.pause = clock.after(pauseMs, () => this.#schedule(taking));
+      const mayPause = job.bytes >= PAUSE_FROM_BYTES && !isAwaited;
+      const pauseMs = mayPause ? job.stallDetector.stallRemainingMs(clock.nowMs()) : 0;
+      if (pauseMs === 0) this.#writeChunk(job);
+      else job.pause = clock.after(pauseMs, () => this.#schedule(job));
     });
   }
 
-  #writeChunk(taking: Taking): void {
-    const { snapshot, writer } = taking;
+  #writeChunk(job: SnapshotJob): void {
+    const { snapshot, writer } = job;
     const filling = snapshot?.fill?.(this.#options.clock) ?? null;
     if (filling !== null) {
-      void filling.then(() => this.#schedule(taking));
+      void filling.then(() => this.#schedule(job));
       return;
     }
-    const behindBytes = Math.min(PACE * this.#appliedBytes - taking.bytes, PACED_MAX_BYTES);
+    const behindBytes = Math.min(PACE * this.#appliedBytes - job.bytes, PACED_MAX_BYTES);
     const chunk = snapshot?.read(Math.max(CHUNK_BYTES, behindBytes)) ?? null;
     if (chunk === null) {
-      release(taking);
+      release(job);
       const check = new SnapshotCheck(this.#options.stateMachine);
-      this.#call(
-        taking,
+      this.#runIo(
+        job,
         (done) => writer.finish(done, check),
-        () => this.#finished(taking, check.failure),
+        () => this.#finished(job, check.failure),
       );
     } else {
-      taking.bytes += chunk.length;
-      this.#call(
-        taking,
+      job.bytes += chunk.length;
+      this.#runIo(
+        job,
         (done) => writer.write(chunk, done),
-        () => this.#schedule(taking),
+        () => this.#schedule(job),
       );
     }
   }
 
-  #call(taking: Taking, call: (done: () => void) => void, next: () => void): void {
-    taking.isCalling = true;
+  #runIo(job: SnapshotJob, call: (done: () => void) => void, next: () => void): void {
+    job.isIoInFlight = true;
     call(() => {
-      taking.isCalling = false;
-      if (taking.isOver) taking.writer.abort();
+      job.isIoInFlight = false;
+      if (job.hasEnded) job.writer.abort();
       else next();
     });
   }
 
-  #finished(taking: Taking, failure: string | null): void {
+  #finished(job: SnapshotJob, failure: string | null): void {
     const { clock, random, onTaken, onRejected } = this.#options;
-    const { writer, bytes, startedMs } = taking;
-    this.#taking = null;
-    taking.isOver = true;
+    const { writer, bytes, startedMs } = job;
+    this.#job = null;
+    job.hasEnded = true;
     if (failure !== null) {
       writer.abort();
       onRejected?.(writer.name, failure);
       return;
     }
-    const percent = bytes < SPREAD_FROM_BYTES ? 0 : random.below(SPREAD_PERCENT + 1);
-    this.#spread = 1 - percent / 100;
+    const percent = bytes < JITTER_FROM_BYTES ? 0 : random.below(JITTER_PERCENT + 1);
+    this.#jitterFactor = 1 - percent / 100;
     const isNeeded = onTaken(writer.name, { bytes, durationMs: clock.nowMs() - startedMs });
     if (!isNeeded) writer.abort();
   }
 }
 
-function release(taking: Taking): void {
-  taking.snapshot?.release();
-  taking.snapshot = null;
+function release(job: SnapshotJob): void {
+  job.snapshot?.release();
+  job.snapshot = null;
 }

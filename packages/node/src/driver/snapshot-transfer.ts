@@ -36,8 +36,8 @@ export class SnapshotTransfer {
   #silentTicks = 0;
   /** The highest offset that the follower has ever acknowledged. */
   #furthestBytes = 0;
-  #setbacks = 0;
-  #isHeard = true;
+  #retransmissions = 0;
+  #isReachable = true;
   #hasBegun = false;
   #isReading = false;
   #isClosed = false;
@@ -65,8 +65,8 @@ export class SnapshotTransfer {
   }
 
   /** Retransmissions since the follower last acknowledged a new highest offset. */
-  get setbacks(): number {
-    return this.#setbacks;
+  get retransmissions(): number {
+    return this.#retransmissions;
   }
 
   /** The follower has the whole snapshot and is verifying it. */
@@ -95,7 +95,7 @@ export class SnapshotTransfer {
     const isWindowOpen =
       this.#sentBytes - this.#storedBytes < WINDOW_CHUNKS * this.#options.chunkMaxBytes;
     const isIdle = !this.#isClosed && !this.#isReading && !this.#isAllSent;
-    return this.#isHeard && isIdle && isWindowOpen;
+    return this.#isReachable && isIdle && isWindowOpen;
   }
 
   /** Reads the next chunk and calls `send` once, unless the transfer is closed in the meantime. */
@@ -113,7 +113,7 @@ export class SnapshotTransfer {
         this.#sentBytes += data.length;
         this.#isAllSent = this.#sentBytes === reader.totalBytes;
       }
-      send(this.#messageOf(offset, data));
+      send(this.#buildMessage(offset, data));
       this.#hasBegun = true;
     });
   }
@@ -125,7 +125,7 @@ export class SnapshotTransfer {
     this.#silentTicks = 0;
     if (nextOffset > this.#furthestBytes) {
       this.#furthestBytes = nextOffset;
-      this.#setbacks = 0;
+      this.#retransmissions = 0;
     }
     if (nextOffset < this.#storedBytes || nextOffset > this.#sentBytes) {
       this.#resumeFrom(nextOffset);
@@ -133,13 +133,13 @@ export class SnapshotTransfer {
   }
 
   /** Whether the follower replies to heartbeats. While it does not, nothing is sent. */
-  set isHeard(isHeard: boolean) {
-    if (isHeard && !this.#isHeard) this.restart();
-    this.#isHeard = isHeard;
+  set isReachable(isReachable: boolean) {
+    if (isReachable && !this.#isReachable) this.restart();
+    this.#isReachable = isReachable;
   }
 
-  get isHeard(): boolean {
-    return this.#isHeard;
+  get isReachable(): boolean {
+    return this.#isReachable;
   }
 
   /** Treats the chunks in flight as lost, and resumes from the last acknowledged offset. */
@@ -165,13 +165,13 @@ export class SnapshotTransfer {
   }
 
   #resumeFrom(offset: number): void {
-    if (offset < this.#sentBytes) this.#setbacks += 1;
+    if (offset < this.#sentBytes) this.#retransmissions += 1;
     this.#storedBytes = offset;
     this.#sentBytes = offset;
     this.#isAllSent = false;
   }
 
-  #messageOf(offset: number, data: Uint8Array): InstallSnapshot {
+  #buildMessage(offset: number, data: Uint8Array): InstallSnapshot {
     const { leaderId, term, point, reader } = this.#options;
     return {
       type: "InstallSnapshot",

@@ -14,11 +14,11 @@ export interface TickSourceOptions {
   readonly ticksUntilElection: () => number | null;
   readonly tick: () => void;
   /** If absent, the timer fires for every tick. */
-  readonly sleep?: Sleeper;
+  readonly sleep?: QuietTickReceiver;
 }
 
 /** A receiver of ticks that needs only some of them on time. */
-export interface Sleeper {
+export interface QuietTickReceiver {
   /** How many of the next ticks have no effect beyond being counted, unless an input comes first. */
   quietTicks(): number;
   /** Receives quiet ticks after their time, in place of `tick`. */
@@ -41,7 +41,10 @@ export class TickSource {
   #wakeMs = 0;
   /** The ticks from {@link #nextTickMs} on that the timer skips. */
   #quietTicks = 0;
-  /** False from a tick that is not quiet until its delivery: a busy node asks once per tick. */
+  /**
+   * False while a tick that is not quiet is pending, so that a busy node calls `quietTicks` only
+   * once per tick.
+   */
   #maySleep = false;
 
   constructor(options: TickSourceOptions) {
@@ -123,7 +126,7 @@ export class TickSource {
     this.#nextTickMs =
       due > burstMaxTicks ? clock.nowMs() + intervalMs : this.#nextTickMs + due * intervalMs;
     const count = Math.min(due, burstMaxTicks);
-    for (let given = 0; given < count && this.#timer !== null; given++) tick();
+    for (let delivered = 0; delivered < count && this.#timer !== null; delivered++) tick();
     if (this.#timer === null) return;
     this.#quietTicks = this.#options.sleep?.quietTicks() ?? 0;
     this.#maySleep = this.#quietTicks > 0;

@@ -5,7 +5,7 @@ import { answersQueries } from "../kv/application-query.ts";
 import { loadsChunks } from "../kv/hosted-application.ts";
 import { systemClock } from "../server/system-clock.ts";
 
-const INSTEAD: Readonly<Record<string, string>> = {
+const ASYNC_HINTS: Readonly<Record<string, string>> = {
   save: ", or a generator of chunks",
   load: ": to load asynchronously, replace it with loadChunks",
 };
@@ -63,7 +63,7 @@ export function validate(application: AnyApplication): void {
     if (typeof method !== "function") throw new TypeError(`application.${name} must be a function`);
     if (name === "loadChunks" || (name === "save" && types.isGeneratorFunction(method))) continue;
     if (types.isAsyncFunction(method) || types.isGeneratorFunction(method)) {
-      throw new TypeError(`application.${name} must be synchronous${INSTEAD[name] ?? ""}`);
+      throw new TypeError(`application.${name} must be synchronous${ASYNC_HINTS[name] ?? ""}`);
     }
   }
   validateHashVersion(application);

@@ -4,8 +4,8 @@ import { ConfigError } from "../config/config-error.ts";
 import type { AnyApplication } from "../kv/application.ts";
 import { validate } from "./application-claim.ts";
 
-const EXPORT = "export default () => new MyApplication()";
-const RUN_IT = "run it with node to see where";
+const EXPORT_EXAMPLE = "export default () => new MyApplication()";
+const RUN_REMEDY = "run it with node to see where";
 const LINKED = "linked";
 
 /**
@@ -19,12 +19,12 @@ export async function loadApplication(path: string): Promise<AnyApplication> {
   const module = await attempt(
     path,
     "failed to load",
-    RUN_IT,
+    RUN_REMEDY,
     () => import(pathToFileURL(path).href) as Promise<{ default?: { default?: unknown } }>,
   );
   // A module that was compiled to CommonJS has its default export one level down.
   const exported: unknown = module.default?.default ?? module.default;
-  return await attempt(path, "does not provide an application", EXPORT, async () => {
+  return await attempt(path, "does not provide an application", EXPORT_EXAMPLE, async () => {
     if (exported === undefined) throw new Error("it has no default export");
     const created = typeof exported === "function" ? await (exported as () => unknown)() : exported;
     validate(created as AnyApplication);
@@ -43,11 +43,11 @@ export async function checkApplicationModule(path: string): Promise<void> {
   // All imports are parsed and linked before the first is evaluated, and that one ends the evaluation.
   const [stop, target] = [moduleUrl(`throw "${LINKED}";`), pathToFileURL(path).href];
   const source = `import ${JSON.stringify(stop)}; import application from ${JSON.stringify(target)};`;
-  await attempt(path, "failed to load", RUN_IT, () =>
+  await attempt(path, "failed to load", RUN_REMEDY, () =>
     import(moduleUrl(source)).catch((error: unknown) => {
       if (error === LINKED) return;
       const lacksExport = String(error).includes(`${target}' does not provide an export`);
-      throw lacksExport ? new Error(`it has no default export, such as ${EXPORT}`) : error;
+      throw lacksExport ? new Error(`it has no default export, such as ${EXPORT_EXAMPLE}`) : error;
     }),
   );
 }

@@ -1,21 +1,26 @@
 import { type ClientErrorCode, RequestError, type RequestOptions } from "@quorate/client/lib";
 import { pacedMs } from "@quorate/wire";
 import { systemClock } from "../server/system-clock.ts";
-import type { NodeLives } from "./node-lives.ts";
+import type { NodeSupervisor } from "./node-supervisor.ts";
 
 const LEADER_WAIT_MS = 10_000;
 /** A longer timer would fire at once. */
 const TIMER_MAX_MS = 2 ** 31 - 1;
 
 /** See `RunningNode.caughtUp`. */
-export async function caughtUp(lives: NodeLives, options?: RequestOptions): Promise<void> {
+export async function caughtUp(
+  supervisor: NodeSupervisor,
+  options?: RequestOptions,
+): Promise<void> {
   const { timeoutMs, signal } = options ?? {};
   if (timeoutMs !== undefined && !(typeof timeoutMs === "number" && timeoutMs > 0)) {
     throw failure("invalid", "timeoutMs must be a number above 0");
   }
-  const { server } = lives;
+  const { server } = supervisor;
   if (server === null) {
-    throw lives.failure ?? failure("noLeader", "it is sealed for a recovery that has not finished");
+    throw (
+      supervisor.failure ?? failure("noLeader", "it is sealed for a recovery that has not finished")
+    );
   }
   const canceled = (): Error => failure("canceled", "the signal was aborted", signal?.reason);
   if (signal?.aborted === true) throw canceled();

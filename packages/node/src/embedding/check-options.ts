@@ -1,6 +1,6 @@
 import { ConfigError, type ConfigFault } from "../config/config-error.ts";
 import { show } from "../config/parsed.ts";
-import { plainName, settingLike } from "../config/settings.ts";
+import { normalizeName, findSimilarSetting } from "../config/settings.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -36,14 +36,14 @@ const CLUSTER: Spellings = {
 };
 
 /** A program that passes its whole configuration may mean its own log, server or app with these. */
-const MAYBE_OWN: ReadonlySet<string> = new Set(["log-level", "log-file", "listen", "app"]);
+const AMBIGUOUS_SETTINGS: ReadonlySet<string> = new Set(["log-level", "log-file", "listen", "app"]);
 
 /** Settings that `startCluster` chooses itself for each node. */
-const CHOSEN_SETTINGS = ["name", "data-dir", "initial-cluster"];
+const MANAGED_SETTINGS = ["name", "data-dir", "initial-cluster"];
 
 /** @throws ConfigError for a property that asks `startNode` for something, but would be ignored. */
 export function checkNodeOptions(options: unknown): void {
-  const fields = fieldsOf(options);
+  const fields = requireObject(options);
   const faults = ignoredOptions(fields, NODE);
   const clusterId = settingsOf(fields)["cluster-id"] ?? "quorate";
   if (fields["clusterId"] === undefined && clusterId !== "quorate") {
@@ -71,7 +71,7 @@ export function checkNodeOptions(options: unknown): void {
 
 /** @throws ConfigError as {@link checkNodeOptions} does, for `startCluster`. */
 export function checkClusterOptions(options: unknown): void {
-  const fields = fieldsOf(options);
+  const fields = requireObject(options);
   const faults = ignoredOptions(fields, CLUSTER);
   const size = fields["size"] ?? 3;
   if (!Number.isInteger(Number(size))) {
@@ -91,7 +91,7 @@ export function checkClusterOptions(options: unknown): void {
     faults.push({ key: "application", problem, remedy });
   }
   const given = [...Object.keys(fields), ...Object.keys(settingsOf(fields))];
-  for (const key of given.filter((name) => isChosen(name, fields))) {
+  for (const key of given.filter((name) => isManaged(name, fields))) {
     const problem = "has no effect, because startCluster chooses names, ports and directories";
     faults.push({ key, problem, remedy: "startNode, which takes all three" });
   }
@@ -115,12 +115,12 @@ function restoreFaults(fields: Fields): ConfigFault[] {
     }));
 }
 
-function isChosen(name: string, fields: Fields): boolean {
-  if (Object.hasOwn(settingsOf(fields), name)) return CHOSEN_SETTINGS.includes(name);
-  return ["datadir", "datadirectory", "baseport", "ports"].includes(plainName(name));
+function isManaged(name: string, fields: Fields): boolean {
+  if (Object.hasOwn(settingsOf(fields), name)) return MANAGED_SETTINGS.includes(name);
+  return ["datadir", "datadirectory", "baseport", "ports"].includes(normalizeName(name));
 }
 
-function fieldsOf(options: unknown): Fields {
+function requireObject(options: unknown): Fields {
   if (typeof options === "object" && options !== null && !Array.isArray(options)) {
     return options as Fields;
   }
@@ -136,25 +136,26 @@ function settingsOf(fields: Fields): Fields {
 function ignoredOptions(fields: Fields, spellings: Spellings): ConfigFault[] {
   return Object.keys(fields).flatMap((key) => {
     if (Object.hasOwn(spellings, key) || (fields[key] ?? null) === null) return [];
-    const option = optionLike(key, spellings);
+    const option = findSimilarOption(key, spellings);
     if (option !== undefined) {
       const problem = `is not an option; write ${option}`;
       return fields[option] === undefined ? [{ key, problem, remedy: option }] : [];
     }
-    const setting = settingLike(key);
-    if (setting === undefined || CHOSEN_SETTINGS.includes(setting)) return [];
+    const setting = findSimilarSetting(key);
+    if (setting === undefined || MANAGED_SETTINGS.includes(setting)) return [];
     if (Object.hasOwn(settingsOf(fields), setting)) return [];
     if (setting === "app" && typeof fields[key] !== "string") return [];
     const remedy = `settings: { "${setting}": ${show(fields[key])} }`;
     const problem = `is not an option; write ${remedy}`;
-    if (!MAYBE_OWN.has(setting)) return [{ key, problem, remedy }];
+    if (!AMBIGUOUS_SETTINGS.has(setting)) return [{ key, problem, remedy }];
     process.emitWarning(`${key} ${problem} if it is meant for Quorate`);
     return [];
   });
 }
 
-function optionLike(key: string, spellings: Spellings): string | undefined {
-  const isLike = (name: string): boolean => name !== "" && plainName(name) === plainName(key);
+function findSimilarOption(key: string, spellings: Spellings): string | undefined {
+  const isLike = (name: string): boolean =>
+    name !== "" && normalizeName(name) === normalizeName(key);
   return Object.entries(spellings).find(([option, others]) =>
     [option, ...others.split(" ")].some(isLike),
   )?.[0];

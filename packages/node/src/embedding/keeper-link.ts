@@ -18,13 +18,13 @@ export class KeeperLink {
   #folder: string | null = null;
   #stderr = "";
   /** Why no more calls are possible. Null: they are. */
-  #ending: string | null = null;
+  #closeReason: string | null = null;
 
   constructor(onFailure: (error: Error) => void) {
     const child = spawnKeeper();
     this.#socket = child.stdio[3] as Duplex;
     child.stderr?.setEncoding("utf8").on("data", (text: string) => {
-      // Only the launcher has news for the user: that it downloads Node.js.
+      // The only output to pass on is the launcher's notice that it is downloading Node.js.
       if (text.includes("Downloading")) process.stderr.write(text);
       else this.#stderr += text;
     });
@@ -49,7 +49,7 @@ export class KeeperLink {
   }
 
   async call<Result>(method: string, ...args: readonly unknown[]): Promise<Result> {
-    if (this.#ending !== null) throw new Error(this.#ending);
+    if (this.#closeReason !== null) throw new Error(this.#closeReason);
     const id = (this.#lastId += 1);
     const reply = deferred<unknown>();
     this.#socket.write(`${JSON.stringify({ id, method, args } satisfies KeeperRequest)}\n`);
@@ -73,8 +73,8 @@ export class KeeperLink {
   }
 
   #end(why: string): void {
-    this.#ending ??= why;
-    for (const reply of this.#pending.values()) reply.reject(new Error(this.#ending));
+    this.#closeReason ??= why;
+    for (const reply of this.#pending.values()) reply.reject(new Error(this.#closeReason));
   }
 }
 

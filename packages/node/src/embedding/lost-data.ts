@@ -18,10 +18,13 @@ const PROBE_TIMEOUT_MS = 1000;
  * @throws StorageError `notBootstrapped` if a reachable member shows that the cluster already
  *   exists.
  */
-export async function refuseSecondFounding(config: NodeConfig, dialer: Dialer): Promise<void> {
-  const [witness] = await foundedMembers(config, dialer);
-  if (witness === undefined) return;
-  throw lostData(config, `holds no data, but ${witness} reports that the cluster already exists`);
+export async function requireNoExistingCluster(config: NodeConfig, dialer: Dialer): Promise<void> {
+  const [existingMember] = await foundedMembers(config, dialer);
+  if (existingMember === undefined) return;
+  throw lostData(
+    config,
+    `holds no data, but ${existingMember} reports that the cluster already exists`,
+  );
 }
 
 /**
@@ -36,11 +39,11 @@ export async function explainRefusal(
 ): Promise<StorageError | null> {
   if (excludesDialer(refusal)) return refusedCopy(config, peer, refusal);
   // Nodes of two lineages refuse each other. The side without an origin is the newer one.
-  const isOutsider =
+  const isNewerLineage =
     refusal.code === "otherHistory" &&
     !hasOrigin &&
     (await foundedMembers(config, dialer)).includes(peer);
-  if (refusal.code !== "wrongIncarnation" && !isOutsider) return null;
+  if (refusal.code !== "wrongIncarnation" && !isNewerLineage) return null;
   return lostData(config, `is not the data directory that ${peer} has on record for this member`);
 }
 

@@ -17,7 +17,7 @@ const STALL_TIMEOUT_MS = 300_000;
 const START_BLANK =
   "to restore, stop every member and move the files out of its data directory; to keep the data, remove restoreFrom";
 
-export interface RestoreFrom {
+export interface RestoreJob {
   readonly path: string;
   readonly config: NodeConfig;
   readonly credentials: SecurityOptions;
@@ -31,7 +31,7 @@ export interface RestoreFrom {
  *
  * @throws ConfigError if the backup is unusable, or the cluster has other data.
  */
-export async function launchRestored(job: RestoreFrom): Promise<QuorateServer> {
+export async function launchRestored(job: RestoreJob): Promise<QuorateServer> {
   try {
     const backup = await openBackup(job.path);
     try {
@@ -40,11 +40,11 @@ export async function launchRestored(job: RestoreFrom): Promise<QuorateServer> {
       await backup.close();
     }
   } catch (error) {
-    throw explain(error, job.path);
+    throw toConfigError(error, job.path);
   }
 }
 
-async function launchFrom(backup: UploadSource, job: RestoreFrom): Promise<QuorateServer> {
+async function launchFrom(backup: UploadSource, job: RestoreJob): Promise<QuorateServer> {
   const { config } = job;
   const hasData = isBootstrapped(config.dataDirectory) || readSeal(config.dataDirectory) !== null;
   const failed = new AbortController();
@@ -63,7 +63,9 @@ async function launchFrom(backup: UploadSource, job: RestoreFrom): Promise<Quora
     server.status().lastLogIndex > 0 &&
     !isRestoredFrom(server.origin, backup.id)
   ) {
-    fail(refusal(`${config.dataDirectory} holds data that is not from this backup`, START_BLANK));
+    fail(
+      restoreError(`${config.dataDirectory} holds data that is not from this backup`, START_BLANK),
+    );
   }
   if (server !== null && !signal.aborted) return server;
   await server?.stop();
@@ -72,7 +74,7 @@ async function launchFrom(backup: UploadSource, job: RestoreFrom): Promise<Quora
 
 async function restore(
   backup: UploadSource,
-  { config, credentials }: RestoreFrom,
+  { config, credentials }: RestoreJob,
   signal: AbortSignal,
 ): Promise<void> {
   await restoreCluster({
@@ -88,18 +90,18 @@ async function restore(
   });
 }
 
-function explain(error: unknown, path: string): unknown {
+function toConfigError(error: unknown, path: string): unknown {
   if (error instanceof BackupError) {
-    return refusal(
+    return restoreError(
       `cannot read ${path}: ${error.message}`,
       "a file that quorate snapshot status accepts",
     );
   }
   if (!(error instanceof InitError)) return error;
   const remedy = error.code === "hasData" ? START_BLANK : "correct that, and start the node again";
-  return refusal([error.message, ...error.why].join("; "), remedy);
+  return restoreError([error.message, ...error.why].join("; "), remedy);
 }
 
-function refusal(problem: string, remedy: string): ConfigError {
+function restoreError(problem: string, remedy: string): ConfigError {
   return new ConfigError([{ key: "restoreFrom", problem, remedy }]);
 }

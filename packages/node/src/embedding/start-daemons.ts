@@ -12,7 +12,10 @@ export const WITHOUT_FAULTS: object = Object.fromEntries(
   ]),
 );
 
-/** The members that `nodes` has beyond its type stand in for those of an embedded node. */
+/**
+ * Each of `nodes` also gets stand-ins for an embedded node's properties, which its type does not
+ * declare.
+ */
 export async function startDaemons(options: ClusterOptions): Promise<DaemonCluster> {
   const { size = 3, secure, etcd, restoreFrom, settings, onFailure } = options;
   if (size < 1) throw new RangeError("a cluster needs at least one node");

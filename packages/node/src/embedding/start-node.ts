@@ -10,7 +10,7 @@ import { parseNodeConfig } from "../config/node-config.ts";
 import { createLogger, openDestination } from "../reports/log.ts";
 import { PortSecurity } from "../security/port-security.ts";
 import { openTlsMaterial, type TlsMaterial } from "../security/tls-material.ts";
-import { endOnDiskFailure } from "../server/process-end.ts";
+import { abortOnDiskFailure } from "../server/process-end.ts";
 import type { QuorateServer } from "../server/server.ts";
 import { startServer } from "../server/server.ts";
 import { systemClock } from "../server/system-clock.ts";
@@ -19,8 +19,8 @@ import { claimApplication, resetApplication } from "./application-claim.ts";
 import { loadApplication } from "./application-module.ts";
 import { caughtUp } from "./caught-up.ts";
 import { checkNodeOptions } from "./check-options.ts";
-import { explainRefusal, refuseSecondFounding } from "./lost-data.ts";
-import { NodeLives } from "./node-lives.ts";
+import { explainRefusal, requireNoExistingCluster } from "./lost-data.ts";
+import { NodeSupervisor } from "./node-supervisor.ts";
 import type { NodeOptions } from "./node-options.ts";
 import { launchRestored } from "./restore-from.ts";
 
@@ -63,7 +63,7 @@ export interface RunningNode extends AsyncDisposable {
 export async function startNode(options: NodeOptions): Promise<RunningNode> {
   checkNodeOptions(options);
   const { id, restoreFrom: path } = options;
-  const config = configOf(options);
+  const config = buildConfig(options);
   const application =
     config.app === undefined ? options.application : await loadApplication(config.app);
   await using resources = new AsyncDisposableStack();
@@ -77,13 +77,13 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
   const isSecure = security?.isSecure ?? false;
   const probes = new PortSecurity({ clusterId, tls, isSecure, stack: systemStack, log });
   resources.defer(() => probes.close());
-  if (config.bootstrap) await refuseSecondFounding(config, probes.dialer);
-  const onSealed = (): void => lives.restart();
-  const means = { application, log, dialer: probes.dialer, onSealed };
+  if (config.bootstrap) await requireNoExistingCluster(config, probes.dialer);
+  const onSealed = (): void => supervisor.restart();
+  const dependencies = { application, log, dialer: probes.dialer, onSealed };
   const start = (signal?: AbortSignal): Promise<QuorateServer> =>
-    launch(config, options, { ...means, tls, signal });
-  const credentials = credentialsOf(config, options);
-  const lives: NodeLives = new NodeLives(
+    launch(config, options, { ...dependencies, tls, signal });
+  const credentials = clientSecurityOptions(config, options);
+  const supervisor: NodeSupervisor = new NodeSupervisor(
     await (path === undefined
       ? start()
       : launchRestored({ path, config, credentials, launch: start })),
@@ -93,13 +93,13 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
         if (application !== undefined) await resetApplication(application);
         // The previous server has closed its certificate.
         const fresh = await openTlsMaterial(config, { clock: systemClock, log });
-        return await launch(config, options, { ...means, tls: fresh, signal });
+        return await launch(config, options, { ...dependencies, tls: fresh, signal });
       },
     },
   );
-  resources.defer(() => lives.stop());
+  resources.defer(() => supervisor.stop());
   const client = createClient({
-    endpoints: endpointsOf(config, lives.status()),
+    endpoints: knownEndpoints(config, supervisor.status()),
     clientName: id,
     ...credentials,
   });
@@ -109,27 +109,27 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
   const stop = (): Promise<void> => (stopped ??= running.disposeAsync());
   return {
     get id() {
-      return lives.status().nodeId;
+      return supervisor.status().nodeId;
     },
     address: config.advertiseAddress,
     get httpAddress() {
-      return lives.server?.httpAddress ?? null;
+      return supervisor.server?.httpAddress ?? null;
     },
     get etcdAddress() {
-      return lives.server?.etcdAddress ?? null;
+      return supervisor.server?.etcdAddress ?? null;
     },
     client,
     get failure() {
-      return lives.failure;
+      return supervisor.failure;
     },
-    status: () => lives.status(),
-    caughtUp: (limits) => caughtUp(lives, limits),
+    status: () => supervisor.status(),
+    caughtUp: (limits) => caughtUp(supervisor, limits),
     stop,
     [Symbol.asyncDispose]: stop,
   };
 }
 
-function configOf(options: NodeOptions): NodeConfig {
+function buildConfig(options: NodeOptions): NodeConfig {
   const { id, members, dataDirectory, clusterId = "quorate", settings } = options;
   const join = options.join ?? settings?.["join"] ?? false;
   const restoring = options.restoreFrom === undefined ? {} : { "auto-join": true };
@@ -160,7 +160,7 @@ function portSettings({ httpListen, etcdListen }: NodeOptions): Record<string, u
   };
 }
 
-interface LaunchMeans {
+interface LaunchDependencies {
   readonly application: NodeOptions["application"];
   readonly log: Logger;
   readonly tls: TlsMaterial | null;
@@ -172,7 +172,7 @@ interface LaunchMeans {
 async function launch(
   config: NodeConfig,
   { onFailure = reportUnhandled }: NodeOptions,
-  { application, log, tls, dialer, signal, onSealed }: LaunchMeans,
+  { application, log, tls, dialer, signal, onSealed }: LaunchDependencies,
 ): Promise<QuorateServer> {
   const server: QuorateServer = await startServer(config, {
     ...(application === undefined ? {} : { application }),
@@ -185,7 +185,7 @@ async function launch(
       try {
         writeSync(2, `quorate: node ${config.nodeId} is aborting the process: ${error.message}\n`);
       } finally {
-        endOnDiskFailure(log, error);
+        abortOnDiskFailure(log, error);
       }
     },
     // Deferred, so that an exception in the host's handler does not unwind through the node.
@@ -199,8 +199,14 @@ async function launch(
   return server;
 }
 
-/** With the cluster key, the built-in client is the admin. An own CA gives it no certificate. */
-function credentialsOf({ security }: NodeConfig, { credentials }: NodeOptions): SecurityOptions {
+/**
+ * With the cluster key, the built-in client is the admin. With an external CA it has no
+ * certificate.
+ */
+function clientSecurityOptions(
+  { security }: NodeConfig,
+  { credentials }: NodeOptions,
+): SecurityOptions {
   if (credentials !== undefined) return { credentials };
   if (security === undefined) return {};
   const { source } = security;
@@ -214,7 +220,7 @@ function reportUnhandled(error: Error): void {
 }
 
 /** The members may have changed since the options were written. */
-function endpointsOf({ initialCluster }: NodeConfig, { members }: NodeStatus): string[] {
+function knownEndpoints({ initialCluster }: NodeConfig, { members }: NodeStatus): string[] {
   const addresses = [...initialCluster, ...members].map(({ address }) => address);
   return [...new Set(addresses)].filter((address) => address !== "");
 }

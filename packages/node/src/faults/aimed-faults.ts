@@ -65,12 +65,12 @@ export class AimedFaults {
   /** Handles an `AimFault` request. Returns the reason for rejecting it, or null. */
   aim(fault: AimedFault | null, ttlMs: number): string | null {
     if (fault === null || ttlMs === 0) {
-      this.#end(fault === null ? [...this.#aimed.keys()] : [targetOf(fault)]);
+      this.#end(fault === null ? [...this.#aimed.keys()] : [targetKey(fault)]);
       return null;
     }
-    const refusal = this.#refuse(fault, ttlMs);
+    const refusal = this.#checkFault(fault, ttlMs);
     if (refusal !== null) return refusal;
-    this.#aimed.set(targetOf(fault), { fault, endMs: this.#options.clock.nowMs() + ttlMs });
+    this.#aimed.set(targetKey(fault), { fault, endMs: this.#options.clock.nowMs() + ttlMs });
     const name = fault.kind === "disk" ? "diskFaultInjected" : "networkFaultInjected";
     this.#emit(fault, name, "warning", `${describeFault(fault)}, on purpose`);
     this.#apply([fault]);
@@ -79,7 +79,7 @@ export class AimedFaults {
 
   /** Handles a `SetFaults` request. Returns the reason for rejecting it, or null. */
   setRules(rules: readonly LinkFault[], ttlMs: number): string | null {
-    const refusal = this.#refuseRules(rules, ttlMs);
+    const refusal = this.#checkRules(rules, ttlMs);
     if (refusal !== null) return refusal;
     const { clock, log } = this.#options;
     this.#applyRules(rules, clock.nowMs() + ttlMs);
@@ -100,31 +100,31 @@ export class AimedFaults {
     this.#timer?.cancel();
   }
 
-  #refuse(fault: AimedFault, ttlMs: number): string | null {
+  #checkFault(fault: AimedFault, ttlMs: number): string | null {
     if (this.#phase !== "running") return "the node is stopping";
     if (ttlMs > FAULTS_TTL_MAX_MS) return `a fault can last at most ${FAULTS_TTL_MAX_MS} ms`;
     if (this.#aimed.size >= FAULTS_MAX) {
       return `the node already has the maximum of ${FAULTS_MAX} faults`;
     }
-    const refusal = this.#refusePeerOrDelay([fault]);
+    const refusal = this.#checkPeerAndDelay([fault]);
     if (refusal !== null) return refusal;
-    if (fault.kind === "gate") return refuseGate(fault);
+    if (fault.kind === "gate") return checkGate(fault);
     const exceedsDelay = fault.kind === "link" && fault.jitterMs > fault.delayMs;
     return exceedsDelay ? "the jitter cannot exceed the delay" : null;
   }
 
-  #refuseRules(rules: readonly LinkFault[], ttlMs: number): string | null {
+  #checkRules(rules: readonly LinkFault[], ttlMs: number): string | null {
     if (this.#phase === "stopped") return "the node is stopping";
     if (rules.length > RULES_MAX) return `a request can have at most ${RULES_MAX} rules`;
     if (rules.length > 0 && (ttlMs <= 0 || ttlMs > FAULTS_TTL_MAX_MS)) {
       return `faults must last more than 0 and at most ${FAULTS_TTL_MAX_MS} ms`;
     }
-    const twice = rules.map(linkOf).find((link, at, links) => links.indexOf(link) !== at);
-    if (twice !== undefined) return `there are two rules for the link ${twice}`;
-    return this.#refusePeerOrDelay(rules);
+    const duplicate = rules.map(linkKey).find((link, at, links) => links.indexOf(link) !== at);
+    if (duplicate !== undefined) return `there are two rules for the link ${duplicate}`;
+    return this.#checkPeerAndDelay(rules);
   }
 
-  #refusePeerOrDelay(faults: readonly (AimedFault | LinkFault)[]): string | null {
+  #checkPeerAndDelay(faults: readonly (AimedFault | LinkFault)[]): string | null {
     const { nodeId } = this.#options;
     if (faults.some((fault) => "peer" in fault && fault.peer === nodeId)) {
       return `${nodeId} has no link to itself`;
@@ -136,7 +136,7 @@ export class AimedFaults {
   #end(targets: readonly string[]): void {
     const ended = targets.flatMap((target) => this.#aimed.get(target)?.fault ?? []);
     for (const fault of ended) {
-      this.#aimed.delete(targetOf(fault));
+      this.#aimed.delete(targetKey(fault));
       const name = fault.kind === "disk" ? "diskFaultCleared" : "networkFaultCleared";
       this.#emit(fault, name, "good", `no longer ${describeFault(fault)}`);
     }
@@ -161,11 +161,11 @@ export class AimedFaults {
   }
 
   #setLinks(): void {
-    const ruled = this.#rules.map(linkOf);
+    const linksWithRules = this.#rules.map(linkKey);
     const aimed = this.all.filter((fault) => fault.kind === "link");
     this.#options.transport.setFaults([
       ...this.#rules,
-      ...aimed.filter((one) => !ruled.includes(linkOf(one))),
+      ...aimed.filter((one) => !linksWithRules.includes(linkKey(one))),
     ]);
   }
 
@@ -184,8 +184,8 @@ export class AimedFaults {
           log.warn("link faults expired");
           this.#applyRules([], Infinity);
         }
-        const over = [...this.#aimed].filter(([, { endMs }]) => endMs <= clock.nowMs());
-        this.#end(over.map(([target]) => target));
+        const expired = [...this.#aimed].filter(([, { endMs }]) => endMs <= clock.nowMs());
+        this.#end(expired.map(([target]) => target));
       },
     );
   }
@@ -197,22 +197,23 @@ export class AimedFaults {
     text: string,
   ): void {
     // Released clients expect the details of the kinds that carry these events.
-    const usual = fault.kind === "disk" ? { durationMs: fault.delayMs } : { peer: fault.peer };
+    const legacyDetails =
+      fault.kind === "disk" ? { durationMs: fault.delayMs } : { peer: fault.peer };
     this.#options.telemetry.emit({
       kind,
       severity,
       text,
-      details: { ...usual, fault: fault.kind },
+      details: { ...legacyDetails, fault: fault.kind },
     });
   }
 }
 
-function linkOf({ direction, peer }: LinkFault): string {
+function linkKey({ direction, peer }: LinkFault): string {
   return `${direction} ${peer}`;
 }
 
 /** Faults with the same target replace each other. */
-function targetOf(fault: AimedFault): string {
+function targetKey(fault: AimedFault): string {
   if (fault.kind === "disk") return "disk";
   return [fault.kind === "gate" ? fault.message : "link", fault.direction, fault.peer].join(" ");
 }
@@ -220,15 +221,7 @@ function targetOf(fault: AimedFault): string {
 const WITH_INDEX = ["AppendEntries", "AppendEntriesReply", "InstallSnapshot", "PutReply"];
 
 /** Rejects a gate that no message could ever match. */
-function refuseGate({
-  message,
-  action,
-  direction,
-  peer,
-  index,
-  commit,
-  term,
-}: Gate): string | null {
+function checkGate({ message, action, direction, peer, index, commit, term }: Gate): string | null {
   if (index !== null && !WITH_INDEX.includes(message)) {
     return `${message} has no log index to match`;
   }

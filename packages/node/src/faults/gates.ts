@@ -30,7 +30,7 @@ export class Gates {
     this.#gates = gates;
     this.#held = [];
     this.#heldBytes = 0;
-    for (const again of held) again();
+    for (const retry of held) retry();
     if (held.length > 0) this.#afterRelease();
   }
 

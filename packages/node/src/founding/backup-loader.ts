@@ -15,12 +15,12 @@ import { KvRestorer } from "../kv/snapshot/kv-restorer.ts";
 import { KvSnapshot } from "../kv/snapshot/kv-snapshot.ts";
 import { beginLineage } from "../kv/snapshot/restored-state.ts";
 import { assert } from "../raft/index.ts";
-import type { FirstState } from "../storage/directory/waiting-directory.ts";
+import type { InitialState } from "../storage/directory/waiting-directory.ts";
 
 const CHUNK_BYTES = 1024 * 1024;
 
 /** What a node has that a backup may need. */
-export interface RestoreMeans {
+export interface RestoreDependencies {
   readonly application?: AnyApplication | undefined;
   readonly clock: Clock;
   readonly hasCertificate: boolean;
@@ -37,7 +37,7 @@ class UnfitBackupError extends QuorateError {
 /** Loads a backup as it arrives, and derives a new lineage's first state from it. */
 export class BackupLoader {
   readonly #plan: RestorePlan;
-  readonly #means: RestoreMeans;
+  readonly #dependencies: RestoreDependencies;
   readonly #application = new ApplicationReader();
   readonly #restorer = new KvRestorer((state) => (this.#loaded = state), {
     reader: this.#application,
@@ -46,9 +46,9 @@ export class BackupLoader {
   #loaded: KvState | null = null;
   #receivedBytes = 0;
 
-  constructor(plan: RestorePlan, means: RestoreMeans) {
+  constructor(plan: RestorePlan, dependencies: RestoreDependencies) {
     this.#plan = plan;
-    this.#means = means;
+    this.#dependencies = dependencies;
   }
 
   /** @throws BackupError, or a QuorateError if the backup would not fit in memory. */
@@ -57,13 +57,13 @@ export class BackupLoader {
     this.#receivedBytes += chunk.length;
     const { sizeBytes } = this.#plan;
     // A streaming application frees each chunk as it loads it, and may keep its state on disk.
-    const isStreamed = loadsChunks(this.#means.application ?? {});
+    const isStreamed = loadsChunks(this.#dependencies.application ?? {});
     // The header does not tell the size of an application's state, but that is the rest of the file.
     const readBytes = isStreamed ? 0 : this.#application.sizeBytes;
     const applicationBytes = readBytes === 0 ? 0 : readBytes + sizeBytes - this.#receivedBytes;
     // Older commands do not check this, and a reservation does not tell the number of keys.
     const size = { sizeBytes, applicationBytes, keys: this.#decoder.header?.keys ?? 0 };
-    const refusal = refuseForMemory(size, this.#means.memoryLimitBytes);
+    const refusal = refuseForMemory(size, this.#dependencies.memoryLimitBytes);
     if (refusal !== null) throw new UnfitBackupError(`the node ${refusal}`);
   }
 
@@ -73,8 +73,8 @@ export class BackupLoader {
    *
    * @throws BackupError, or a QuorateError whose message says what is wrong.
    */
-  finish(origin: OriginId): { first: FirstState; chunks: Iterable<Uint8Array> } {
-    const means = this.#means;
+  finish(origin: OriginId): { first: InitialState; chunks: Iterable<Uint8Array> } {
+    const dependencies = this.#dependencies;
     const { id, header } = this.#decoder.finish();
     const { backupId, revision } = this.#plan;
     if (id !== backupId) throw new UnfitBackupError("it is not the backup that was announced");
@@ -85,12 +85,12 @@ export class BackupLoader {
     if (revision <= state.revision) {
       throw new UnfitBackupError(`its revision ${state.revision} is not below ${revision}`);
     }
-    if (state.access.isTlsRequired && !means.hasCertificate) {
+    if (state.access.isTlsRequired && !dependencies.hasCertificate) {
       throw new UnfitBackupError(
         "it is from a cluster that requires TLS: start the nodes with a cluster key (quorate up --secure)",
       );
     }
-    if (application !== null && means.application === undefined) {
+    if (application !== null && dependencies.application === undefined) {
       throw new UnfitBackupError(
         "it holds the state of an application: restore it on nodes that embed that application",
       );
@@ -104,7 +104,7 @@ export class BackupLoader {
       state.access = state.access.restored({ fromMs, untilMs: Math.floor(revision / 1000) });
     }
     const first = { origin, index, term, stateHash: state.digest() };
-    return { first, chunks: chunksOf(state, application) };
+    return { first, chunks: snapshotChunks(state, application) };
   }
 
   /**
@@ -112,11 +112,11 @@ export class BackupLoader {
    * still be abandoned. Call it after the chunks of {@link finish} were read: it gives away the only copy.
    */
   async tryApplication(
-    counted: (chunks: Iterable<Uint8Array>) => Iterable<Uint8Array>,
+    withProgress: (chunks: Iterable<Uint8Array>) => Iterable<Uint8Array>,
   ): Promise<void> {
-    const { application, clock } = this.#means;
+    const { application, clock } = this.#dependencies;
     if (application === undefined || !this.#restorer.hasApplication) return;
-    const chunks = counted(drain(this.#application.chunks));
+    const chunks = withProgress(drain(this.#application.chunks));
     await borrowApplication(application, clock, () =>
       new HostedApplication(application).load(chunks, clock),
     );
@@ -131,7 +131,7 @@ function* drain(chunks: Uint8Array[]): Iterable<Uint8Array> {
   }
 }
 
-function* chunksOf(state: KvState, application: Uint8Array[] | null): Iterable<Uint8Array> {
+function* snapshotChunks(state: KvState, application: Uint8Array[] | null): Iterable<Uint8Array> {
   const snapshot = new KvSnapshot(
     state,
     application === null ? null : queueOf(application),

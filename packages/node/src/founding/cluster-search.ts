@@ -7,7 +7,7 @@ import { ConnectionError, parseAddress } from "@quorate/wire/net";
 const LEARNED_MAX = 32;
 
 /** What a node that is not a member yet has found out about its cluster. */
-export interface Findings {
+export interface SurveyResult {
   /** The nodes that have the cluster's data. */
   readonly members: readonly SurveyedNode[];
   /** Why nodes did not reply. */
@@ -36,7 +36,7 @@ export class ClusterSearch {
     if (this.#learned.size > LEARNED_MAX) this.#learned.delete(oldest);
   }
 
-  async survey(): Promise<Findings> {
+  async survey(): Promise<SurveyResult> {
     const addresses = new Set([...this.#seeds, ...this.#learned]);
     addresses.delete(this.#ownAddress);
     const answers = await Promise.all(
@@ -57,7 +57,7 @@ export class ClusterSearch {
 
   /** Returns the leader's reply, why there is none, or null if no leader was found. */
   async askToJoin(
-    { members }: Findings,
+    { members }: SurveyResult,
     request: Omit<JoinRequest, "type" | "requestId" | "address">,
   ): Promise<JoinReply | string | null> {
     const [leader] = members

@@ -3,7 +3,7 @@ import { clientHello, pacedMs, isSlow } from "@quorate/wire";
 import type { Listener, ListenOptions, NetworkStack } from "@quorate/wire/net";
 import { NativeClients } from "../api/native/native-clients.ts";
 import { MemoryBudget } from "../budget/memory-budget.ts";
-import { budgetWithin } from "../config/memory-quota.ts";
+import { clientBudgetFor } from "../config/memory-quota.ts";
 import type { AnyApplication } from "../kv/application.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
@@ -55,14 +55,14 @@ export function assembleWaiting(options: WaitingOptions): WaitingAssembly {
   const { identity, clock, security, initialCluster } = options;
   const node = new WaitingNode({
     ...options,
-    ...joiningOf(options),
+    ...joinDependencies(options),
     name: options.nodeId,
     hasCertificate: security.hasCertificate,
   });
   const budget =
-    options.budget ?? new MemoryBudget({ totalBytes: budgetWithin(Infinity, 0), clock });
+    options.budget ?? new MemoryBudget({ totalBytes: clientBudgetFor(Infinity, 0), clock });
   const clients = new NativeClients(budget, clock, options.port.connectionsMax);
-  const served = new WaitingPort({
+  const waitingPort = new WaitingPort({
     clients,
     sealed: options.sealed,
     node,
@@ -74,7 +74,7 @@ export function assembleWaiting(options: WaitingOptions): WaitingAssembly {
   security.clients = {
     limits: clients.limits(security.hasCertificate),
     admits: (_hello, address, presented, isEncrypted) =>
-      clients.admits(served.ownerOf(address, presented), isEncrypted),
+      clients.admits(waitingPort.ownerOf(address, presented), isEncrypted),
   };
   security.setMembers(initialCluster.map(({ address }) => address));
   return {
@@ -84,8 +84,8 @@ export function assembleWaiting(options: WaitingOptions): WaitingAssembly {
         host,
         port,
         ...options.port,
-        accept: (hello) => served.replyTo(hello),
-        onConnection: (connection) => served.accept(connection),
+        accept: (hello) => waitingPort.replyTo(hello),
+        onConnection: (connection) => waitingPort.accept(connection),
       }),
   };
 }
@@ -94,10 +94,13 @@ export function assembleWaiting(options: WaitingOptions): WaitingAssembly {
 export function assembleJoiner(
   options: AutoJoinOptions & { readonly staysLearner: boolean; readonly status: () => NodeStatus },
 ): Joiner {
-  return new Joiner({ ...options, ...joiningOf(options) });
+  return new Joiner({ ...options, ...joinDependencies(options) });
 }
 
-function joiningOf(options: AutoJoinOptions): { search: ClusterSearch; mayReplace: boolean } {
+function joinDependencies(options: AutoJoinOptions): {
+  search: ClusterSearch;
+  mayReplace: boolean;
+} {
   const { nodeId, identity, initialCluster, security, stack, autoReplaceMs } = options;
   const hello = { ...clientHello(nodeId, identity.bootId), clusterId: identity.clusterId };
   const timeoutMs = pacedMs(ASK_TIMEOUT_MS, isSlow(identity));

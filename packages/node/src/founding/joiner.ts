@@ -3,7 +3,7 @@ import { nameOfMember } from "@quorate/wire";
 import type { Clock } from "../ports/clock.ts";
 import type { Log } from "../reports/log.ts";
 import type { ClusterSearch } from "./cluster-search.ts";
-import { Rounds } from "./rounds.ts";
+import { PollLoop } from "./poll-loop.ts";
 
 export interface JoinerOptions {
   readonly status: () => NodeStatus;
@@ -21,19 +21,19 @@ export interface JoinerOptions {
  */
 export class Joiner {
   readonly #options: JoinerOptions;
-  readonly #rounds: Rounds;
+  readonly #loop: PollLoop;
 
   constructor(options: JoinerOptions) {
     this.#options = options;
-    this.#rounds = new Rounds(options.clock, () => this.#round());
+    this.#loop = new PollLoop(options.clock, () => this.#round());
   }
 
   start(): void {
-    this.#rounds.start();
+    this.#loop.start();
   }
 
   stop(): void {
-    this.#rounds.stop();
+    this.#loop.stop();
   }
 
   async #round(): Promise<void> {
@@ -45,14 +45,14 @@ export class Joiner {
       return;
     }
     for (const { address } of status.members) search.learn(address);
-    const findings = await search.survey();
-    if (this.#rounds.isStopped) return;
-    const reply = await search.askToJoin(findings, { id, mayReplace, staysLearner });
-    if (reply === null || this.#rounds.isStopped) return;
+    const survey = await search.survey();
+    if (this.#loop.isStopped) return;
+    const reply = await search.askToJoin(survey, { id, mayReplace, staysLearner });
+    if (reply === null || this.#loop.isStopped) return;
     const { state, obstacle } =
       typeof reply === "string" ? { state: null, obstacle: reply } : reply;
     if (state === "done" || state === "retired") this.stop();
-    if (obstacle === "" || !this.#rounds.isNews(obstacle)) return;
+    if (obstacle === "" || !this.#loop.shouldLog(obstacle)) return;
     log[state === "retired" ? "warn" : "info"]({ id }, `has not finished joining: ${obstacle}`);
   }
 }

@@ -3,23 +3,35 @@ import type { SurveyedNode } from "@quorate/wire/founding";
 import { originOf } from "@quorate/wire/founding";
 import { majorityOf } from "../raft/index.ts";
 
-/** Each further one takes another wiped disk, or another backup, during one unfinished `init`. */
+/**
+ * Each additional reservation needs another wiped disk, or another backup, during one unfinished
+ * `init`.
+ */
 const RESERVATIONS_MAX = 16;
 
-export function isSameReservation(held: Reservation | undefined, asked: Reservation): boolean {
-  return held?.ballot === asked.ballot && originOf(held) === originOf(asked);
+export function isSameReservation(
+  accepted: Reservation | undefined,
+  requested: Reservation,
+): boolean {
+  return accepted?.ballot === requested.ballot && originOf(accepted) === originOf(requested);
 }
 
-/** Why a node that has accepted `held` (newest first) cannot accept `asked`, or null if it can. */
-export function refuseReservation(held: readonly Reservation[], asked: Reservation): string | null {
-  const [latest] = held;
-  if (latest === undefined || isSameReservation(latest, asked)) return null;
-  if (latest.restore !== undefined && asked.restore === undefined) {
+/**
+ * Why a node with the reservations `accepted` (newest first) cannot accept `requested`, or null if
+ * it can.
+ */
+export function checkReservation(
+  accepted: readonly Reservation[],
+  requested: Reservation,
+): string | null {
+  const [latest] = accepted;
+  if (latest === undefined || isSameReservation(latest, requested)) return null;
+  if (latest.restore !== undefined && requested.restore === undefined) {
     return "is reserved for a restore: finish it with quorate init --from FILE";
   }
-  if (asked.ballot <= latest.ballot) return "is reserved by a later quorate init";
-  for (const { founders } of held) {
-    const lost = founders.filter((founder) => !includes(asked.founders, founder));
+  if (requested.ballot <= latest.ballot) return "is reserved by a later quorate init";
+  for (const { founders } of accepted) {
+    const lost = founders.filter((founder) => !includes(requested.founders, founder));
     // These founders were a quorum, and may have served clients without this node.
     if (lost.length < majorityOf(founders.length)) continue;
     return (
@@ -30,9 +42,12 @@ export function refuseReservation(held: readonly Reservation[], asked: Reservati
   return null;
 }
 
-export function withReservation(held: readonly Reservation[], asked: Reservation): Reservation[] {
-  const { ballot, founders, restore } = asked;
-  const others = held.filter((one) => originOf(one) !== originOf(asked));
+export function withReservation(
+  accepted: readonly Reservation[],
+  requested: Reservation,
+): Reservation[] {
+  const { ballot, founders, restore } = requested;
+  const others = accepted.filter((one) => originOf(one) !== originOf(requested));
   return [{ ballot, founders, ...(restore === undefined ? {} : { restore }) }, ...others].slice(
     0,
     RESERVATIONS_MAX,
@@ -45,11 +60,11 @@ export function withReservation(held: readonly Reservation[], asked: Reservation
  * because it needs that member's directory to be blank.
  */
 export function planToFollow(
-  held: readonly Reservation[],
+  accepted: readonly Reservation[],
   members: readonly SurveyedNode[],
 ): Reservation | null {
-  const [latest] = held;
-  const followed = held.find((plan) =>
+  const [latest] = accepted;
+  const followed = accepted.find((plan) =>
     members.some(
       ({ hello, status: { nodeId: id, incarnation } }) =>
         hello.origin === originOf(plan) &&

@@ -4,14 +4,14 @@ import { BackupError } from "@quorate/wire/backup";
 import { ApplicationError } from "../kv/application-error.ts";
 import { collectDropped } from "../kv/memory/dropped-memory.ts";
 import type { Log } from "../reports/log.ts";
-import type { RestoreMeans } from "./backup-loader.ts";
+import type { RestoreDependencies } from "./backup-loader.ts";
 import { BackupLoader } from "./backup-loader.ts";
-import type { RestoreStage } from "../storage/directory/waiting-directory.ts";
+import type { RestoreStaging } from "../storage/directory/waiting-directory.ts";
 
 export type IntakeProgress = Omit<UploadReply, "type" | "requestId">;
 
-export interface RestoreIntakeOptions extends RestoreMeans {
-  readonly stage: RestoreStage;
+export interface RestoreIntakeOptions extends RestoreDependencies {
+  readonly stage: RestoreStaging;
   readonly log: Log;
   /** Receives a bug in the background work. */
   readonly onBug: (error: unknown) => void;
@@ -24,7 +24,7 @@ interface Attempt {
   loader: BackupLoader | null;
   receivedBytes: number;
   writtenBytes: number;
-  /** Why writing failed, until a request has been told. */
+  /** Why writing failed. Kept until it has been reported in a reply. */
   failure: string | null;
 }
 
@@ -46,7 +46,7 @@ export class RestoreIntake {
       const writtenBytes = this.#attempt?.writtenBytes ?? 0;
       return { receivedBytes: plan.sizeBytes, writtenBytes, stateHash: state.stateHash };
     }
-    const attempt = (this.#attempt ??= attemptFor(origin, plan, this.#options));
+    const attempt = (this.#attempt ??= createAttempt(origin, plan, this.#options));
     try {
       if (chunk.offset === attempt.receivedBytes) this.#take(attempt, plan, chunk.bytes);
     } catch (error) {
@@ -77,8 +77,10 @@ export class RestoreIntake {
     const write = async (): Promise<void> => {
       try {
         if (this.#attempt !== attempt || stage.state?.origin === origin) return;
-        await stage.write(first, this.#counted(attempt, chunks), async () => {
-          await loader.tryApplication((tried) => this.#counted(attempt, tried));
+        await stage.write(first, this.#withProgress(attempt, chunks), async () => {
+          await loader.tryApplication((applicationChunks) =>
+            this.#withProgress(attempt, applicationChunks),
+          );
           this.#requireCurrent(attempt);
         });
         log.info({ backup: plan.backupId, stateHash: first.stateHash }, "has verified the backup");
@@ -89,7 +91,7 @@ export class RestoreIntake {
     this.#writing = this.#writing.then(write).catch(onBug);
   }
 
-  *#counted(attempt: Attempt, chunks: Iterable<Uint8Array>): Iterable<Uint8Array> {
+  *#withProgress(attempt: Attempt, chunks: Iterable<Uint8Array>): Iterable<Uint8Array> {
     for (const chunk of chunks) {
       yield chunk;
       attempt.writtenBytes += chunk.length;
@@ -102,10 +104,14 @@ export class RestoreIntake {
   }
 }
 
-function attemptFor(origin: OriginId, plan: RestorePlan, means: RestoreMeans): Attempt {
-  // What an earlier attempt, or the member before a recovery, has loaded.
+function createAttempt(
+  origin: OriginId,
+  plan: RestorePlan,
+  dependencies: RestoreDependencies,
+): Attempt {
+  // Frees what an earlier attempt, or the member before a recovery, has loaded.
   collectDropped();
-  const loader = new BackupLoader(plan, means);
+  const loader = new BackupLoader(plan, dependencies);
   return { origin, loader, receivedBytes: 0, writtenBytes: 0, failure: null };
 }
 

@@ -14,25 +14,25 @@ import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
 import type { SealedNode } from "../recovery/sealed-node.ts";
 import type { Log } from "../reports/log.ts";
-import type { RestoreMeans } from "./backup-loader.ts";
-import type { ClusterSearch, Findings } from "./cluster-search.ts";
+import type { RestoreDependencies } from "./backup-loader.ts";
+import type { ClusterSearch, SurveyResult } from "./cluster-search.ts";
 import {
   includes,
   isSameReservation,
   planToFollow,
-  refuseReservation,
+  checkReservation,
   withReservation,
 } from "./reservations.ts";
 import type { IntakeProgress } from "./restore-intake.ts";
 import { RestoreIntake } from "./restore-intake.ts";
-import { Rounds } from "./rounds.ts";
+import { PollLoop } from "./poll-loop.ts";
 import type {
   DirectoryPlan,
   WaitingDirectory,
   WaitingRecord,
 } from "../storage/directory/waiting-directory.ts";
 
-export interface WaitingNodeOptions extends RestoreMeans {
+export interface WaitingNodeOptions extends RestoreDependencies {
   readonly name: NodeId;
   readonly initialCluster: readonly MemberAddress[];
   readonly mayReplace: boolean;
@@ -46,11 +46,11 @@ export interface WaitingNodeOptions extends RestoreMeans {
 }
 
 /** `covered`: a volume was mounted over the directory, and the node must start again on that. */
-export type WaitEnd = "member" | "covered";
+export type WaitOutcome = "member" | "covered";
 
-const FOR_INIT =
+const WAITING_FOR_INIT =
   "is waiting for quorate init: run it once, when all nodes are up (with --from, to restore a backup)";
-const FOR_RESTORE =
+const WAITING_FOR_RESTORE =
   "is being restored from a backup: if that was interrupted, run quorate init --from FILE again";
 
 /**
@@ -60,24 +60,24 @@ const FOR_RESTORE =
  */
 export class WaitingNode {
   readonly #options: WaitingNodeOptions;
-  readonly #rounds: Rounds;
+  readonly #loop: PollLoop;
   readonly #intake: RestoreIntake;
-  readonly #created = Promise.withResolvers<WaitEnd>();
+  readonly #created = Promise.withResolvers<WaitOutcome>();
   #record: WaitingRecord;
   #reason: WaitingReason = "init";
-  #text = FOR_INIT;
+  #text = WAITING_FOR_INIT;
   #needsOperator = false;
 
   /** @throws if the directory cannot be written. */
   constructor(options: WaitingNodeOptions) {
     const { directory, clock, random } = options;
     this.#options = options;
-    this.#rounds = new Rounds(clock, () => this.#round().catch((error) => this.#fail(error)));
+    this.#loop = new PollLoop(clock, () => this.#round().catch((error) => this.#fail(error)));
     const onBug = (error: unknown): void => this.#fail(error);
     this.#intake = new RestoreIntake({ ...options, stage: directory.stage, onBug });
     this.#record = directory.record ?? {
-      incarnation: drawHex(random, 32),
-      suffix: drawHex(random, 6),
+      incarnation: randomHex(random, 32),
+      suffix: randomHex(random, 6),
       reservations: [],
     };
     if (directory.record === null) directory.save(this.#record);
@@ -94,7 +94,7 @@ export class WaitingNode {
   }
 
   get isStopped(): boolean {
-    return this.#rounds.isStopped;
+    return this.#loop.isStopped;
   }
 
   get status(): WaitingStatus {
@@ -103,20 +103,23 @@ export class WaitingNode {
     const text = (this.#options.sealed?.text ?? this.#text).slice(0, TEXT_MAX_UNITS);
     const sealed = this.#options.sealed === undefined ? {} : { isSealed: true as const };
     const admission = this.#reason === "admission" ? { needsOperator: this.#needsOperator } : {};
-    const facts = { reason: this.#reason, text, name, initialCluster, reservation, ...admission };
+    const common = { reason: this.#reason, text, name, initialCluster, reservation, ...admission };
     const { memoryLimitBytes } = this.#options;
     const limit = memoryLimitBytes === undefined ? {} : { memoryLimitBytes };
-    return { ...facts, ...sealed, acceptsUnrecorded: true, ...limit };
+    return { ...common, ...sealed, acceptsUnrecorded: true, ...limit };
   }
 
-  /** Resolves once the directory is a member's, or covered. Rejects if it cannot be written. */
-  run(): Promise<WaitEnd> {
-    if (!this.#rounds.isStopped) this.#rounds.start();
+  /**
+   * Resolves once the directory is a member's, or a volume has been mounted over it. Rejects if it
+   * cannot be written.
+   */
+  run(): Promise<WaitOutcome> {
+    if (!this.#loop.isStopped) this.#loop.start();
     return this.#created.promise;
   }
 
   stop(): void {
-    this.#rounds.stop();
+    this.#loop.stop();
     void this.#intake.stop();
   }
 
@@ -127,13 +130,13 @@ export class WaitingNode {
   }
 
   /** A member has dialed this node from `address`. */
-  calledFrom(address: string): void {
+  notePeerAddress(address: string): void {
     this.#options.search.learn(address);
   }
 
   /** Takes a step of `init`. Returns null once it is durable, or else why the node refuses. */
   found(request: FoundRequest): string | null {
-    if (!this.#goesOn()) return "is no longer waiting";
+    if (!this.#checkStillWaiting()) return "is no longer waiting";
     try {
       return request.step === "reserve" ? this.#reserve(request) : this.#foundAsReserved(request);
     } catch (error) {
@@ -144,14 +147,18 @@ export class WaitingNode {
 
   /** Takes a chunk of the backup that the node is reserved for. */
   upload(request: UploadRequest): IntakeProgress | Pick<ErrorReply, "code" | "message"> {
-    const [held] = this.#record.reservations;
-    if (!this.#goesOn() || held?.ballot !== request.ballot || held.restore === undefined) {
+    const [reservation] = this.#record.reservations;
+    if (
+      !this.#checkStillWaiting() ||
+      reservation?.ballot !== request.ballot ||
+      reservation.restore === undefined
+    ) {
       return {
         code: "conflict",
         message: `${this.#options.name} is not reserved for this restore`,
       };
     }
-    const progress = this.#intake.accept(originOf(held), held.restore, request);
+    const progress = this.#intake.accept(originOf(reservation), reservation.restore, request);
     return typeof progress === "string" ? { code: "invalid", message: progress } : progress;
   }
 
@@ -160,9 +167,9 @@ export class WaitingNode {
   }
 
   /** Call before each write or request to join: either would be wrong for a volume with data. */
-  #goesOn(): boolean {
+  #checkStillWaiting(): boolean {
     const { name, directory, sealed, log } = this.#options;
-    if (this.#rounds.isStopped) return false;
+    if (this.#loop.isStopped) return false;
     if (!directory.isCovered()) return true;
     const next = sealed === undefined ? "starts again on it" : "stops";
     log.info({}, `a volume has appeared at the data directory of ${name}, which ${next}`);
@@ -184,14 +191,14 @@ export class WaitingNode {
     if (idsOf(request.founders).join() !== idsOf(listed).toSorted().join()) {
       return "has other members in its initial-cluster";
     }
-    const refusal = this.#refuseSize(request) ?? refuseReservation(reservations, request);
+    const refusal = this.#checkSize(request) ?? checkReservation(reservations, request);
     if (refusal !== null) return refusal;
     this.#save({ ...this.#record, reservations: withReservation(reservations, request) });
     this.#noteRestore();
     return null;
   }
 
-  #refuseSize({ restore }: Reservation): string | null {
+  #checkSize({ restore }: Reservation): string | null {
     if (restore === undefined) return null;
     return refuseForMemory({ ...restore, keys: 0 }, this.#options.memoryLimitBytes);
   }
@@ -200,16 +207,16 @@ export class WaitingNode {
     const { restore } = this.#record.reservations[0] ?? {};
     if (restore === undefined) return;
     for (const { address } of restore.addresses) this.#options.search.learn(address);
-    this.#wait("init", this.#options.sealed?.text ?? FOR_RESTORE);
+    this.#setWaitReason("init", this.#options.sealed?.text ?? WAITING_FOR_RESTORE);
   }
 
   #foundAsReserved(request: FoundRequest): string | null {
     if (!isSameReservation(this.#record.reservations[0], request)) return "has another reservation";
-    return this.#found(request) ? null : "has not received the whole backup";
+    return this.#createCluster(request) ? null : "has not received the whole backup";
   }
 
   /** Returns false if it lacks the plan's first state. An empty log in its place could win an election. */
-  #found(plan: Reservation): boolean {
+  #createCluster(plan: Reservation): boolean {
     const { name, log, directory } = this.#options;
     const { founders, restore } = plan;
     const { state } = directory.stage;
@@ -233,45 +240,46 @@ export class WaitingNode {
   async #round(): Promise<void> {
     const { name, search } = this.#options;
     const { reservations } = this.#record;
-    const findings = withoutReplaced(await search.survey(), reservations[0]);
+    const survey = withoutReplaced(await search.survey(), reservations[0]);
     // Replies from before a new reservation say nothing about that one.
-    if (!this.#goesOn() || reservations !== this.#record.reservations) return;
-    const expecting = findings.members.filter(({ status }) =>
+    if (!this.#checkStillWaiting() || reservations !== this.#record.reservations) return;
+    const expecting = survey.members.filter(({ status }) =>
       status.members.some(({ id }) => id === name),
     );
     const plan = planToFollow(reservations, expecting);
-    if (plan !== null && this.#found(plan)) return;
-    if (this.#options.sealed !== undefined) this.#wait("init", this.status.text);
-    else if (findings.members.length > 0) await this.#join(findings);
-    else if (reservations[0]?.restore !== undefined) this.#wait("init", FOR_RESTORE);
-    else this.#waitForInit(findings);
+    if (plan !== null && this.#createCluster(plan)) return;
+    if (this.#options.sealed !== undefined) this.#setWaitReason("init", this.status.text);
+    else if (survey.members.length > 0) await this.#join(survey);
+    else if (reservations[0]?.restore !== undefined) {
+      this.#setWaitReason("init", WAITING_FOR_RESTORE);
+    } else this.#waitForInit(survey);
   }
 
-  #waitForInit({ failures }: Findings): void {
+  #waitForInit({ failures }: SurveyResult): void {
     const { name, initialCluster } = this.#options;
     const isListed = initialCluster.some(({ id }) => id === name);
     const step = isListed
-      ? FOR_INIT
+      ? WAITING_FOR_INIT
       : "is waiting for the cluster, which it joins once that exists";
-    const silent = `; if the cluster exists, this node joins when it reaches it (${failures.join("; ")})`;
-    this.#wait("init", failures.length === 0 ? step : step + silent);
+    const unreachableNote = `; if the cluster exists, this node joins when it reaches it (${failures.join("; ")})`;
+    this.#setWaitReason("init", failures.length === 0 ? step : step + unreachableNote);
   }
 
-  async #join(findings: Findings): Promise<void> {
+  async #join(survey: SurveyResult): Promise<void> {
     const { search, mayReplace, random, log } = this.#options;
     const id = this.#joiningId;
     // The leader probes this node, and must find the id that it is asked to add.
     if (this.#reason === "init") [this.#reason, this.#text] = ["admission", "is asking to join"];
-    const reply = await search.askToJoin(findings, { id, mayReplace, staysLearner: false });
-    if (!this.#goesOn()) return;
+    const reply = await search.askToJoin(survey, { id, mayReplace, staysLearner: false });
+    if (!this.#checkStillWaiting()) return;
     if (reply === null) {
-      this.#wait("quorum", describeNoQuorum(findings));
+      this.#setWaitReason("quorum", describeNoQuorum(survey));
     } else if (typeof reply === "string" || reply.state === "waiting") {
       const obstacle = typeof reply === "string" ? reply : reply.obstacle;
       const needsOperator = typeof reply !== "string" && reply.needsOperator === true;
-      this.#wait("admission", `is waiting to join: ${obstacle}`, needsOperator);
+      this.#setWaitReason("admission", `is waiting to join: ${obstacle}`, needsOperator);
     } else if (reply.state === "retired") {
-      this.#save({ ...this.#record, suffix: drawHex(random, 6) });
+      this.#save({ ...this.#record, suffix: randomHex(random, 6) });
     } else {
       const { staysLearner } = reply;
       this.#create({ nodeId: id, configuration: configurationOf({ voters: [] }), staysLearner });
@@ -279,12 +287,12 @@ export class WaitingNode {
     }
   }
 
-  #wait(reason: WaitingReason, text: string, needsOperator = false): void {
+  #setWaitReason(reason: WaitingReason, text: string, needsOperator = false): void {
     const { name, log } = this.#options;
     this.#reason = reason;
     this.#text = text;
     this.#needsOperator = needsOperator;
-    if (!this.#rounds.isNews(text)) return;
+    if (!this.#loop.shouldLog(text)) return;
     const level = needsOperator || reason === "quorum" ? "warn" : "info";
     log[level]({ waitingFor: reason }, `${name} ${text}`);
   }
@@ -306,14 +314,14 @@ export class WaitingNode {
   }
 }
 
-/** A member of the old lineage that comes back during a restore must not draw this node in. */
-function withoutReplaced(findings: Findings, held: Reservation | undefined): Findings {
-  const replaced = held?.restore?.replaces ?? [];
-  const members = findings.members.filter(({ hello }) => !replaced.includes(hello.origin ?? ""));
-  return { ...findings, members };
+/** This node must not join a member of the old lineage that comes back during a restore. */
+function withoutReplaced(survey: SurveyResult, reservation: Reservation | undefined): SurveyResult {
+  const replaced = reservation?.restore?.replaces ?? [];
+  const members = survey.members.filter(({ hello }) => !replaced.includes(hello.origin ?? ""));
+  return { ...survey, members };
 }
 
-function describeNoQuorum({ members }: Findings): string {
+function describeNoQuorum({ members }: SurveyResult): string {
   const names = [...new Set(members.map(({ status }) => status.nodeId))].join(", ");
   return (
     `is waiting for a quorum: the cluster exists (its data is on ${names}), but no leader is reachable. ` +
@@ -325,6 +333,6 @@ function idsOf(members: readonly { readonly id: NodeId }[]): NodeId[] {
   return members.map(({ id }) => id);
 }
 
-function drawHex(random: Random, digits: number): string {
+function randomHex(random: Random, digits: number): string {
   return Array.from({ length: digits }, () => random.below(16).toString(16)).join("");
 }

@@ -24,7 +24,7 @@ import type { Meter } from "../reports/meter.ts";
 import type { NodeIdentity } from "../reports/node-status.ts";
 import { Subscription } from "../reports/subscription.ts";
 import type { PortSecurity } from "../security/port-security.ts";
-import { sourceOf } from "../service/access/source-of.ts";
+import { sourceKey } from "../service/access/source-key.ts";
 import { BLANK_STATUS } from "./blank-status.ts";
 import type { WaitingNode } from "./waiting-node.ts";
 
@@ -43,7 +43,7 @@ export interface WaitingPortOptions {
   readonly security: Pick<PortSecurity, "isAuthEnabled" | "status">;
 }
 
-/** What a blank node says on its port: its status and the steps of `init`. It refuses the rest. */
+/** Serves the port of a blank node: its status and the steps of `init`. It refuses other requests. */
 export class WaitingPort {
   readonly #options: WaitingPortOptions;
   readonly #startedMs: number;
@@ -62,7 +62,7 @@ export class WaitingPort {
       return { type: "HelloRefused", code: "wrongCluster", message, remedy };
     }
     if (hello.role === "client") return blankHello(this.#identity());
-    if (hello.advertiseAddress !== null) node.calledFrom(hello.advertiseAddress);
+    if (hello.advertiseAddress !== null) node.notePeerAddress(hello.advertiseAddress);
     return {
       type: "HelloRefused",
       // The one code after which every release dials again soon, instead of pausing for seconds.
@@ -72,9 +72,9 @@ export class WaitingPort {
     };
   }
 
-  /** A user's certificate cannot be checked yet, so it counts as a stranger's. */
+  /** A user's certificate cannot be checked yet, so its holder counts as unauthenticated. */
   ownerOf(address: string, identity: Identity | null): Owner {
-    const name = `host ${sourceOf(address)}`;
+    const name = `host ${sourceKey(address)}`;
     if (!this.#options.security.isAuthEnabled) return { kind: "user", name };
     if (identity?.kind === "admin") return { kind: "privileged", name: "the admin" };
     if (identity?.kind === "node") return { kind: "privileged", name: `node ${identity.name}` };
@@ -95,7 +95,7 @@ export class WaitingPort {
       reads: clients.reads,
       // A reply is built at once, so no request is read while the last replies are unread.
       isHolding: () => connection.queuedBytes > UNREAD_MAX_BYTES,
-      judgeLarge: () => this.#refuse(connection, { type: "Upload" }),
+      checkLargeFrame: () => this.#checkAccess(connection, { type: "Upload" }),
       refuse: (requestId, refusal) => {
         const { code, message = code } = refusal;
         connection.send(errorReply(requestId ?? CONNECTION_REQUEST_ID, { code, message }));
@@ -109,7 +109,7 @@ export class WaitingPort {
           return;
         }
         const refusal =
-          this.#refuse(connection, message) ?? this.#serve(connection, message, streams);
+          this.#checkAccess(connection, message) ?? this.#serve(connection, message, streams);
         this.#options.meter?.onRequest(message.type, refusal?.code ?? "ok", null);
         if (refusal !== null) connection.send(errorReply(message.requestId, refusal));
       },
@@ -131,7 +131,10 @@ export class WaitingPort {
   }
 
   /** Users are state that this node does not have, so only certificates of the cluster itself count. */
-  #refuse({ remoteIdentity }: Connection, { type }: Pick<ClientRequest, "type">): Refusal | null {
+  #checkAccess(
+    { remoteIdentity }: Connection,
+    { type }: Pick<ClientRequest, "type">,
+  ): Refusal | null {
     const { node, security } = this.#options;
     const kind = remoteIdentity?.kind;
     if (!security.isAuthEnabled || kind === "admin") return null;
@@ -160,7 +163,7 @@ export class WaitingPort {
     request: ClientRequest,
     streams: Map<RequestId, Subscription>,
   ): Refusal | null {
-    if (isOfRecovery(request)) return this.#recover(connection, request);
+    if (isRecoveryRequest(request)) return this.#recover(connection, request);
     const { node } = this.#options;
     const { name, text } = node.status;
     const { requestId } = request;
@@ -236,8 +239,8 @@ export class WaitingPort {
   #status(): NodeStatus {
     const { node, clock, security } = this.#options;
     const uptimeMs = Math.round(clock.nowMs() - this.#startedMs);
-    const own = { uptimeMs, security: security.status(), waiting: node.status };
-    return { ...BLANK_STATUS, ...this.#identity(), ...own };
+    const live = { uptimeMs, security: security.status(), waiting: node.status };
+    return { ...BLANK_STATUS, ...this.#identity(), ...live };
   }
 }
 
@@ -246,6 +249,6 @@ function errorReply(requestId: RequestId, { code, message }: Refusal): ErrorRepl
   return { type: "ErrorReply", requestId, code, message, ...rest };
 }
 
-function isOfRecovery(request: ClientRequest): request is RecoverRequest | ReadCopyRequest {
+function isRecoveryRequest(request: ClientRequest): request is RecoverRequest | ReadCopyRequest {
   return request.type === "Recover" || request.type === "ReadCopy";
 }

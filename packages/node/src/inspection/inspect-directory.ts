@@ -1,7 +1,7 @@
 import type { Seal } from "../storage/directory/seal.ts";
-import { applyCommand } from "../storage/directory/seal.ts";
+import { formatApplyCommand } from "../storage/directory/seal.ts";
 import { WAITING_FILE } from "../storage/directory/blank-directory.ts";
-import { refuseRemains } from "../storage/directory/check-directory.ts";
+import { requireNoOrphanedFiles } from "../storage/directory/check-directory.ts";
 import { isReplaced, replacedError } from "../storage/directory/replaced-directory.ts";
 import { isMovingData, keptFolder, readSeal } from "../storage/sealed-directory.ts";
 import { DATABASE_FILE } from "../storage/contracts/schema.ts";
@@ -15,7 +15,7 @@ import type { OnProgress } from "./stored-state.ts";
 import { checkSnapshot, replayState } from "./stored-state.ts";
 import { waitingReport } from "./waiting-report.ts";
 
-export interface Inspection {
+export interface InspectOptions {
   readonly directory: string;
   /** An empty, private folder, which the caller removes afterwards. */
   readonly scratch: string;
@@ -24,16 +24,16 @@ export interface Inspection {
   readonly onProgress: OnProgress;
 }
 
-const RESTORE =
+const RESTORE_ADVICE =
   "If the majority is lost, run quorate recover on the intact nodes, or restore a backup.";
 
-const REPLACE = [
+const REPLACE_ADVICE = [
   "Keep a copy of the directory, and check the disk.",
   "If a majority of the members is running, replace this one: quorate member replace --help",
-  RESTORE,
+  RESTORE_ADVICE,
 ];
 
-const REPAIR = [
+const REPAIR_ADVICE = [
   "Check the disk, and start the node: it drops the damaged part, and the leader sends that again.",
   "Until then it cannot be elected, so a node without other members needs a backup.",
 ];
@@ -43,16 +43,16 @@ const REPAIR = [
  *
  * @throws StorageError `notBootstrapped`, `locked`, `newerFormat`, `otherFormat`, `full` or `io`.
  */
-export async function inspectDirectory(inspection: Inspection): Promise<DirectoryReport> {
-  const directory = await StoppedDirectory.open(inspection.directory, inspection.scratch);
-  const found: Fact[] = [];
+export async function inspectDirectory(options: InspectOptions): Promise<DirectoryReport> {
+  const directory = await StoppedDirectory.open(options.directory, options.scratch);
+  const facts: Fact[] = [];
   let report: DirectoryReport;
   try {
-    report = await examine(directory, inspection, found);
+    report = await examine(directory, options, facts);
   } catch (error) {
     if (!(error instanceof StorageError && error.code === "damaged")) throw error;
     const problem = `${error.subject} ${error.verb}`;
-    report = { verdict: "damaged", problem, facts: found, advice: REPLACE };
+    report = { verdict: "damaged", problem, facts, advice: REPLACE_ADVICE };
   } finally {
     await directory.requireUnchanged();
   }
@@ -61,19 +61,19 @@ export async function inspectDirectory(inspection: Inspection): Promise<Director
 }
 
 /** Describes the data that a survivor has set aside. */
-async function sealedReport(seal: Seal, inspection: Inspection): Promise<DirectoryReport> {
-  const kept = keptFolder(inspection.directory, seal);
-  const report = await inspectDirectory({ ...inspection, directory: kept });
+async function sealedReport(seal: Seal, options: InspectOptions): Promise<DirectoryReport> {
+  const kept = keptFolder(options.directory, seal);
+  const report = await inspectDirectory({ ...options, directory: kept });
   const fact = {
     label: "history",
     text: `sealed by recovery plan ${seal.plan.id}; this describes the data kept in ${kept}`,
     fields: { state: "sealed", planId: seal.plan.id, keptDirectory: kept },
   };
-  const finish = `Start the survivors, and finish the recovery: ${applyCommand(seal.plan)}`;
+  const finish = `Start the survivors, and finish the recovery: ${formatApplyCommand(seal.plan)}`;
   return {
     ...report,
     facts: [...report.facts.filter(({ label }) => label !== "files"), fact],
-    advice: [report.verdict === "damaged" ? RESTORE : finish],
+    advice: [report.verdict === "damaged" ? RESTORE_ADVICE : finish],
   };
 }
 
@@ -90,11 +90,11 @@ function asReplaced(report: DirectoryReport, path: string): DirectoryReport {
 /** Adds to `facts` as it goes, so that the caller can report what was readable before an error. */
 async function examine(
   directory: StoppedDirectory,
-  inspection: Inspection,
+  options: InspectOptions,
   facts: Fact[],
 ): Promise<DirectoryReport> {
   const { path } = directory;
-  const { isVerifying, onProgress } = inspection;
+  const { isVerifying, onProgress } = options;
   if (isMovingData(path)) {
     throw new StorageError({
       code: "otherFormat",
@@ -105,8 +105,8 @@ async function examine(
   }
   if (!directory.has(DATABASE_FILE)) {
     const seal = readSeal(path);
-    if (seal !== null) return await sealedReport(seal, inspection);
-    refuseRemains(path);
+    if (seal !== null) return await sealedReport(seal, options);
+    requireNoOrphanedFiles(path);
     if (directory.has(WAITING_FILE)) return waitingReport(directory);
     throw notADataDirectory(path, `holds no ${DATABASE_FILE}`);
   }
@@ -129,6 +129,6 @@ async function examine(
         verdict: "repairable",
         problem: `the log is damaged: ${log.warning}`,
         facts,
-        advice: REPAIR,
+        advice: REPAIR_ADVICE,
       };
 }

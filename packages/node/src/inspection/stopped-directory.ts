@@ -33,8 +33,8 @@ export class StoppedDirectory {
    * @throws StorageError `notBootstrapped`, `locked` or `io`.
    */
   static async open(path: string, scratch: string): Promise<StoppedDirectory> {
-    const files = filesOf(path);
-    await refuseRunning(path);
+    const files = listFiles(path);
+    await requireStopped(path);
     return new StoppedDirectory(path, files, scratch);
   }
 
@@ -42,7 +42,10 @@ export class StoppedDirectory {
     return this.files.some((file) => file.name === name);
   }
 
-  /** Copies a database with those of its companions that exist. Returns the path of the copy. */
+  /**
+   * Copies a database and those of its side files, such as `-wal`, that exist. Returns the path of
+   * the copy.
+   */
   copy(name: string, suffixes: readonly string[]): string {
     for (const each of [name, ...suffixes.map((suffix) => name + suffix)]) {
       if (!this.has(each)) continue;
@@ -84,8 +87,8 @@ export class StoppedDirectory {
    * @throws StorageError `locked`.
    */
   async requireUnchanged(): Promise<void> {
-    await refuseRunning(this.path);
-    if (JSON.stringify(filesOf(this.path)) === JSON.stringify(this.files)) return;
+    await requireStopped(this.path);
+    if (JSON.stringify(listFiles(this.path)) === JSON.stringify(this.files)) return;
     throw new StorageError({
       code: "locked",
       subject: this.path,
@@ -95,13 +98,13 @@ export class StoppedDirectory {
   }
 }
 
-async function refuseRunning(path: string): Promise<void> {
+async function requireStopped(path: string): Promise<void> {
   if ((await readLock(path)).kind === "free") return;
   const { code, subject, verb } = await lockedError(path);
   throw new StorageError({ code, subject, verb, remedy: "Stop that node first" });
 }
 
-function filesOf(path: string): DirectoryFile[] {
+function listFiles(path: string): DirectoryFile[] {
   try {
     const names = fs.readdirSync(path);
     const snapshots = names.includes(SNAPSHOTS_FOLDER)

@@ -24,18 +24,18 @@ export interface StoredLog extends DirectoryContents {
  */
 export function readStoredLog(directory: StoppedDirectory, keepsEntries: boolean): StoredLog {
   const databasePath = directory.copy(DATABASE_FILE, ["-wal", "-wal.damaged"]);
-  const nothing = (): { entries: LogEntry[]; last?: EntryId; configuration?: LogEntry } => ({
+  const emptyScan = (): { entries: LogEntry[]; last?: EntryId; configuration?: LogEntry } => ({
     entries: [],
   });
-  let seen = nothing();
+  let scan = emptyScan();
   const listener = {
     onSnapshot: (): void => undefined,
-    onAgain: (): void => void (seen = nothing()),
+    onAgain: (): void => void (scan = emptyScan()),
     onEntries: (records: Uint8Array): void => {
       for (const entry of decodeKeptEntries(markLasting(records), true)) {
-        if (keepsEntries) seen.entries.push(entry);
-        if (entry.kind === "configuration") seen.configuration = entry;
-        seen.last = { index: entry.index, term: entry.term };
+        if (keepsEntries) scan.entries.push(entry);
+        if (entry.kind === "configuration") scan.configuration = entry;
+        scan.last = { index: entry.index, term: entry.term };
       }
     },
   };
@@ -44,15 +44,15 @@ export function readStoredLog(directory: StoppedDirectory, keepsEntries: boolean
     const { database, contents } = openLogDatabase(options, listener);
     database.close();
     const { identity, snapshot, beforeFirst } = contents;
-    const newest = seen.configuration;
+    const newest = scan.configuration;
     const isInLog = newest !== undefined && newest.index > snapshot.lastIncludedIndex;
     return {
       ...contents,
       // Opening the copy counted as a start.
       identity: { ...identity, bootNumber: identity.bootNumber - 1 },
-      last: seen.last ?? beforeFirst,
+      last: scan.last ?? beforeFirst,
       configuration: isInLog ? decodeConfiguration(newest.data) : snapshot.configuration,
-      entries: seen.entries,
+      entries: scan.entries,
     };
   } catch (error) {
     throw error instanceof StorageError ? directory.explain(error) : error;

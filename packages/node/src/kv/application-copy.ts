@@ -2,8 +2,8 @@ import type { Clock } from "../ports/clock.ts";
 import type { AnyApplication } from "./application.ts";
 import { HostedApplication } from "./hosted-application.ts";
 
-/** The end of the last loan of each application. */
-const returned = new WeakMap<AnyApplication, Promise<unknown>>();
+/** For each application, settles when its latest {@link borrowApplication} has ended. */
+const lastBorrows = new WeakMap<AnyApplication, Promise<unknown>>();
 
 /** The whole state of an application that no member is using. */
 export async function saveCopy(application: AnyApplication, clock: Clock): Promise<Uint8Array[]> {
@@ -49,7 +49,7 @@ export function borrowApplication(
       await loadCopy(application, before, clock);
     }
   };
-  const loan = (returned.get(application) ?? Promise.resolve()).then(run, run);
-  returned.set(application, loan);
-  return loan;
+  const borrow = (lastBorrows.get(application) ?? Promise.resolve()).then(run, run);
+  lastBorrows.set(application, borrow);
+  return borrow;
 }

@@ -26,8 +26,8 @@ export class ApplicationCost {
   #commandWork = 0;
   #replyBytes = 0;
   #hashMs = 0;
-  /** When the hashes so far will have been within their share. */
-  readonly #repaidAtMs = { check: -Infinity, status: -Infinity };
+  /** The time from which the hashes so far fit within their share of the node's time. */
+  readonly #withinShareAtMs = { check: -Infinity, status: -Infinity };
 
   /** Without a clock, no method takes any time. */
   constructor(clock: Stopwatch = { nowMs: () => 0 }) {
@@ -76,11 +76,14 @@ export class ApplicationCost {
   /** Returns null, without calling `hash`, if `use` has had its share of the time. */
   rationHash(use: HashUse, hash: () => string): string | null {
     const beganMs = this.#clock.nowMs();
-    const [share, repaidAtMs] = [HASH_SHARES[use], Math.max(beganMs, this.#repaidAtMs[use])];
-    if ((repaidAtMs - beganMs) * share > HASH_BURST_MS) return null;
+    const [share, withinShareAtMs] = [
+      HASH_SHARES[use],
+      Math.max(beganMs, this.#withinShareAtMs[use]),
+    ];
+    if ((withinShareAtMs - beganMs) * share > HASH_BURST_MS) return null;
     const value = hash();
     this.#hashMs = this.#clock.nowMs() - beganMs;
-    this.#repaidAtMs[use] = repaidAtMs + this.#hashMs / share;
+    this.#withinShareAtMs[use] = withinShareAtMs + this.#hashMs / share;
     this.work += workOfMs(this.#hashMs);
     return value;
   }

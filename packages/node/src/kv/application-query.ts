@@ -10,7 +10,7 @@ export function answersQueries(application: object): application is QueryHandler
   return (application as Partial<QueryHandler>).answersQueries === true;
 }
 
-/** A query changes nothing, so its failure leaves the member sound. `query` is handed over. */
+/** A query changes nothing, so its failure does not stop the member. Takes ownership of `query`. */
 export function runQuery(application: object, query: Uint8Array): QueryResult {
   if (!answersQueries(application)) {
     const message =

@@ -29,7 +29,7 @@ export class ApplicationSave implements SavedChunks {
   #batch: Uint8Array = new Uint8Array(0);
   #batchBytes = 0;
   #sizeBytes = 0;
-  #stage: "open" | "complete" | "failed" | "released" = "open";
+  #state: "open" | "complete" | "failed" | "released" = "open";
   #pulling: Promise<void>;
   #filling: Promise<void> | null = null;
   #closing: Promise<void> | null = null;
@@ -44,18 +44,18 @@ export class ApplicationSave implements SavedChunks {
   }
 
   get isEnded(): boolean {
-    return this.#stage === "complete" && this.#queue.length === 0;
+    return this.#state === "complete" && this.#queue.length === 0;
   }
 
   /** @throws ApplicationError */
   take(): Uint8Array | null {
     this.#host.requireSound();
-    assert(this.#stage !== "released", "an abandoned save was read");
+    assert(this.#state !== "released", "an abandoned save was read");
     return this.#queue.shift() ?? null;
   }
 
   fill(clock: Clock): Promise<void> | null {
-    if (this.#stage !== "open" || this.#queue.length > 0) return null;
+    if (this.#state !== "open" || this.#queue.length > 0) return null;
     return (this.#filling ??= this.#pullBatch(clock));
   }
 
@@ -69,8 +69,8 @@ export class ApplicationSave implements SavedChunks {
   }
 
   async #close(): Promise<void> {
-    const isComplete = this.#stage === "complete";
-    this.#stage = "released";
+    const isComplete = this.#state === "complete";
+    this.#state = "released";
     this.#queue.length = 0;
     try {
       if (!isComplete) await this.#iterator.return?.();
@@ -89,9 +89,9 @@ export class ApplicationSave implements SavedChunks {
     const slice = new TimeSlice(clock);
     const [endBytes, endMs] = [this.#sizeBytes + BATCH_BYTES, clock.nowMs() + BATCH_MS];
     await this.#pulling;
-    for (let count = 0; count < BATCH_CHUNKS && this.#stage === "open"; count++) {
+    for (let count = 0; count < BATCH_CHUNKS && this.#state === "open"; count++) {
       await (this.#pulling = this.#pull());
-      await slice.yieldIfOver();
+      await slice.yieldIfExpired();
       if (this.#sizeBytes >= endBytes || clock.nowMs() >= endMs) break;
     }
     this.#filling = null;
@@ -103,11 +103,11 @@ export class ApplicationSave implements SavedChunks {
       this.#host.requireSound();
       const next = this.#iterator.next();
       const result = "then" in next ? await next : next;
-      if (this.#stage === "open") this.#accept(result);
+      if (this.#state === "open") this.#accept(result);
     } catch (cause) {
       // A stream that is closed may reject the read in flight.
-      if (this.#stage === "released") return;
-      this.#stage = "failed";
+      if (this.#state === "released") return;
+      this.#state = "failed";
       this.#host.onThrown(cause);
     }
   }
@@ -116,7 +116,7 @@ export class ApplicationSave implements SavedChunks {
     if (done === true) {
       // Ignoring it would silently lose state.
       if (types.isUint8Array(value)) throw new TypeError("a chunk must be yielded, not returned");
-      this.#stage = "complete";
+      this.#state = "complete";
       this.#host.onComplete(this.#sizeBytes);
       return;
     }

@@ -3,7 +3,7 @@ import type { StoreRefusal } from "./commands/kv-result.ts";
 import { hasFeature } from "./primitives/features.ts";
 import type { KvState, TimedRevision } from "./state/kv-state.ts";
 import { ChangeLister, type ChangeSelection } from "./mvcc/change-lister.ts";
-import { compacted } from "./mvcc/revision-check.ts";
+import { revisionCompactedRefusal } from "./mvcc/revision-check.ts";
 import { authorOf, timeOf } from "./primitives/stamp.ts";
 
 /** Not `notUpgraded`, which clients retry: no later upgrade gives the past its times. */
@@ -28,11 +28,11 @@ export class ChangeHistory {
     const { cursor, isOldestFirst } = selection;
     // The list would go on after a gap.
     if (isOldestFirst && cursor !== null && cursor.revision < versions.compactRevision) {
-      return compacted(versions, cursor.revision);
+      return revisionCompactedRefusal(versions, cursor.revision);
     }
     const lister = new ChangeLister(versions, selection, revision);
     const rest = isOldestFirst ? lister.listOldestFirst() : lister.listNewestFirst();
-    const changes = lister.found.map((version) => this.#changeOf(version));
+    const changes = lister.found.map((version) => this.#readChange(version));
     return { revision, compactRevision: Math.max(0, versions.compactRevision), changes, rest };
   }
 
@@ -53,10 +53,10 @@ export class ChangeHistory {
     if (timeMs < oldest.timeMs) {
       const readable = Math.max(1, this.#state.versions.compactRevision);
       if (readable < oldest.revision) {
-        const message = `changes have times only since ${isoOf(oldest.timeMs)} (revision ${oldest.revision}): use a revision, from ${readable} on`;
+        const message = `changes have times only since ${formatTime(oldest.timeMs)} (revision ${oldest.revision}): use a revision, from ${readable} on`;
         return { code: "invalid", message };
       }
-      const message = `the history reaches back to ${isoOf(oldest.timeMs)} (revision ${oldest.revision}), not to ${isoOf(timeMs)}`;
+      const message = `the history reaches back to ${formatTime(oldest.timeMs)} (revision ${oldest.revision}), not to ${formatTime(timeMs)}`;
       return { code: "compacted", message, compactRevision: oldest.revision };
     }
     let [low, high] = [oldest.revision, this.#state.revision];
@@ -66,7 +66,7 @@ export class ChangeHistory {
       else high = middle - 1;
     }
     if (low === oldest.revision || this.#timeOf(low) !== null || low === 1) return low;
-    const message = `revision ${low} has no time, so it may be later than ${isoOf(timeMs)}: use a revision`;
+    const message = `revision ${low} has no time, so it may be later than ${formatTime(timeMs)}: use a revision`;
     return { code: "invalid", message };
   }
 
@@ -86,7 +86,7 @@ export class ChangeHistory {
     return timeOf(versions.fieldsOf(versions.changes.versionAt(at)));
   }
 
-  #changeOf(version: number): RecordedChange {
+  #readChange(version: number): RecordedChange {
     const { versions, authors } = this.#state;
     const stamp = versions.fieldsOf(version);
     const user = authors.nameOf(authorOf(stamp));
@@ -94,6 +94,6 @@ export class ChangeHistory {
   }
 }
 
-function isoOf(timeMs: number): string {
+function formatTime(timeMs: number): string {
   return new Date(timeMs).toISOString();
 }

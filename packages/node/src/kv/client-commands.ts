@@ -1,7 +1,7 @@
 import type { LeaseId, LogEntry, Principal, SessionOperation } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
 import { TURN_WORK } from "../ports/work.ts";
-import { refuseAction } from "./state/judge.ts";
+import { checkAction } from "./state/authorize.ts";
 import type { Action } from "./access/needs.ts";
 import type { OwnerId, Rights } from "./access/rights.ts";
 import { NO_OWNER } from "./access/rights.ts";
@@ -19,16 +19,16 @@ import type { ChangeResult, KvResult, StoreRefusal } from "./commands/kv-result.
 import { hasFeature } from "./primitives/features.ts";
 import type { HostedApplication } from "./hosted-application.ts";
 import type { KvState } from "./state/kv-state.ts";
-import type { Changed } from "./store-change.ts";
+import type { AppliedChange } from "./store-change.ts";
 import { changeStore, refusedChange, replyToDuplicate } from "./store-change.ts";
 import { countSteps } from "./transaction/transaction-check.ts";
 
 type Change = KeyChange | StoreChange | (ApplicationCommand & CommandEnvelope);
 
-/** The work of decoding, validating, judging and replying to one command, or one step of it. */
+/** The work of decoding, validating, authorizing and replying to one command, or one step of it. */
 const STEP_WORK = 60;
 
-/** The commands that clients sent in one entry. Each is judged before it has any effect. */
+/** The commands that clients sent in one entry. Each is authorized before it has any effect. */
 export class ClientCommands {
   readonly #state: KvState;
   readonly #entry: LogEntry;
@@ -51,7 +51,7 @@ export class ClientCommands {
   admits(command: Change & CommandEnvelope, clusterTimeMs: number): boolean {
     const { session, principal = null } = command;
     this.#rights = this.#resolve(principal);
-    if (this.#refuse(command) !== null) return false;
+    if (this.#checkAccess(command) !== null) return false;
     if (session === null) return true;
     return (
       !this.#isForeign(session.sessionId) && this.#state.sessions.admits(session, clusterTimeMs)
@@ -106,24 +106,22 @@ export class ClientCommands {
       case "closeSession":
         return this.#applySessionCommand(command);
       case "leaseKeepAlive":
-        return this.#keepLeases(command.leaseIds);
+        return this.#renewLeases(command.leaseIds);
       case "application":
         return command.session === null || !hasFeature(this.#state, "commandSessions")
           ? this.#change({ ...command, session: null }).reply
           : this.#changeOnce(command, command.session);
       case "changeAccess": {
-        const refusal = this.#refuse(command);
+        const refusal = this.#checkAccess(command);
         return refusal === null ? this.#changeAccess(command) : this.#refusal(refusal);
       }
     }
   }
 
-  #refuse(action: Action): StoreRefusal | null {
+  #checkAccess(action: Action): StoreRefusal | null {
     if (!this.#state.access.isAuthEnabled) return null;
     const rights = this.#rights;
-    return rights === null
-      ? { code: "unauthenticated" }
-      : refuseAction(this.#state, rights, action);
+    return rights === null ? { code: "unauthenticated" } : checkAction(this.#state, rights, action);
   }
 
   #refusal(refusal: StoreRefusal): KvResult {
@@ -138,11 +136,11 @@ export class ClientCommands {
 
   #applySessionCommand(command: SessionCommand): KvResult {
     const { sessions, revision, clusterTimeMs } = this.#state;
-    const moment = { index: this.#entry.index, clusterTimeMs };
+    const now = { index: this.#entry.index, clusterTimeMs };
     if (command.kind === "openSession") {
       const { ttlMs, sessionId: proposedId } = command;
-      const id = proposedId === undefined || sessions.has(proposedId) ? moment.index : proposedId;
-      sessions.open(id, ttlMs, moment, this.#owner);
+      const id = proposedId === undefined || sessions.has(proposedId) ? now.index : proposedId;
+      sessions.open(id, ttlMs, now, this.#owner);
       return { kind: "sessionOpened", revision, sessionId: id, ttlMs };
     }
     const { sessionId } = command;
@@ -151,14 +149,14 @@ export class ClientCommands {
       const existed = isOwn && sessions.close(sessionId);
       return { kind: "sessionClosed", revision, sessionId, existed };
     }
-    const session = isOwn ? sessions.touch(sessionId, 0, moment) : null;
+    const session = isOwn ? sessions.touch(sessionId, 0, now) : null;
     return session === null
       ? { kind: "sessionExpired", revision, sessionId }
       : { kind: "sessionKept", revision, sessionId, ttlMs: session.ttlMs };
   }
 
-  #change(command: Change): Changed {
-    const refusal = this.#refuse(command);
+  #change(command: Change): AppliedChange {
+    const refusal = this.#checkAccess(command);
     if (refusal !== null) return refusedChange(this.#state, refusal, this.#entry);
     if (command.kind === "application") return this.#applyToApplication(command);
     this.#state.stampUser(this.#rights);
@@ -176,9 +174,9 @@ export class ClientCommands {
     if (serial < session.ackedBelow) {
       return { kind: "serialDropped", revision, serial, ackedBelow: session.ackedBelow };
     }
-    const known = session.responses.get(serial);
-    if (known !== undefined) {
-      if (isResultOf(known, command)) return this.#repeat(known, command);
+    const stored = session.responses.get(serial);
+    if (stored !== undefined) {
+      if (isResultOf(stored, command)) return this.#replyToRetry(stored, command);
       const reason = `serial ${serial} of session ${sessionId} was already used for a different command`;
       return { kind: "invalid", revision, reason };
     }
@@ -193,24 +191,25 @@ export class ClientCommands {
 
   /**
    * A transaction's reply is rebuilt by reading the keys that the retry names, which need not be
-   * those of the original. The retry is therefore judged, but cannot be called `notApplied`.
+   * those of the original. So the retry's permissions are checked, but a denial cannot be reported
+   * as `notApplied`.
    */
-  #repeat(known: ChangeResult, command: Change): KvResult {
-    const refusal = known.kind === "txn" ? this.#refuse(command) : null;
-    if (refusal === null) return replyToDuplicate(this.#state, known, command);
-    const message = `the request took effect at revision ${known.revision}, but its reply is withheld: ${refusal.message}`;
+  #replyToRetry(stored: ChangeResult, command: Change): KvResult {
+    const refusal = stored.kind === "txn" ? this.#checkAccess(command) : null;
+    if (refusal === null) return replyToDuplicate(this.#state, stored, command);
+    const message = `the request took effect at revision ${stored.revision}, but its reply is withheld: ${refusal.message}`;
     return this.#refusal({ ...refusal, outcome: "unknown", message });
   }
 
   /** An expired lease cannot be renewed, even if it has not been removed yet. */
-  #keepLeases(ids: readonly LeaseId[]): KvResult {
+  #renewLeases(ids: readonly LeaseId[]): KvResult {
     const { leases, clusterTimeMs, revision } = this.#state;
     const ttls = new Map<LeaseId, number>();
     const refusals = new Map<LeaseId, StoreRefusal>();
     for (const id of ids) {
       const lease = leases.find(id);
       if (lease === null || !leases.isAlive(id, clusterTimeMs)) continue;
-      const refusal = this.#refuse({ kind: "leaseKeepAlive", leaseIds: [id] });
+      const refusal = this.#checkAccess({ kind: "leaseKeepAlive", leaseIds: [id] });
       if (refusal !== null) {
         refusals.set(id, refusal);
         continue;
@@ -221,14 +220,14 @@ export class ClientCommands {
     return { kind: "leasesKept", revision, ttls, ...(refusals.size > 0 ? { refusals } : {}) };
   }
 
-  #applyToApplication(sent: ApplicationCommand & CommandEnvelope): Changed {
+  #applyToApplication(request: ApplicationCommand & CommandEnvelope): AppliedChange {
     const { revision, sessions } = this.#state;
     const { index, term } = this.#entry;
-    const answer = this.#application().apply(sent.command, {
+    const answer = this.#application().apply(request.command, {
       index,
-      timeMs: sent.proposedAtMs ?? 0,
+      timeMs: request.proposedAtMs ?? 0,
     });
-    if (answer !== null && sent.session !== null) sessions.replies.add(index, answer);
+    if (answer !== null && request.session !== null) sessions.replies.add(index, answer);
     return {
       kept: { kind: "commandApplied", revision, at: { index, term } },
       reply:
@@ -251,7 +250,7 @@ export class ClientCommands {
 function stepsIn(command: ClientCommand): number {
   if (command.kind === "txn") return 1 + countSteps(command.transaction);
   if (command.kind === "leaseKeepAlive") return command.leaseIds.length;
-  // Every open connection and stream is judged again after a change of users or roles.
+  // Every open connection and stream is authorized again after a change of users or roles.
   return command.kind === "changeAccess" ? TURN_WORK / STEP_WORK : 1;
 }
 
@@ -277,7 +276,7 @@ const RESULT_KINDS: Readonly<Record<Change["kind"], ChangeResult["kind"]>> = {
 /**
  * Guards against a client that reuses a serial: it must not get another kind of command's result.
  */
-function isResultOf(known: ChangeResult, command: Change): boolean {
-  if (known.kind === "conditionFailed") return command.kind === "put" || command.kind === "delete";
-  return known.kind === "refused" || known.kind === RESULT_KINDS[command.kind];
+function isResultOf(stored: ChangeResult, command: Change): boolean {
+  if (stored.kind === "conditionFailed") return command.kind === "put" || command.kind === "delete";
+  return stored.kind === "refused" || stored.kind === RESULT_KINDS[command.kind];
 }

@@ -68,7 +68,9 @@ export class HostedApplication {
     this.#applyingIndex = context.index;
     return this.#cost.measureCommand(() => {
       // The command is a view of the log entry, which is still to be stored and sent to followers.
-      const reply = this.#call("apply", () => this.#application.apply(ownBuffer(command), ...rest));
+      const reply = this.#call("apply", () =>
+        this.#application.apply(unpooledCopy(command), ...rest),
+      );
       return types.isUint8Array(reply) ? new Uint8Array(reply) : null;
     });
   }
@@ -88,7 +90,7 @@ export class HostedApplication {
 
   /** Like {@link save}, but a failure ends only this save: the node can go on without a backup. */
   saveForBackup(): ApplicationSave {
-    return this.#save((...failure) => this.#errorOf(...failure));
+    return this.#save((...failure) => this.#createError(...failure));
   }
 
   #save(fail: Fail): ApplicationSave {
@@ -102,7 +104,7 @@ export class HostedApplication {
     let failure: ApplicationError | null = null;
     const save: ApplicationSave = new ApplicationSave(source as Uint8Array | ChunkIterator, {
       requireSound: () => {
-        this.#requireSound();
+        this.#throwIfFailed();
         if (failure !== null) throw failure;
       },
       onThrown: (cause) => (failure ??= fail("save", `threw ${describe(cause)}`, { cause })),
@@ -126,7 +128,7 @@ export class HostedApplication {
   /** Unlike the other methods, it never throws. Do not call it during a load. */
   query(query: Uint8Array): QueryResult {
     if (this.#failure !== null || this.#closed.signal.aborted) return { code: "stopping" };
-    return runQuery(this.#application, ownBuffer(query));
+    return runQuery(this.#application, unpooledCopy(query));
   }
 
   /** Abandons any save or load. Resolves once the application has returned from them. */
@@ -141,7 +143,7 @@ export class HostedApplication {
 
   async #load(chunks: Chunks, clock: Clock): Promise<void> {
     await this.#closeSaves();
-    this.#requireSound();
+    this.#throwIfFailed();
     const source = new AbortController();
     const feed = this.#feed(chunks, new TimeSlice(clock), source);
     try {
@@ -154,7 +156,7 @@ export class HostedApplication {
     await feed.return();
     // The application may have swallowed it.
     source.signal.throwIfAborted();
-    this.#requireSound();
+    this.#throwIfFailed();
   }
 
   async *#feed(
@@ -165,7 +167,7 @@ export class HostedApplication {
     let sizeBytes = 0;
     try {
       for await (const chunk of chunks) {
-        await slice.yieldIfOver();
+        await slice.yieldIfExpired();
         this.#closed.signal.throwIfAborted();
         sizeBytes += chunk.length;
         yield chunk;
@@ -191,13 +193,13 @@ export class HostedApplication {
     await (loading as PromiseLike<void>);
   }
 
-  #requireSound(): void {
+  #throwIfFailed(): void {
     if (this.#failure !== null) throw this.#failure;
   }
 
   /**
    * 16 hexadecimal digits, after `N:` with a `hashVersion`. Null without a `hash` method, or if
-   * statuses have had their share of the node's time.
+   * hashing for status requests has used up its share of the node's time.
    */
   hash(): string | null {
     if (this.hasHash) this.#hash ??= this.#cost.rationHash("status", () => this.#computeHash());
@@ -218,7 +220,7 @@ export class HostedApplication {
   }
 
   #call(method: ApplicationErrorCode, call: () => unknown, fail = this.#fail): unknown {
-    this.#requireSound();
+    this.#throwIfFailed();
     let result: unknown;
     try {
       result = call();
@@ -231,9 +233,13 @@ export class HostedApplication {
     throw fail(method, "returned a promise, but must be synchronous");
   }
 
-  readonly #fail: Fail = (...failure) => (this.#failure ??= this.#errorOf(...failure));
+  readonly #fail: Fail = (...failure) => (this.#failure ??= this.#createError(...failure));
 
-  #errorOf(method: ApplicationErrorCode, what: string, options?: ErrorOptions): ApplicationError {
+  #createError(
+    method: ApplicationErrorCode,
+    what: string,
+    options?: ErrorOptions,
+  ): ApplicationError {
     const name = method === "load" && loadsChunks(this.#application) ? "loadChunks" : method;
     const where = method === "apply" ? ` (at log index ${this.#applyingIndex})` : "";
     return new ApplicationError(method, `the application's ${name}() ${what}${where}`, options);
@@ -255,7 +261,7 @@ export function shortHash(value: Uint8Array | string): string {
 }
 
 /** Unlike `Buffer.from(bytes)` never a slice of Node's pool, so `.buffer` holds exactly these bytes. */
-function ownBuffer(bytes: Uint8Array): Buffer {
+function unpooledCopy(bytes: Uint8Array): Buffer {
   return Buffer.from(new Uint8Array(bytes).buffer);
 }
 

@@ -13,7 +13,7 @@ import type { Chunks, StateMachine, StateRestorer, StateSnapshot } from "../port
 import { workOfBytes } from "../ports/work.ts";
 import { assert } from "../raft/index.ts";
 import type { AccessState } from "./access/access-state.ts";
-import { refuseAction } from "./state/judge.ts";
+import { checkAction } from "./state/authorize.ts";
 import type { Action } from "./access/needs.ts";
 import type { OwnerId, Rights } from "./access/rights.ts";
 import { ChangeHistory } from "./change-history.ts";
@@ -30,12 +30,12 @@ import { KvRestorer } from "./snapshot/kv-restorer.ts";
 import type { KvResult, StoreRefusal } from "./commands/kv-result.ts";
 import { KvSnapshot } from "./snapshot/kv-snapshot.ts";
 import type { StoreLevel } from "./primitives/features.ts";
-import { type Content, KvState } from "./state/kv-state.ts";
+import { type SnapshotContent, KvState } from "./state/kv-state.ts";
 import type { Lease } from "./state/lease-table.ts";
 import type { PartSelection, SelectedPart } from "./mvcc/range-reader.ts";
 import { selectPart } from "./mvcc/range-reader.ts";
 import { RangeView, type ViewListener } from "./mvcc/range-view.ts";
-import { refuseRevision } from "./mvcc/revision-check.ts";
+import { checkRevision } from "./mvcc/revision-check.ts";
 import { ReplySize } from "./reply-size.ts";
 import { KvSnapshotError } from "./encoding/snapshot-error.ts";
 import { SplitWork } from "./split-work.ts";
@@ -158,8 +158,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
     if (!hasFeature(state, "mvcc") && state.revision > revision) {
       state.versions.compact(state.revision);
     }
-    const made = state.versions.changes.end - end;
-    this.#split.sweep(SWEPT_PER_ENTRY + SWEPT_PER_CHANGE * made, this.#heldFrom);
+    const changeCount = state.versions.changes.end - end;
+    this.#split.sweep(SWEPT_PER_ENTRY + SWEPT_PER_CHANGE * changeCount, this.#heldFrom);
     state.versions.work += ENTRY_WORK + workOfBytes(entry.data.length);
     return result;
   }
@@ -196,7 +196,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /** Like {@link snapshot}, but it does not replace the log, and any number may be open. */
-  view(content: Content = "whole"): StateSnapshot {
+  view(content: SnapshotContent = "whole"): StateSnapshot {
     return new KvSnapshot(
       this.#state,
       this.#application?.saveForBackup() ?? null,
@@ -210,7 +210,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return new KvSnapshot(this.#state, null, () => undefined);
   }
 
-  /** Whether the application's state is being replaced. It has no hash then, and views are void. */
+  /** Whether the application's state is being replaced. It has no hash then, and views are invalid. */
   get isLoading(): boolean {
     return this.#isLoading;
   }
@@ -239,16 +239,16 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   /** The restorer's `finish` throws a `KvSnapshotError` if the snapshot cannot be loaded. */
   restore(scope: "all" | "storeOnly" = "all"): StateRestorer {
-    let isSettled = scope === "storeOnly";
+    let isApplicationLoaded = scope === "storeOnly";
     const load = async (chunks: Chunks, clock: Clock): Promise<void> => {
       const application = this.#applicationToLoad();
       this.#isLoading = true;
       await application.load(chunks, clock);
-      isSettled = true;
+      isApplicationLoaded = true;
     };
     const onLoaded = (state: KvState, hasApplication: boolean): void => {
       if (hasApplication && scope === "all") this.#applicationToLoad();
-      assert(isSettled || !hasApplication, "the application has not loaded its state");
+      assert(isApplicationLoaded || !hasApplication, "the application has not loaded its state");
       this.#isLoading = false;
       noteDropped(this.#state.versions.reservedBytes);
       this.#state.versions.pins.abandon();
@@ -285,7 +285,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
   /** Reads the first part of a range: as much as one event loop iteration allows. */
   readRange(selection: PartSelection): SelectedPart | StoreRefusal {
     const { revision } = selection;
-    const refusal = refuseRevision(this.#state, revision);
+    const refusal = checkRevision(this.#state, revision);
     if (refusal !== null) return refusal;
     return selectPart(this.#state.versions, selection, revision === 0 ? this.revision : revision);
   }
@@ -416,11 +416,11 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /**
-   * Judges an action as applying it does, but whether or not authentication is enabled. Returns null
-   * if it is allowed. `rights` must come from the current {@link access}.
+   * Checks the permissions for an action as applying it does, but whether or not authentication is
+   * enabled. Returns null if it is allowed. `rights` must come from the current {@link access}.
    */
   refuseAction(rights: Rights, action: Action): StoreRefusal | null {
-    return refuseAction(this.#state, rights, action);
+    return checkAction(this.#state, rights, action);
   }
 
   /** The most recent epochs, oldest first. The array is replaced whenever they change. */
@@ -527,7 +527,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /** The hash of a {@link view} taken now. That of a whole one differs only while an entry is partly applied. */
-  viewHash(content: Content = "whole"): string {
+  viewHash(content: SnapshotContent = "whole"): string {
     return this.#state.digest(content);
   }
 
@@ -599,13 +599,15 @@ export class KvStateMachine implements StateMachine<KvResult> {
     if (compactRevision > Math.max(0, versions.compactRevision) && compactRevision <= revision) {
       versions.compact(compactRevision, state.servesEtcd);
     }
-    const own = this.#lastCheck;
+    const localCheck = this.#lastCheck;
     this.#lastCheck = this.#checkAt(index);
     const result = { kind: "maintained", revision, difference: null } as const;
-    if (own === null || check === null) return result;
-    if (check.index !== own.index || check.hashVersion !== own.hashVersion) return result;
-    const isEqual = check.stateHash === own.stateHash;
-    return isEqual ? { ...result, isConfirmed: true } : { ...result, difference: own };
+    if (localCheck === null || check === null) return result;
+    if (check.index !== localCheck.index || check.hashVersion !== localCheck.hashVersion) {
+      return result;
+    }
+    const isEqual = check.stateHash === localCheck.stateHash;
+    return isEqual ? { ...result, isConfirmed: true } : { ...result, difference: localCheck };
   }
 
   /** A check of the store alone would clear an alarm about the application, so it is all or nothing. */

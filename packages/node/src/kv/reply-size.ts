@@ -2,7 +2,7 @@ import type { KeyRange, Operation, RangeSelection, Transaction } from "@quorate/
 import { KEY_MAX_BYTES, LIMITS, VALUE_MAX_BYTES } from "@quorate/wire";
 import type { KvState } from "./state/kv-state.ts";
 import { isOneKey, visitRange } from "./mvcc/key-range.ts";
-import { refuseRevision } from "./mvcc/revision-check.ts";
+import { checkRevision } from "./mvcc/revision-check.ts";
 
 /** The objects of one record in a reply, besides its key and value. */
 export const RECORD_BYTES = 384;
@@ -35,7 +35,7 @@ export class ReplySize {
   }
 
   ofRange(selection: RangeSelection): number {
-    if (selection.countOnly || refuseRevision(this.#state, selection.revision) !== null) return 0;
+    if (selection.countOnly || checkRevision(this.#state, selection.revision) !== null) return 0;
     const { sortOrder, sortTarget, minModRevision, maxModRevision, limit } = selection;
     const filter =
       minModRevision + maxModRevision + selection.minCreateRevision + selection.maxCreateRevision;

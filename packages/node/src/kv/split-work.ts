@@ -6,7 +6,7 @@ import type { DecodedCommand } from "./commands/kv-command.ts";
 import { hasFeature } from "./primitives/features.ts";
 import type { KvState } from "./state/kv-state.ts";
 import type { Lease } from "./state/lease-table.ts";
-import { type PreparedTransaction, startOf } from "./store-change.ts";
+import { type PreparedTransaction, findRunStart } from "./store-change.ts";
 import { isConditionalWrite } from "./transaction/conditional-write.ts";
 import { TransactionRun } from "./transaction/transaction-run.ts";
 
@@ -15,7 +15,7 @@ const SWEPT_PER_STEP = 64;
 /** The work of writing a long key. Writes that fit into one part are not staged. */
 const WRITE_WORK = 200;
 
-interface Prepared {
+interface PreparedEntry {
   readonly entry: LogEntry;
   readonly command: DecodedCommand;
   readonly run: TransactionRun | null;
@@ -36,8 +36,8 @@ export class SplitWork {
   #sweepDue = 0;
   #expiry: { readonly hashBefore: string; readonly due: Iterator<Lease> } | null = null;
   /** The expired lease whose keys are being deleted. */
-  #ending: LeaseId | null = null;
-  #prepared: Prepared | null = null;
+  #endingLease: LeaseId | null = null;
+  #prepared: PreparedEntry | null = null;
 
   constructor(state: KvState, commandsOf: (entry: LogEntry) => ClientCommands) {
     this.#state = state;
@@ -100,21 +100,21 @@ export class SplitWork {
   }
 
   /** The run is dropped if applying the entry finds that its sender or its session forbids it. */
-  #begin(entry: LogEntry, partWork: number): Prepared {
+  #begin(entry: LogEntry, partWork: number): PreparedEntry {
     const state = this.#state;
     const command = decodeCommand(entry.data);
     if (command.kind !== "txn" || !hasFeature(state, "mvcc")) return { entry, command, run: null };
     const fitsOnePart = WRITE_WORK <= partWork && isConditionalWrite(command.transaction);
     if (fitsOnePart) return { entry, command, run: null };
     const timeMs = Math.max(state.clusterTimeMs, command.clusterTimeMs);
-    const start = startOf(state, command.session, timeMs);
+    const start = findRunStart(state, command.session, timeMs);
     if (start === null) return { entry, command, run: null };
     const run = new TransactionRun(state, command.transaction, start);
     return { entry, command: Object.assign(command, { run }) satisfies PreparedTransaction, run };
   }
 
   /** Stages the writes of a large change, but only if applying it is certain to make them. */
-  #stage(prepared: Prepared, partWork: number): boolean {
+  #stage(prepared: PreparedEntry, partWork: number): boolean {
     const { entry, command, run, isDecided = false } = prepared;
     const state = this.#state;
     prepared.isDecided = true;
@@ -136,18 +136,18 @@ export class SplitWork {
     const state = this.#state;
     const endWork = state.versions.work + workMax;
     while (state.versions.work < endWork) {
-      if (this.#ending === null) {
+      if (this.#endingLease === null) {
         const next = due.next();
         if (next.done === true) return false;
         const { id } = next.value;
         if (state.revision >= lastRevision && state.leases.keysOf(id).size > 0) return false;
         const isLarge = state.leases.keysOf(id).size * WRITE_WORK > workMax;
         if (isLarge) state.stage(state.deleteKeysOf(id));
-        this.#ending = id;
+        this.#endingLease = id;
       }
       if (state.advance(endWork - state.versions.work)) break;
-      state.endLease(this.#ending);
-      this.#ending = null;
+      state.endLease(this.#endingLease);
+      this.#endingLease = null;
     }
     return true;
   }

@@ -11,13 +11,13 @@ import type {
 import type { ChangeResult, KvResult, StoreRefusal } from "./commands/kv-result.ts";
 import type { KvState } from "./state/kv-state.ts";
 import { tooManyLeases } from "./state/lease-table.ts";
-import { compacted, refuseRevision } from "./mvcc/revision-check.ts";
+import { revisionCompactedRefusal, checkRevision } from "./mvcc/revision-check.ts";
 import { applyConditionalWrite } from "./transaction/conditional-write.ts";
 import { type RunStart, TransactionRun } from "./transaction/transaction-run.ts";
 import { NONE } from "./mvcc/version-table.ts";
 
 /** The result of a change: what its session stores, and the reply to the waiting client. */
-export interface Changed {
+export interface AppliedChange {
   readonly kept: ChangeResult;
   readonly reply: KvResult;
 }
@@ -29,29 +29,29 @@ export type PreparedTransaction = TransactionChange & { readonly run?: Transacti
  * Where a transaction would start if it were applied next. A duplicate in a session reads the store
  * as the original did. Returns null if there is nothing to evaluate.
  */
-export function startOf(
+export function findRunStart(
   state: KvState,
   session: SessionOperation | null,
   clusterTimeMs: number,
 ): RunStart | null {
-  const known = session === null ? undefined : state.sessions.responseTo(session);
-  if (known !== undefined) {
-    return known.kind === "txn" ? startOfRepeat(state, known, clusterTimeMs) : null;
+  const stored = session === null ? undefined : state.sessions.responseTo(session);
+  if (stored !== undefined) {
+    return stored.kind === "txn" ? findRetryStart(state, stored, clusterTimeMs) : null;
   }
   return { revision: state.revision, clusterTimeMs, isRepeat: false };
 }
 
-function startOfRepeat(
+function findRetryStart(
   state: KvState,
-  known: ChangeResult & { kind: "txn" },
+  stored: ChangeResult & { kind: "txn" },
   clusterTimeMs: number,
 ): RunStart | null {
-  const before = known.hasChanged ? known.revision - 1 : known.revision;
+  const before = stored.hasChanged ? stored.revision - 1 : stored.revision;
   const isCompacted = before < state.versions.compactRevision;
   return isCompacted ? null : { revision: before, clusterTimeMs, isRepeat: true };
 }
 
-function runOf(
+function reuseOrCreateRun(
   state: KvState,
   { transaction, run }: PreparedTransaction,
   start: RunStart,
@@ -66,7 +66,7 @@ export function changeStore(
   command: KeyChange | StoreChange,
   entry: LogEntry,
   owner: OwnerId,
-): Changed {
+): AppliedChange {
   const at = { index: entry.index, term: entry.term };
   const isKeyChange = command.kind === "put" || command.kind === "delete";
   const outcome = isKeyChange ? changeKey(state, command, at) : doChange(state, command, at, owner);
@@ -79,31 +79,33 @@ export function refusedChange(
   { revision }: KvState,
   refusal: StoreRefusal,
   { index, term }: EntryId,
-): Changed {
+): AppliedChange {
   return {
     kept: { kind: "refused", revision, code: refusal.code, at: { index, term } },
     reply: { kind: "refusal", revision, refusal },
   };
 }
 
-/** The reply to a duplicate of a command whose stored result is `known`. */
+/** The reply to a duplicate of a command whose result is `stored`. */
 export function replyToDuplicate(
   state: KvState,
-  known: ChangeResult,
+  stored: ChangeResult,
   command: KeyChange | StoreChange | ApplicationCommand,
 ): KvResult {
-  const { revision } = known;
-  if (known.kind === "refused") return { kind: "refusal", revision, refusal: { code: known.code } };
-  if (known.kind === "commandApplied") {
-    const answer = state.sessions.replies.get(known.at.index);
-    if (answer === undefined) return known;
-    return { kind: "applicationAnswer", revision, answer, original: known.at };
+  const { revision } = stored;
+  if (stored.kind === "refused") {
+    return { kind: "refusal", revision, refusal: { code: stored.code } };
   }
-  if (known.kind !== "txn" || command.kind !== "txn") return known;
-  const start = startOfRepeat(state, known, state.clusterTimeMs);
-  const outcome = start === null ? null : runOf(state, command, start).finish();
+  if (stored.kind === "commandApplied") {
+    const answer = state.sessions.replies.get(stored.at.index);
+    if (answer === undefined) return stored;
+    return { kind: "applicationAnswer", revision, answer, original: stored.at };
+  }
+  if (stored.kind !== "txn" || command.kind !== "txn") return stored;
+  const start = findRetryStart(state, stored, state.clusterTimeMs);
+  const outcome = start === null ? null : reuseOrCreateRun(state, command, start).finish();
   const answer = outcome === null || "code" in outcome ? null : outcome.answer;
-  if (answer !== null) return { kind: "txnAnswer", revision, at: known.at, answer };
+  if (answer !== null) return { kind: "txnAnswer", revision, at: stored.at, answer };
   const message = `the request took effect at revision ${revision}, but its reply cannot be rebuilt: the history is compacted, or the reply is too large`;
   return { kind: "refusal", revision, refusal: { code: "invalid", outcome: "unknown", message } };
 }
@@ -137,7 +139,7 @@ function doChange(
   command: StoreChange,
   at: EntryId,
   owner: OwnerId,
-): ChangeResult | Changed | StoreRefusal {
+): ChangeResult | AppliedChange | StoreRefusal {
   if (!hasFeature(state, "mvcc")) return { code: "notUpgraded" };
   switch (command.kind) {
     case "txn":
@@ -170,12 +172,12 @@ function transact(
   state: KvState,
   command: PreparedTransaction,
   at: EntryId,
-): Changed | StoreRefusal {
+): AppliedChange | StoreRefusal {
   const start = { revision: state.revision, clusterTimeMs: state.clusterTimeMs, isRepeat: false };
   // A prepared run may have staged its writes.
   const direct =
     command.run === undefined ? applyConditionalWrite(state, command.transaction) : null;
-  const outcome = direct ?? runOf(state, command, start).finish();
+  const outcome = direct ?? reuseOrCreateRun(state, command, start).finish();
   if ("code" in outcome) return outcome;
   const { hasChanged, answer } = outcome;
   if (hasChanged) state.revision += 1;
@@ -198,9 +200,9 @@ function compact(state: KvState, revision: number, at: EntryId): ChangeResult | 
   const { versions } = state;
   if (revision <= versions.compactRevision) {
     versions.compactedDeletes.forgetBefore(revision);
-    return compacted(versions, revision);
+    return revisionCompactedRefusal(versions, revision);
   }
-  const refusal = refuseRevision(state, revision);
+  const refusal = checkRevision(state, revision);
   if (refusal !== null) return refusal;
   versions.compact(revision);
   return { kind: "compacted", revision: state.revision, at };

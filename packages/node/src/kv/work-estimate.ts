@@ -14,8 +14,8 @@ import { type Extent, LEAF_MAX } from "./mvcc/key-order.ts";
 import { endOf, isOneKey, LEAF_WORK, visitUntil } from "./mvcc/key-range.ts";
 import { SHORTCUT_STEPS } from "./mvcc/version-shortcuts.ts";
 import { NONE } from "./mvcc/version-table.ts";
-import { startOf } from "./store-change.ts";
-import { EARLIER_LIMITS, FREE_SCANS } from "./transaction/transaction-limits.ts";
+import { findRunStart } from "./store-change.ts";
+import { LEGACY_LIMITS, FREE_SCANS } from "./transaction/transaction-limits.ts";
 
 /* In the units of ports/work.ts. docs/reference/store.md quotes the first two. */
 const STEP_WORK = 100;
@@ -54,7 +54,7 @@ export class WorkEstimate {
     this.#state = state;
     this.#scanEndWork = state.versions.work + scanWork;
     this.#hasLargeDeletes = hasFeature(state, "largeRevisions");
-    this.#deletesLeft = this.#hasLargeDeletes ? state.versions.keyCount : EARLIER_LIMITS.deleted;
+    this.#deletesLeft = this.#hasLargeDeletes ? state.versions.keyCount : LEGACY_LIMITS.deleted;
   }
 
   /**
@@ -69,7 +69,7 @@ export class WorkEstimate {
   }
 
   ofTransaction(transaction: Transaction, session: SessionOperation | null): number {
-    const start = startOf(this.#state, session, 0);
+    const start = findRunStart(this.#state, session, 0);
     if (start === null) return 0;
     this.#revision = start.revision;
     const work = this.#ofTransaction(transaction);

@@ -16,7 +16,7 @@ import { StorageError, toErrorRecord } from "../storage/failures/storage-error.t
 import { runArchiveJob } from "../archive/archive-program.ts";
 import { type PreparedLogs, prepareLogs } from "./prepare-logs.ts";
 import { exportTest } from "./replay/export-test.ts";
-import { filmStory, simulateStory } from "./simulated-stories.ts";
+import { recordStory, simulateStory } from "./simulated-stories.ts";
 
 async function run([
   job,
@@ -26,7 +26,7 @@ async function run([
 ]: readonly string[]): Promise<unknown> {
   if (job === "prepare") return await prepareLogs(JSON.parse(first) as PreparedLogs);
   if (job === "simulate") return simulateStory(first, second === "with-rule");
-  if (job === "film") return filmStory(first, second === "with-rule");
+  if (job === "film") return recordStory(first, second === "with-rule");
   if (job === "export-test") return await exportTest(first, second, third);
   if (job === "check-backup") return await checkBackup(process.stdin);
   if (job === "check-app") return await checkApp(first, second === "run");
@@ -59,7 +59,7 @@ async function checkApp(path: string, mayRun: boolean): Promise<never> {
   process.exit(0);
 }
 
-/** The work of `quorate snapshot status`: the checks of a restore, without keeping the keys. */
+/** Implements `quorate snapshot status`: runs the checks of a restore, without keeping the keys. */
 async function checkBackup(
   input: AsyncIterable<Uint8Array>,
 ): Promise<{ summary: BackupSummary } | { code: BackupErrorCode; message: string }> {
@@ -76,7 +76,7 @@ async function checkBackup(
   }
 }
 
-/** The work of `quorate data`. Sends each new percentage of progress to the parent process. */
+/** Implements `quorate data`. Sends each new percentage of progress to the parent process. */
 async function examineData(
   directory: string,
   scratch: string,

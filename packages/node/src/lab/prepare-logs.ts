@@ -2,7 +2,7 @@ import type { LogIndex, NodeId, Term } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
 import { RAFT_DEFAULTS } from "../raft/index.ts";
 import { bootstrapDirectory, openStorage } from "../storage/index.ts";
-import { preparedEntry } from "../sim/stepped/cluster-start.ts";
+import { preparedEntry } from "../model/stepped/cluster-start.ts";
 
 /** A cluster's initial state, as in a figure of the paper. */
 export interface PreparedLogs {

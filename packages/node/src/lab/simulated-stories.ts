@@ -5,11 +5,11 @@ import {
   WithoutCommitRule,
   WithoutJointConsensus,
   WithoutPreVote,
-} from "../sim/stepped/missing-rules.ts";
-import type { ClusterStart } from "../sim/stepped/cluster-start.ts";
-import { Cluster } from "../sim/stepped/cluster.ts";
-import { TICKS } from "../sim/stepped/inputs.ts";
-import { describeLog, FilmedCluster } from "./filmed-cluster.ts";
+} from "../model/stepped/missing-rules.ts";
+import type { ClusterStart } from "../model/stepped/cluster-start.ts";
+import { Cluster } from "../model/stepped/cluster.ts";
+import { TICKS } from "../model/stepped/inputs.ts";
+import { describeLog, RecordingCluster } from "./recording-cluster.ts";
 import type { MissingRule } from "./replay/flawed-core.ts";
 import type { SimulatedCue } from "./replay/simulated-cue.ts";
 
@@ -22,7 +22,7 @@ type Scene = (Pick<NodeStatus, "nodeId" | "role" | "currentTerm" | "leaderId" | 
 interface SimulatedStory {
   readonly start: ClusterStart;
   readonly withoutRule: typeof RaftCore;
-  /** The same for a filmed run, which never has pre-votes. */
+  /** The rule that a recorded run omits, like `withoutRule`. Recorded runs never use pre-vote. */
   readonly missingRule?: MissingRule;
   prepare(cluster: Cluster): void;
   /** Yields at each scene. */
@@ -40,7 +40,7 @@ const STORIES: Readonly<Record<string, SimulatedStory>> = {
     prepare: (cluster) => cluster.crash("n5"),
     *play(cluster) {
       // Deliver only heartbeats that carry no commit index.
-      cluster.holds = ({ from, message }) =>
+      cluster.shouldHold = ({ from, message }) =>
         from === "n1" &&
         message.type === "AppendEntries" &&
         message.entries.length + message.leaderCommit > 0;
@@ -66,7 +66,7 @@ const STORIES: Readonly<Record<string, SimulatedStory>> = {
       yield;
       cluster.crash("n1");
       cluster.restart("n1");
-      if (cluster instanceof FilmedCluster) {
+      if (cluster instanceof RecordingCluster) {
         // The live view knows an entry by its index and term, which two leaders' writes would share.
         for (const id of ["n1", "n2"]) cluster.step(id, (core) => core.expireTimer());
         cluster.settle();
@@ -98,32 +98,37 @@ const STORIES: Readonly<Record<string, SimulatedStory>> = {
 
 /** Runs a story on simulated servers, with or without the Raft rule that it demonstrates. */
 export function simulateStory(name: string, hasRule: boolean): Scene[] {
-  const story = storyNamed(name);
+  const story = getStory(name);
   const coreClass = hasRule ? RaftCore : story.withoutRule;
   // The invariant checkers would stop the run at the first violation, before its effects are
   // visible.
   const cluster = new Cluster({ ...story.start, coreClass, isChecked: hasRule });
   story.prepare(cluster);
-  return Array.from(story.play(cluster), () => cluster.ids.map((id) => pictureOf(cluster, id)));
+  return Array.from(story.play(cluster), () =>
+    cluster.ids.map((id) => captureNodeState(cluster, id)),
+  );
 }
 
-/** Like {@link simulateStory}, with the cues of the preparation and then those of each scene. */
-export function filmStory(
+/**
+ * Like {@link simulateStory}, but also records playback cues: for the preparation, then for each
+ * scene.
+ */
+export function recordStory(
   name: string,
   hasRule: boolean,
 ): { scenes: Scene[]; parts: SimulatedCue[][] } {
-  const story = storyNamed(name);
-  const cluster = new FilmedCluster(story.start, hasRule ? undefined : story.missingRule);
+  const story = getStory(name);
+  const cluster = new RecordingCluster(story.start, hasRule ? undefined : story.missingRule);
   story.prepare(cluster);
   const parts = [cluster.takeCues()];
   const scenes = Array.from(story.play(cluster), () => {
     parts.push(cluster.takeCues());
-    return cluster.ids.map((id) => pictureOf(cluster, id));
+    return cluster.ids.map((id) => captureNodeState(cluster, id));
   });
   return { scenes, parts };
 }
 
-function storyNamed(name: string): SimulatedStory {
+function getStory(name: string): SimulatedStory {
   const story = STORIES[name];
   if (story === undefined) throw new Error(`there is no simulated story "${name}"`);
   return story;
@@ -139,7 +144,7 @@ function putAt(cluster: Cluster, id: NodeId, value: string): void {
   cluster.step(id, (core) => core.propose(data));
 }
 
-function pictureOf(cluster: Cluster, nodeId: NodeId): Scene[number] {
+function captureNodeState(cluster: Cluster, nodeId: NodeId): Scene[number] {
   const { role, currentTerm, leaderId, commitIndex } = cluster.view(nodeId);
   return {
     nodeId,

@@ -17,7 +17,7 @@ import type { ClusterClock } from "../service/writes/cluster-clock.ts";
 import { type HistoryLimit, RevisionRetention } from "./revision-retention.ts";
 
 /** Narrow, because the simulator also runs a housekeeper on a node without connections. */
-interface Parts {
+interface Dependencies {
   readonly config: Pick<EffectiveConfig, "storeLimits">;
   readonly store: KvStateMachine;
   readonly clock: Clock;
@@ -48,7 +48,7 @@ const SAMPLE_ENTRIES = 64;
  * has the members compare their state hashes. An idle cluster without leases writes nothing.
  */
 export class Housekeeper implements DriverObserver<KvResult> {
-  readonly #node: Parts;
+  readonly #node: Dependencies;
   readonly #retention: RevisionRetention;
   #timer: Timer | null = null;
   #view: RaftView | null = null;
@@ -67,7 +67,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
   /** What {@link #appliedIndex} was at the last step. */
   #steppedIndex = 0;
 
-  constructor(node: Parts) {
+  constructor(node: Dependencies) {
     this.#node = node;
     this.#retention = new RevisionRetention(node.store, node.config.storeLimits, node.clock);
     // A write can arrive between an election, or the end of a disk stall, and the next step.
@@ -90,7 +90,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
   onStep(before: RaftView, after: RaftView): void {
     if (this.#isStopped) return;
     this.#view = after;
-    this.#node.clusterClock.onStep(before, after, this.#isWorking(before));
+    this.#node.clusterClock.onStep(before, after, this.#isServingWrites(before));
     this.#steppedIndex = this.#appliedIndex;
     this.#sweep();
     if (after.role !== "leader") {
@@ -126,7 +126,10 @@ export class Housekeeper implements DriverObserver<KvResult> {
     this.#sweep();
   }
 
-  /** A slow hash runs once in a period, and a slower member's period may be twice as long. */
+  /**
+   * An expensive state hash is computed once per period, and a slower member's period may be twice
+   * as long.
+   */
   #haveMembersHashed(): boolean {
     const { lastCheck, clusterTimeMs, applicationCost } = this.#node.store;
     return (
@@ -138,7 +141,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
    * While one entry takes many steps to apply, as a large delete does, a keep-alive may get no reply.
    * Its client may then send no other, so that time must count as an outage.
    */
-  #isWorking({ lastApplied, snapshotIndex }: RaftView): boolean {
+  #isServingWrites({ lastApplied, snapshotIndex }: RaftView): boolean {
     const isApplying = Math.max(this.#appliedIndex, snapshotIndex) < lastApplied;
     return this.#acceptsWrites && !(isApplying && this.#appliedIndex === this.#steppedIndex);
   }
@@ -180,7 +183,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
     this.#timer = clock.after(CHECK_INTERVAL_MS, () => this.#check());
     // An idle leader may take no step for a long time, which the clock would mistake for a freeze.
     const view = this.#view;
-    if (view !== null) clusterClock.onStep(view, view, this.#isWorking(view));
+    if (view !== null) clusterClock.onStep(view, view, this.#isServingWrites(view));
     this.#retention.sample();
     this.#sweep();
     this.#markEtcdApi();
@@ -196,7 +199,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
     this.#propose({ kind: "maintain", compactRevision, check: store.lastCheck });
   }
 
-  /** If not, nothing is proposed, to avoid adding to the disk's backlog. */
+  /** While false, nothing is proposed, to avoid adding to the disk's backlog. */
   get #acceptsWrites(): boolean {
     return this.#node.disk.logState() === "ok";
   }

@@ -21,17 +21,17 @@ interface Sample {
 }
 
 /**
- * Decides how much history a leader keeps (decision 50). A revision stays for `history-ms`, unless the
- * puts since then exceed the size of the keys by a margin, or need its room in the quota.
+ * Decides how much history a leader keeps (decision 50). A revision stays for `history-ms`, unless
+ * the puts since then exceed the size of the keys by a margin, or the quota needs its space.
  */
 export class RevisionRetention {
   readonly #store: KvStateMachine;
   readonly #limits: StoreLimits;
   readonly #clock: Clock;
-  readonly #beyondMargin = new HistoryCut((store, version) => store.putBytesOf(version));
-  readonly #beforeLastPuts = new HistoryCut((store, version) => store.putBytesOf(version));
-  readonly #beyondQuota = new HistoryCut(replacedBytesOf);
-  readonly #beyondSetting = new HistoryCut(freedBytesOf);
+  readonly #beyondMargin = new CutoffFinder((store, version) => store.putBytesOf(version));
+  readonly #beforeLastPuts = new CutoffFinder((store, version) => store.putBytesOf(version));
+  readonly #beyondQuota = new CutoffFinder(replacedBytesOf);
+  readonly #beyondBytesLimit = new CutoffFinder(freedBytesOf);
   /** Oldest first. */
   readonly #samples: Sample[] = [];
   #lastCut: (Sample & { readonly limit: HistoryLimit }) | null = null;
@@ -68,17 +68,17 @@ export class RevisionRetention {
     const compactRevision = Math.max(0, this.#store.compactRevision);
     const byAge = Math.min(this.#revisionAgo(historyMs), revision - historyRevisions);
     const [byQuota, byMargin] = [this.#oldestByQuota(), this.#oldestByMargin()];
-    const bySize = Math.min(revision, Math.max(byQuota, byMargin, this.#oldestBySetting()));
+    const bySize = Math.min(revision, Math.max(byQuota, byMargin, this.#oldestByBytesLimit()));
     if (bySize <= compactRevision) {
       return byAge - compactRevision > historyRevisions / 10 ? byAge : 0;
     }
-    const isByQuota = bySize === byQuota || (bySize === byMargin && this.#hasSetting);
+    const isByQuota = bySize === byQuota || (bySize === byMargin && this.#hasBytesLimit);
     const limit = isByQuota ? "quota" : "history-bytes";
     this.#lastCut = { revision: bySize, limit, atMs: this.#clock.nowMs() };
     return Math.max(byAge, bySize);
   }
 
-  get #hasSetting(): boolean {
+  get #hasBytesLimit(): boolean {
     return this.#limits.historyBytes < NO_HISTORY_LIMIT;
   }
 
@@ -95,7 +95,7 @@ export class RevisionRetention {
   #oldestByMargin(): number {
     const { payloadBytes, keyCount, oldVersions: old } = this.#store;
     // Neither `history-bytes` nor the quota counts the overhead of versions, so some bound must stay.
-    const marginBytes = this.#hasSetting ? this.#limits.maxBytes : this.#defaultMarginBytes;
+    const marginBytes = this.#hasBytesLimit ? this.#limits.maxBytes : this.#defaultMarginBytes;
     const keysBytes = payloadBytes + keyCount * VERSION_BYTES;
     return this.#beyondMargin.revisionAfter(old, old.putBytes - keysBytes - marginBytes);
   }
@@ -118,14 +118,14 @@ export class RevisionRetention {
    * Without `history-bytes`, this limits only revisions older than `history-ms`. Otherwise
    * `history-revisions` would keep a mass delete for good.
    */
-  #oldestBySetting(): number {
+  #oldestByBytesLimit(): number {
     const { servesEtcd, compactRevision, oldVersions: old } = this.#store;
     const { historyBytes, historyMs } = this.#limits;
-    const exemptMs = this.#hasSetting ? Math.min(ETCD_RETENTION_MS, historyMs) : historyMs;
-    const exempt = this.#hasSetting && !servesEtcd ? Infinity : this.#revisionAgo(exemptMs);
+    const exemptMs = this.#hasBytesLimit ? Math.min(ETCD_RETENTION_MS, historyMs) : historyMs;
+    const exempt = this.#hasBytesLimit && !servesEtcd ? Infinity : this.#revisionAgo(exemptMs);
     if (exempt <= Math.max(0, compactRevision)) return 0;
-    const limitBytes = this.#hasSetting ? historyBytes : this.#defaultMarginBytes;
-    const last = this.#beyondSetting.revisionAfter(old, old.oldVersionBytes - limitBytes);
+    const limitBytes = this.#hasBytesLimit ? historyBytes : this.#defaultMarginBytes;
+    const last = this.#beyondBytesLimit.revisionAfter(old, old.oldVersionBytes - limitBytes);
     return Math.min(exempt, last + 1);
   }
 }
@@ -145,42 +145,45 @@ function freedBytesOf(store: OldVersions, version: number): number {
 /** Changes examined per call, which takes about 10 ms. That outpaces the writes between two calls. */
 const STEP_CHANGES = 131_072;
 
-/** What the change that made `version` counts. */
+/** The bytes attributed to the change that created `version`. */
 type SizeOf = (store: OldVersions, version: number) => number;
 
-/** The changes from `start` to `next` count `bytes`. */
-interface Walk {
+/** A partial sum: the changes from `start` to `next` total `bytes`. */
+interface Scan {
   readonly start: number;
   next: number;
   bytes: number;
 }
 
 /**
- * Adds up the oldest changes. Revisions differ too much in size for an estimate: one that cut a little
- * too far could discard a mass delete.
+ * Finds a compaction point by summing the sizes of the oldest changes. Revisions differ too much in
+ * size for an estimate: compacting slightly too far could discard a mass delete.
  */
-class HistoryCut {
+class CutoffFinder {
   readonly #sizeOf: SizeOf;
   /** The next call continues it, unless the sweep has moved, or a snapshot has replaced the store. */
-  readonly #unfinished = new WeakMap<OldVersions, Walk>();
+  readonly #unfinished = new WeakMap<OldVersions, Scan>();
 
   constructor(sizeOf: SizeOf) {
     this.#sizeOf = sizeOf;
   }
 
-  /** The revision at which they reach `excessBytes`, or -1 without an excess. A long way takes several calls. */
+  /**
+   * The revision at which the oldest changes total `excessBytes`, or -1 without an excess. A long
+   * scan takes several calls.
+   */
   revisionAfter(store: OldVersions, excessBytes: number): number {
     const { changes } = store;
     const { start } = changes;
     const last = this.#unfinished.get(store);
     const continues = last?.start === start && last.bytes < excessBytes;
-    const walk = continues ? last : { start, next: start, bytes: 0 };
-    this.#unfinished.set(store, walk);
-    const end = Math.min(changes.end, walk.next + STEP_CHANGES);
-    for (; walk.bytes < excessBytes && walk.next < end; walk.next++) {
-      walk.bytes += this.#sizeOf(store, changes.versionAt(walk.next));
+    const scan = continues ? last : { start, next: start, bytes: 0 };
+    this.#unfinished.set(store, scan);
+    const end = Math.min(changes.end, scan.next + STEP_CHANGES);
+    for (; scan.bytes < excessBytes && scan.next < end; scan.next++) {
+      scan.bytes += this.#sizeOf(store, changes.versionAt(scan.next));
     }
-    if (walk.bytes >= excessBytes || walk.next === changes.end) this.#unfinished.delete(store);
-    return walk.bytes === 0 ? -1 : changes.revisionAt(walk.next - 1);
+    if (scan.bytes >= excessBytes || scan.next === changes.end) this.#unfinished.delete(store);
+    return scan.bytes === 0 ? -1 : changes.revisionAt(scan.next - 1);
   }
 }

@@ -3,16 +3,16 @@ import type { DriverObserver } from "../driver/driver-outcomes.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import { hasFeature } from "../kv/primitives/features.ts";
 import type { RaftView } from "../raft/index.ts";
-import type { MemberParts } from "../service/member-parts.ts";
+import type { ServiceDependencies } from "../service/member-parts.ts";
 
 const CHANGES: readonly AccessChange[] = [{ kind: "requireTls" }, { kind: "enableAuth" }];
 
 /** A leader with the setting `secure` commits it, so that members without the setting enforce it too. */
 export class SecureSetting implements DriverObserver<KvResult> {
-  readonly #node: MemberParts;
+  readonly #node: ServiceDependencies;
   #isProposing = false;
 
-  constructor(node: MemberParts) {
+  constructor(node: ServiceDependencies) {
     this.#node = node;
   }
 

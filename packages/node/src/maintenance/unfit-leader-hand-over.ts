@@ -1,12 +1,12 @@
 import type { Timer } from "../ports/clock.ts";
 import type { Forwarder } from "../service/forwarding/forwarder.ts";
-import type { MemberParts } from "../service/member-parts.ts";
+import type { ServiceDependencies } from "../service/member-parts.ts";
 import type { RequestContext } from "../service/request-context.ts";
 
 /** Longer than the storage's retry, so that a brief shortage causes no election. */
-const ROUND_MS = 1000;
+const ATTEMPT_INTERVAL_MS = 1000;
 
-interface Parts extends MemberParts {
+interface Dependencies extends ServiceDependencies {
   readonly forwarder: Forwarder;
 }
 
@@ -19,13 +19,13 @@ interface Parts extends MemberParts {
  * the leader stays: it still serves reads, and an election might not fit on the disks.
  */
 export class UnfitLeaderHandOver {
-  readonly #node: Parts;
+  readonly #node: Dependencies;
   readonly #context: RequestContext;
   #timer: Timer | null = null;
-  #rounds = 0;
+  #attempts = 0;
   #isStopped = false;
 
-  constructor(node: Parts) {
+  constructor(node: Dependencies) {
     const { nodeId: name, address } = node.identity;
     this.#node = node;
     // A member vouches for the caller of a forwarded request, and an anonymous one gets no status.
@@ -43,9 +43,9 @@ export class UnfitLeaderHandOver {
   /** Cheap enough to call after every step. */
   check(): void {
     if (this.#timer !== null || !this.#isNeeded()) return;
-    this.#timer = this.#node.clock.after(ROUND_MS, () => {
+    this.#timer = this.#node.clock.after(ATTEMPT_INTERVAL_MS, () => {
       this.#timer = null;
-      this.#askNextVoter();
+      this.#tryNextVoter();
       this.check();
     });
   }
@@ -62,7 +62,7 @@ export class UnfitLeaderHandOver {
   }
 
   /** The voters take turns, so one that cannot win an election does not block the others. */
-  #askNextVoter(): void {
+  #tryNextVoter(): void {
     const { forwarder, driver } = this.#node;
     if (!this.#isNeeded()) return forwarder.release(this.#context);
     const { peers, configuration, transferTarget } = driver.view();
@@ -71,7 +71,7 @@ export class UnfitLeaderHandOver {
     const voters = peers.filter(
       ({ id, recentlyActive }) => recentlyActive && configuration.voters.includes(id),
     );
-    const target = voters[this.#rounds++ % voters.length]?.id;
+    const target = voters[this.#attempts++ % voters.length]?.id;
     if (target === undefined) return;
     forwarder.forward(target, { type: "Status", requestId: 0 }, this.#context, (reply) => {
       const canWrite =

@@ -5,7 +5,7 @@ type Writable<T> = { -readonly [Key in keyof T]: T[Key] };
 
 const NOTHING: Acknowledged = { term: 0, votedFor: null, lastIndex: 0, commitIndex: 0 };
 
-/** What each peer has told this node is on its disk. */
+/** The term, vote and log position that each peer has acknowledged as durable. */
 export class Acknowledgements {
   readonly #nodeId: NodeId;
   readonly #stored: (id: NodeId) => Acknowledged | null;
@@ -17,8 +17,8 @@ export class Acknowledgements {
     this.#stored = stored;
   }
 
-  of(id: NodeId): Acknowledged {
-    return { ...this.#recordOf(id) };
+  get(id: NodeId): Acknowledged {
+    return { ...this.#getOrCreate(id) };
   }
 
   /** Only messages that wait for the sender's disk count, so a crash never looks like a loss. */
@@ -27,24 +27,24 @@ export class Acknowledgements {
     if (message.type === "AppendEntriesReply") {
       // In another term, this node's commit index may refer to other entries.
       const commitIndex = own.currentTerm === term ? own.commitIndex : 0;
-      this.#raise(from, term, message.matchIndex, commitIndex);
+      this.#advance(from, term, message.matchIndex, commitIndex);
     } else if (message.type === "AppendEntries") {
-      const record = this.#raise(from, term, message.durableIndex ?? 0, message.leaderCommit);
+      const record = this.#advance(from, term, message.durableIndex ?? 0, message.leaderCommit);
       if (record !== null) record.votedFor = from;
     } else if (message.type === "InstallSnapshotReply" && message.installed) {
-      this.#raise(from, term, message.lastIncludedIndex, message.lastIncludedIndex);
+      this.#advance(from, term, message.lastIncludedIndex, message.lastIncludedIndex);
     } else if (message.type === "RequestVote") {
-      const record = this.#raise(from, term, 0, 0);
+      const record = this.#advance(from, term, 0, 0);
       if (record !== null) record.votedFor = from;
     } else if (message.type === "RequestVoteReply") {
-      const record = this.#raise(from, term, 0, 0);
+      const record = this.#advance(from, term, 0, 0);
       if (record !== null && message.voteGranted) record.votedFor = this.#nodeId;
     }
   }
 
   /** Returns null for a message of an earlier term. */
-  #raise(id: NodeId, term: number, index: number, commit: number): Writable<Acknowledged> | null {
-    const record = this.#recordOf(id);
+  #advance(id: NodeId, term: number, index: number, commit: number): Writable<Acknowledged> | null {
+    const record = this.#getOrCreate(id);
     if (term < record.term) return null;
     if (term > record.term) Object.assign(record, { term, votedFor: null, lastIndex: 0 });
     record.lastIndex = Math.max(record.lastIndex, index);
@@ -52,7 +52,7 @@ export class Acknowledgements {
     return record;
   }
 
-  #recordOf(id: NodeId): Writable<Acknowledged> {
+  #getOrCreate(id: NodeId): Writable<Acknowledged> {
     let record = this.#byPeer.get(id);
     if (record === undefined) {
       record = { ...(this.#stored(id) ?? NOTHING) };
@@ -72,7 +72,7 @@ export function describeLoss(before: Acknowledged, now: Standing): string | null
   if (isSameTerm && before.votedFor !== null && now.votedFor !== before.votedFor) {
     return `it no longer has its vote for ${before.votedFor} in term ${before.term}`;
   }
-  const owed = Math.max(before.commitIndex, isSameTerm ? before.lastIndex : 0);
-  if (now.lastIndex >= owed) return null;
-  return `it had acknowledged entry ${owed}, and its log ends at ${now.lastIndex}`;
+  const requiredIndex = Math.max(before.commitIndex, isSameTerm ? before.lastIndex : 0);
+  if (now.lastIndex >= requiredIndex) return null;
+  return `it had acknowledged entry ${requiredIndex}, and its log ends at ${now.lastIndex}`;
 }

@@ -2,10 +2,10 @@ import type { NodeId, RequestErrorCode } from "@quorate/wire";
 import type { PeerStart } from "../transport/peer-admission.ts";
 import { isSameServer } from "../transport/same-server.ts";
 import type { NewAddress } from "./member-plan.ts";
-import type { ProbeAnswer } from "./member-probe.ts";
+import type { ProbeResult } from "./member-probe.ts";
 
 /** Whether a member may be given an address, based on what responds there. */
-export type AddressVerdict =
+export type AddressCheckResult =
   /** `steps` are additional notes for the operator. */
   | { readonly kind: "fine"; readonly steps: readonly string[] }
   /** `force` overrides `quorumAtRisk`, but not `invalid`. */
@@ -15,8 +15,8 @@ export type AddressVerdict =
       readonly message: string;
     };
 
-export interface AddressFacts {
-  readonly answer: ProbeAnswer;
+export interface AddressCheckInput {
+  readonly answer: ProbeResult;
   /** The member's identity when it was last admitted, or null if it never was. */
   readonly known: PeerStart | null;
   readonly force: boolean;
@@ -32,12 +32,12 @@ export interface AddressFacts {
  * so may a member that is moving. But an address where another server responds is always refused:
  * it would receive messages meant for this member.
  */
-export function checkAddress(newAddress: NewAddress, facts: AddressFacts): AddressVerdict {
-  const { answer, known, force, hasOrigin } = facts;
+export function checkAddress(newAddress: NewAddress, input: AddressCheckInput): AddressCheckResult {
+  const { answer, known, force, hasOrigin } = input;
   const { id, address, isNewcomer, takenBy } = newAddress;
   if (answer.kind === "answered") {
     return isSameServer(answer.hello, known)
-      ? { kind: "fine", steps: takenBy === null ? [] : [correctionOf(takenBy)] }
+      ? { kind: "fine", steps: takenBy === null ? [] : [formatUpdateHint(takenBy)] }
       : refuse(
           `${address} responds as ${id}, but does not have ${id}'s data: it belongs to another ` +
             `cluster, or its data was lost or copied; check the address, and what quorate status says about ${id}`,
@@ -67,10 +67,10 @@ export function checkAddress(newAddress: NewAddress, facts: AddressFacts): Addre
   return { kind: "refused", code: "quorumAtRisk", message };
 }
 
-function correctionOf(id: NodeId): string {
+function formatUpdateHint(id: NodeId): string {
   return `this was the address of ${id}: update that member too (quorate member update ${id} HOST:PORT)`;
 }
 
-function refuse(message: string): AddressVerdict {
+function refuse(message: string): AddressCheckResult {
   return { kind: "refused", code: "invalid", message };
 }

@@ -5,7 +5,7 @@ import { Acknowledgements, describeLoss } from "./acknowledgements.ts";
 import { readRefusedCopy, writeRefusedCopy } from "./copy-records.ts";
 import type { Replica } from "./replica.ts";
 
-/** Time for a new start to ask its other peers, any of which may know that it is a copy. */
+/** Time for a restarted peer to contact the other members, any of which may know that it is a copy. */
 const PROBATION_MS = 2000;
 const RETRY_MS = 100;
 
@@ -33,7 +33,7 @@ export class CopyCheck {
   }
 
   acknowledgedBy(id: NodeId): Acknowledged {
-    return this.#acknowledgements.of(id);
+    return this.#acknowledgements.get(id);
   }
 
   /** Whether `hello` shows less than its sender has acknowledged. */
@@ -46,25 +46,25 @@ export class CopyCheck {
     if (this.#onProbation.size > 0 && this.#onProbation.delete(from)) this.#recordConnected(from);
   }
 
-  /** Checks a hello that has a member's incarnation, and another start than the one on record. */
+  /** Checks a hello that has a member's incarnation, but not the recorded boot id. */
   async check(hello: Hello): Promise<HelloRefused | null> {
     const { transport, clock } = this.#node;
     const { from, bootId } = hello;
     for (;;) {
       if (this.#admission.lastStartOf(from)?.bootId === bootId) return null;
-      const evidence = this.#evidenceAgainst(hello);
+      const evidence = this.#findCopyEvidence(hello);
       if (evidence !== null) return this.#refuse(hello, evidence);
-      const rival = transport
+      const duplicate = transport
         .inboundOf(from)
         .find(({ remoteHello }) => remoteHello.bootId !== bootId);
-      if (rival === undefined) break;
+      if (duplicate === undefined) break;
       // A connection proves nothing by being open: after a power cut it stays so for a while.
-      if (!(await rival.confirmAlive())) continue;
-      const { bootId: rivalId, advertiseAddress } = rival.remoteHello;
-      if (this.#admission.lastStartOf(from)?.bootId === rivalId) {
+      if (!(await duplicate.confirmAlive())) continue;
+      const { bootId: duplicateBootId, advertiseAddress } = duplicate.remoteHello;
+      if (this.#admission.lastStartOf(from)?.bootId === duplicateBootId) {
         return this.#refuse(hello, `another ${from} is running at ${advertiseAddress ?? "?"}`);
       }
-      // The rival is on probation itself, and may yet be refused by another member.
+      // The other process is on probation too, and may yet be refused by another member.
       await new Promise<void>((resolve) => clock.after(RETRY_MS, resolve));
     }
     this.#onProbation.add(from);
@@ -74,7 +74,7 @@ export class CopyCheck {
     return null;
   }
 
-  #evidenceAgainst({ from, bootNumber, bootId, standing }: Hello): string | null {
+  #findCopyEvidence({ from, bootNumber, bootId, standing }: Hello): string | null {
     const recorded = this.#admission.lastStartOf(from)?.bootNumber ?? 0;
     if ((bootNumber ?? 0) <= recorded) {
       const seen = `its data directory was already seen with boot number ${recorded}`;
@@ -83,7 +83,8 @@ export class CopyCheck {
     const loss = standing === undefined ? null : describeLoss(this.acknowledgedBy(from), standing);
     if (loss !== null) return loss;
     const copy = readRefusedCopy(this.#node.directory, from);
-    // A revert can bring back a release that neither states its standing nor records a refusal.
+    // A reverted disk can bring back a release that neither reports its term and log position nor
+    // records a refusal.
     if (standing === undefined && recorded > 0 && copy?.bootNumber === recorded) {
       return "a copy was refused before, and this release cannot show that it is the original (if it is, upgrade it)";
     }

@@ -14,8 +14,8 @@ export interface RefusedCopy {
   /** What the member had acknowledged by then. */
   readonly acknowledged: Acknowledged;
   /**
-   * The member's boot number on record by then. Until a later start is on record, each start must
-   * state its standing. 0 if the original was seen to run a release that cannot.
+   * The member's recorded boot number at that time. Until a later boot is recorded, each hello must
+   * report its term and log position. 0 if the original was seen to run a release that cannot.
    */
   readonly bootNumber: number;
 }

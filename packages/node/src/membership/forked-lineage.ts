@@ -14,7 +14,7 @@ export interface AppliedRevisions {
   readonly revision: number;
 }
 
-interface Parts extends Replica {
+interface Dependencies extends Replica {
   readonly participation: Participation;
 }
 
@@ -24,11 +24,11 @@ interface Parts extends Replica {
  * (docs/internals/decisions/0038-a-copy-excludes-itself.md).
  */
 export class ForkCheck {
-  readonly #node: Parts;
+  readonly #node: Dependencies;
   readonly #onContradicted: (evidence: string) => void;
-  #isDeciding = false;
+  #isConfirmingQuorum = false;
 
-  constructor(node: Parts, onContradicted: (evidence: string) => void) {
+  constructor(node: Dependencies, onContradicted: (evidence: string) => void) {
     this.#onContradicted = onContradicted;
     this.#node = node;
   }
@@ -36,11 +36,11 @@ export class ForkCheck {
   /** The refusal of a peer whose lineage forks from this node's, or null. It excludes neither. */
   check(peer: Hello): HelloRefused | null {
     const { identity, store, driver } = this.#node;
-    const revision = forkOf(store, peer);
+    const revision = findForkRevision(store, peer);
     // Admission has a better reason to refuse a member of another cluster.
     if (revision === null || peer.origin !== driver.view().origin?.id) return null;
     const fork = `${peer.from} continues differently after revision ${revision}`;
-    this.#giveWayTo(peer, `${fork}, and this node has reached ${store.revision}`);
+    this.#stopIfSuperseded(peer, `${fork}, and this node has reached ${store.revision}`);
     const names = [identity.nodeId, peer.from].sort().join(" and ");
     return {
       type: "HelloRefused",
@@ -53,7 +53,7 @@ export class ForkCheck {
   }
 
   /** Stops this node if the peer's lineage has a leader, and its own has no quorum. */
-  #giveWayTo({ hasLeader, configurationIndex }: Hello, evidence: string): void {
+  #stopIfSuperseded({ hasLeader, configurationIndex }: Hello, evidence: string): void {
     const { identity, driver, participation } = this.#node;
     const own = driver.view();
     const peerAhead = (configurationIndex ?? 0) - own.configurationIndex;
@@ -61,10 +61,10 @@ export class ForkCheck {
     // A node that is reverted to when it was the only voter always has a quorum: itself.
     if (peerAhead > 0 && [...voters, ...votersOutgoing].every((id) => id === identity.nodeId)) {
       participation.exclude(describeCopy(identity.nodeId, evidence));
-    } else if (hasLeader === true && peerAhead >= 0 && !this.#isDeciding) {
-      this.#isDeciding = true;
+    } else if (hasLeader === true && peerAhead >= 0 && !this.#isConfirmingQuorum) {
+      this.#isConfirmingQuorum = true;
       confirmQuorum(this.#node, (hasQuorum) => {
-        if (hasQuorum) this.#isDeciding = false;
+        if (hasQuorum) this.#isConfirmingQuorum = false;
         else this.#onContradicted(evidence);
       });
     }
@@ -76,18 +76,21 @@ export class ForkCheck {
  * Epochs show what terms cannot: a snapshot that ends beyond this node's log, or a term that was used
  * twice. This runs for every message, and takes constant time unless there is a fork.
  */
-export function forkOf(own: AppliedRevisions, { epochs = [], revision = 0 }: Hello): number | null {
+export function findForkRevision(
+  own: AppliedRevisions,
+  { epochs = [], revision = 0 }: Hello,
+): number | null {
   const ownLast = own.epochs.at(-1);
   const peerLast = epochs.at(-1);
   if (ownLast === undefined || peerLast === undefined) return null;
-  const isOther = ({ number, id }: Epoch): boolean => {
+  const conflicts = ({ number, id }: Epoch): boolean => {
     const same = firstFrom(own.epochs, number);
     return same?.number === number && same.id !== id;
   };
   const isOwnBehind = ownLast.number < peerLast.number;
   const common = isOwnBehind ? firstFrom(epochs, ownLast.number) : peerLast;
-  if (common !== undefined && isOther(common)) {
-    const first = epochs.find(isOther) ?? common;
+  if (common !== undefined && conflicts(common)) {
+    const first = epochs.find(conflicts) ?? common;
     return Math.min(first.revision, firstFrom(own.epochs, first.number)?.revision ?? Infinity);
   }
   const next = isOwnBehind
@@ -115,13 +118,13 @@ function confirmQuorum(
     wait.isOver = true;
     done(false);
   });
-  const ask = (): void =>
+  const tryReadIndex = (): void =>
     driver.readIndex((outcome) => {
       if (wait.isOver) return;
       if (outcome.kind === "failed" && outcome.code === "stopping") return deadline.cancel();
-      if (outcome.kind === "failed") return void clock.after(QUORUM_RETRY_MS, ask);
+      if (outcome.kind === "failed") return void clock.after(QUORUM_RETRY_MS, tryReadIndex);
       deadline.cancel();
       done(true);
     });
-  ask();
+  tryReadIndex();
 }

@@ -9,7 +9,7 @@ import type { Replacement } from "../transport/succession.ts";
 import { isRetired, retiredEvent } from "../reports/member-events.ts";
 import { CopyCheck } from "./copy-check.ts";
 import { ForkCheck } from "./forked-lineage.ts";
-import { fitted, helloOf, knownMembersOf } from "./node-hello.ts";
+import { trimToFit, createHello, knownMembersOf } from "./node-hello.ts";
 import type { Participation } from "./participation.ts";
 import type { Replica } from "./replica.ts";
 import type { Roster } from "./roster.ts";
@@ -17,18 +17,21 @@ import type { UpgradeGuard } from "./upgrade-guard.ts";
 import type { UpgradeHold } from "./upgrade-hold.ts";
 import { RefusalEvents } from "../reports/refusal-events.ts";
 
-/** A Hello has room for this many peers only beside this many epochs. By then, clients know the origin. */
+/**
+ * To fit in a frame, a Hello lists peers only while it has few epochs. With more epochs, clients
+ * already know the origin.
+ */
 const PEERS_FOR_CLIENTS_MAX = 16;
 const EPOCHS_BESIDE_PEERS_MAX = 32;
 
-interface HandshakesOwner {
-  /** Called once, in a turn of its own, if a peer shows that this node's lineage was replaced. */
+interface HandshakeCallbacks {
+  /** Called once, asynchronously, if a peer shows that this node's lineage was replaced. */
   readonly onReplaced: (replacement: Replacement) => void;
   /** A lineage that has a leader lacks changes that this node has applied. */
   readonly onContradicted: (evidence: string) => void;
 }
 
-interface Parts extends Replica {
+interface Dependencies extends Replica {
   readonly roster: Roster;
   readonly guard: UpgradeGuard;
   readonly hold: UpgradeHold;
@@ -40,11 +43,14 @@ interface Parts extends Replica {
  * as events.
  */
 export class Handshakes {
-  readonly #owner: HandshakesOwner;
-  readonly #node: Parts;
+  readonly #callbacks: HandshakeCallbacks;
+  readonly #node: Dependencies;
   readonly #copies: CopyCheck;
   readonly #forks: ForkCheck;
-  /** The hello with which each peer was last admitted, without what may cease to be true. */
+  /**
+   * The hello with which each peer was last admitted. `hasLeader` is cleared, because it may become
+   * stale.
+   */
   readonly #admitted = new Map<NodeId, Hello>();
   readonly #admission: Admission;
   readonly #bootstrapPeers: BootstrapPeers;
@@ -60,11 +66,11 @@ export class Handshakes {
   #mayJoin = true;
   #isReplaced = false;
 
-  constructor(node: Parts, owner: HandshakesOwner) {
+  constructor(node: Dependencies, callbacks: HandshakeCallbacks) {
     const { identity, directory, clock, driver, transport } = node;
     const { clusterId, nodeId, incarnation } = identity;
     this.#node = node;
-    this.#owner = owner;
+    this.#callbacks = callbacks;
     this.#events = new RefusalEvents(node.telemetry);
     this.#etcdUrls.set(nodeId, node.etcdUrl);
     this.#bootstrapPeers = new BootstrapPeers({ id: nodeId, incarnation }, () => {
@@ -81,20 +87,20 @@ export class Handshakes {
       checkRestart: (hello) => this.#copies.check(hello),
     });
     this.#copies = new CopyCheck(node, this.#admission);
-    this.#forks = new ForkCheck(node, owner.onContradicted);
+    this.#forks = new ForkCheck(node, callbacks.onContradicted);
   }
 
   /** The hello for the peer `to`, or for an inbound connection (null). */
   hello(to: NodeId | null, bulk: boolean): Hello {
     const { etcdUrl } = this.#node;
-    const acquaintances = this.#peersIfBootstrapping()?.all ?? this.#expected(to);
+    const acquaintances = this.#peersIfBootstrapping()?.all ?? this.#expectedIncarnation(to);
     const { joined } = this.#admission;
-    const hello = helloOf(this.#node, { joined, acquaintances }, to, bulk);
+    const hello = createHello(this.#node, { joined, acquaintances }, to, bulk);
     if (to === null) return hello;
     const { exclusion, standing } = this.#node.participation;
     // An excluded node still dials, to learn of its removal. No release admits it without an incarnation.
     if (exclusion !== null) return { ...hello, incarnation: null };
-    return fitted({
+    return trimToFit({
       ...hello,
       standing,
       ...this.#lineage(),
@@ -103,7 +109,7 @@ export class Handshakes {
     });
   }
 
-  /** Where a member serves etcd's API, as far as this node has been told. */
+  /** The URL at which a member last reported serving etcd's API. */
   etcdUrlOf(id: NodeId): string | undefined {
     return this.#etcdUrls.get(id);
   }
@@ -129,7 +135,7 @@ export class Handshakes {
       this.#admitted.set(hello.from, { ...hello, hasLeader: false });
       this.#node.hold.record(hello);
       const acknowledged = this.#copies.acknowledgedBy(hello.from);
-      return fitted({ ...own, ...this.#lineage(), ...this.#levels(), acknowledged });
+      return trimToFit({ ...own, ...this.#lineage(), ...this.#levels(), acknowledged });
     }
     return this.#refuse(hello, refusal, isPeer);
   }
@@ -228,7 +234,7 @@ export class Handshakes {
     return isPeer && replaces.length > 0 ? { ...refusal, replaces } : refusal;
   }
 
-  /** What a peer needs to notice a fork, and to tell which side has gone on. */
+  /** The fields that a peer needs to detect a fork, and to tell which side is still making progress. */
   #lineage(): Pick<Hello, "epochs" | "revision" | "hasLeader"> {
     const { store, driver } = this.#node;
     const { epochs, revision } = store;
@@ -245,14 +251,14 @@ export class Handshakes {
     const { origin } = this.#admission.lineage;
     if (origin === null || !replaces.includes(origin)) return;
     this.#isReplaced = true;
-    this.#node.clock.soon(() => this.#owner.onReplaced({ origin, witness }));
+    this.#node.clock.soon(() => this.#callbacks.onReplaced({ origin, witness }));
   }
 
   /**
    * The data directory that `peer` should have. If it has a new one, in a new cluster, it must not
    * record this node as a member: it would then refuse this node's replacement.
    */
-  #expected(peer: NodeId | null): readonly Founder[] | null {
+  #expectedIncarnation(peer: NodeId | null): readonly Founder[] | null {
     const start = peer === null ? null : this.#node.directory.peerIdentity(peer);
     return peer === null || start === null ? null : [{ id: peer, incarnation: start.incarnation }];
   }
@@ -262,10 +268,14 @@ export class Handshakes {
     const { store, driver } = this.#node;
     const { epochs } = store;
     const admitted = allMembers(driver.view().configuration).flatMap(
-      (id) => this.#expected(id) ?? [],
+      (id) => this.#expectedIncarnation(id) ?? [],
     );
     const max = epochs.length < EPOCHS_BESIDE_PEERS_MAX ? PEERS_FOR_CLIENTS_MAX : 0;
-    return fitted({ ...own, epochs, acquaintances: own.acquaintances ?? admitted.slice(0, max) });
+    return trimToFit({
+      ...own,
+      epochs,
+      acquaintances: own.acquaintances ?? admitted.slice(0, max),
+    });
   }
 
   /** Null once the cluster is established, and its lineage determines who belongs to it. */

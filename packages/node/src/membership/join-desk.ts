@@ -4,36 +4,36 @@ import type { RaftView } from "../raft/index.ts";
 import { allMembers } from "../raft/index.ts";
 import type { MemberProbe } from "./member-probe.ts";
 import type { Membership } from "./membership.ts";
-import { quorumRiskOf } from "./provisional-members.ts";
+import { checkPromotionRisk } from "./provisional-members.ts";
 import type { Replica } from "./replica.ts";
 import { addressIn } from "./roster.ts";
 
 const SWEEP_INTERVAL_MS = 1000;
 
-interface Parts extends Replica {
+interface Dependencies extends Replica {
   readonly probe: MemberProbe;
   readonly membership: Membership;
 }
 
-type Verdict = Omit<JoinReply, "type" | "requestId">;
+type JoinStatus = Omit<JoinReply, "type" | "requestId">;
 
-/** Why a node cannot go on. A plain string is expected to clear without an operator. */
-type Obstacle = string | { readonly forOperator: string };
+/** Why a join cannot proceed. A plain string is expected to clear without an operator. */
+type Blocker = string | { readonly forOperator: string };
 
-/** A change to propose, an obstacle, or null if there is nothing to do. */
-type Step = MembersChange | Obstacle | null;
+/** A change to propose, the reason why the join is blocked, or null if there is nothing to do. */
+type JoinStep = MembersChange | Blocker | null;
 
 /**
  * The leader's side of Join. Each request moves the node one ordinary membership change further,
  * chosen from the current configuration alone, so any leader can continue what another began.
  */
-export class JoinDesk {
-  readonly #node: Parts;
-  /** Since when this leader has been calling each member. Earlier silence proves nothing. */
-  #calledSinceMs = new Map<NodeId, number>();
+export class JoinHandler {
+  readonly #node: Dependencies;
+  /** When this leader began to contact each member. Earlier silence proves nothing. */
+  #monitoredSinceMs = new Map<NodeId, number>();
   #nextSweepMs = 0;
 
-  constructor(node: Parts) {
+  constructor(node: Dependencies) {
     this.#node = node;
   }
 
@@ -42,9 +42,9 @@ export class JoinDesk {
     const isNewLeader = before.role !== "leader";
     if (isNewLeader || before.configuration !== after.configuration) {
       const nowMs = this.#node.clock.nowMs();
-      const known = isNewLeader ? null : this.#calledSinceMs;
+      const known = isNewLeader ? null : this.#monitoredSinceMs;
       const members = allMembers(after.configuration);
-      this.#calledSinceMs = new Map(members.map((id) => [id, known?.get(id) ?? nowMs]));
+      this.#monitoredSinceMs = new Map(members.map((id) => [id, known?.get(id) ?? nowMs]));
     }
     if (after.configuration.learners.length > 0) this.#sweepWhenDue();
   }
@@ -56,19 +56,22 @@ export class JoinDesk {
     clock.soon(() => this.#removeAbandoned());
   }
 
-  /** Removes a successor that has vanished under a late volume, whose member is back. */
+  /**
+   * Removes a replacement learner that vanished because the original member's volume was mounted
+   * late, and that member is back.
+   */
   #removeAbandoned(): void {
     const { configuration } = this.#node.driver.view();
     // An operator's choice stays, unless the member is back at that very address.
     const displaces = (member: NodeId, learner: NodeId): boolean =>
-      this.#isHeard(member) &&
+      this.#hasRecentContact(member) &&
       (isProvisional(learner, configuration) ||
         addressIn(configuration, member) === addressIn(configuration, learner));
     const id = configuration.learners.find(
       (learner) =>
         nameOfMember(learner) !== learner &&
         this.#isSilent(learner) &&
-        namesakesOf(learner, configuration).some((member) => displaces(member, learner)),
+        membersWithSameName(learner, configuration).some((member) => displaces(member, learner)),
     );
     if (id !== undefined) void this.#propose({ kind: "remove", id });
   }
@@ -85,13 +88,13 @@ export class JoinDesk {
           ? this.#nextStep(request)
           : `the leader does not find it at its advertised address: ${address} ${answer.reason}`;
     }
-    const obstacle = isChange(step) ? await this.#propose(step) : step;
-    const verdict = this.#verdict(request, textOf(obstacle) ?? "");
-    const needsOperator = obstacle !== null && typeof obstacle !== "string";
-    return { type: "JoinReply", requestId, ...verdict, needsOperator };
+    const blocker = isChange(step) ? await this.#propose(step) : step;
+    const status = this.#joinStatus(request, blockerMessage(blocker) ?? "");
+    const needsOperator = blocker !== null && typeof blocker !== "string";
+    return { type: "JoinReply", requestId, ...status, needsOperator };
   }
 
-  #nextStep(request: JoinRequest): Step {
+  #nextStep(request: JoinRequest): JoinStep {
     const { id, address, staysLearner } = request;
     const { role, configuration } = this.#node.driver.view();
     const { voters, learners, staging, retired } = configuration;
@@ -99,19 +102,19 @@ export class JoinDesk {
     if (nameOfMember(id) === id) return `${id} lacks the suffix of a node that joins by itself`;
     if (retired.includes(id)) return `${id} was removed; to join again, empty its data directory`;
     if (voters.includes(id)) return null;
-    const namesakes = namesakesOf(id, configuration);
-    if (namesakes.length > 0) return this.#replacementStep(request, namesakes);
+    const sameNameIds = membersWithSameName(id, configuration);
+    if (sameNameIds.length > 0) return this.#replacementStep(request, sameNameIds);
     if (!learners.includes(id)) {
       const add = { kind: "add", id, address, asLearner: false } as const;
-      return this.#holdForOperator(id, `add ${id} ${address}`) ?? add;
+      return this.#checkAutoPromotion(id, `add ${id} ${address}`) ?? add;
     }
     if (staysLearner || staging.includes(id)) return null;
-    return this.#holdForOperator(id, `promote ${id}`) ?? { kind: "promote", id };
+    return this.#checkAutoPromotion(id, `promote ${id}`) ?? { kind: "promote", id };
   }
 
   /** Null if `id` may get a vote automatically. `command` is how an operator gives it one. */
-  #holdForOperator(id: NodeId, command: string): Obstacle | null {
-    const risk = quorumRiskOf(id, this.#node.driver.view().configuration, (one) =>
+  #checkAutoPromotion(id: NodeId, command: string): Blocker | null {
+    const risk = checkPromotionRisk(id, this.#node.driver.view().configuration, (one) =>
       this.#isSilent(one),
     );
     if (risk === null) return null;
@@ -122,53 +125,56 @@ export class JoinDesk {
     };
   }
 
-  #replacementStep({ id: withId, address, mayReplace }: JoinRequest, namesakes: NodeId[]): Step {
+  #replacementStep(
+    { id: withId, address, mayReplace }: JoinRequest,
+    sameNameIds: NodeId[],
+  ): JoinStep {
     const { config, membership, driver } = this.#node;
-    const [id = "", ...others] = namesakes;
+    const [id = "", ...others] = sameNameIds;
     if (membership.isReplacingWith(withId)) return null;
     if (!mayReplace || config.autoReplaceMs === 0) {
       return {
         forOperator: `automatic replacement is off; if ${id} has lost its data: quorate member replace ${id} ${withId} ${address}`,
       };
     }
-    const heard = namesakes.find((one) => !this.#isSilent(one));
-    if (heard !== undefined) return this.#describeHeard(heard);
+    const responsive = sameNameIds.find((one) => !this.#isSilent(one));
+    if (responsive !== undefined) return this.#describeReplacementWait(responsive);
     // A disk that was wiped again during its replacement has left a learner behind.
     const leftover = others.find((one) => driver.view().configuration.learners.includes(one));
     if (leftover !== undefined) return { kind: "remove", id: leftover };
     const replace = { kind: "replace", id, withId, address } as const;
-    return this.#replacementObstacle(replace) ?? replace;
+    return this.#checkReplacement(replace) ?? replace;
   }
 
   /** Checked again just before the old member is removed. */
-  #replacementObstacle(change: Extract<MembersChange, { kind: "replace" }>): Obstacle | null {
+  #checkReplacement(change: Extract<MembersChange, { kind: "replace" }>): Blocker | null {
     const { id, withId, address } = change;
     if (!this.#isSilent(change.id)) return `${id} is responding again`;
     if (!this.#node.driver.view().configuration.voters.includes(id)) return null;
-    return this.#holdForOperator(withId, `replace ${id} ${withId} ${address}`);
+    return this.#checkAutoPromotion(withId, `replace ${id} ${withId} ${address}`);
   }
 
   #silentMs(id: NodeId): number {
     const { identity, clock, transport } = this.#node;
-    const calledMs = clock.nowMs() - (this.#calledSinceMs.get(id) ?? clock.nowMs());
+    const monitoredMs = clock.nowMs() - (this.#monitoredSinceMs.get(id) ?? clock.nowMs());
     return id === identity.nodeId
       ? 0
-      : Math.min(calledMs, transport.contact(id).lastContactMs ?? Infinity);
+      : Math.min(monitoredMs, transport.contact(id).lastContactMs ?? Infinity);
   }
 
   #isSilent(id: NodeId): boolean {
     return this.#silentMs(id) >= this.#node.config.autoReplaceMs;
   }
 
-  /** Unlike the absence of silence, this needs a message from the member. */
-  #isHeard(id: NodeId): boolean {
+  /** Stricter than `!#isSilent`: requires a recent message from the member. */
+  #hasRecentContact(id: NodeId): boolean {
     const { identity, transport } = this.#node;
     const agoMs = transport.contact(id).lastContactMs;
     const recentMs = pacedMs(SWEEP_INTERVAL_MS, this.#node.config.slow);
     return id === identity.nodeId || (agoMs !== null && agoMs < recentMs && !this.#isSilent(id));
   }
 
-  #describeHeard(id: NodeId): string {
+  #describeReplacementWait(id: NodeId): string {
     const limit = Math.ceil(this.#node.config.autoReplaceMs / 1000);
     const silent = Math.floor(this.#silentMs(id) / 1000);
     return (
@@ -178,7 +184,7 @@ export class JoinDesk {
   }
 
   /** Resolves with the reason for a refusal, or null. */
-  #propose(change: MembersChange): Promise<Obstacle | null> {
+  #propose(change: MembersChange): Promise<Blocker | null> {
     const { membership, driver } = this.#node;
     // Of two nodes with one name that ask at once, only the first may be added.
     const expectedConfigurationIndex = driver.view().configurationIndex;
@@ -198,40 +204,43 @@ export class JoinDesk {
             resolve({ forOperator: outcome.message ?? outcome.code });
           } else resolve(outcome.message ?? outcome.code);
         },
-        () => (change.kind === "replace" ? textOf(this.#replacementObstacle(change)) : null),
+        () => (change.kind === "replace" ? blockerMessage(this.#checkReplacement(change)) : null),
       );
     });
   }
 
-  /** Only a committed configuration counts: the node creates its directory on this word. */
-  #verdict({ id, staysLearner }: JoinRequest, obstacle: string): Verdict {
+  /**
+   * Only a committed configuration counts, because the node creates its data directory based on
+   * this reply.
+   */
+  #joinStatus({ id, staysLearner }: JoinRequest, blocker: string): JoinStatus {
     const { configuration, configurationIndex, commitIndex } = this.#node.driver.view();
     const { voters, learners, retired } = configuration;
-    const [predecessor] = namesakesOf(id, configuration);
-    const verdict = (state: Verdict["state"], text = obstacle): Verdict => ({
+    const [predecessor] = membersWithSameName(id, configuration);
+    const status = (state: JoinStatus["state"], text = blocker): JoinStatus => ({
       state,
-      staysLearner: predecessor !== undefined && isLearnerForGood(predecessor, configuration),
+      staysLearner: predecessor !== undefined && isPermanentLearner(predecessor, configuration),
       obstacle: text.slice(0, TEXT_MAX_UNITS),
     });
-    const inProgress = obstacle === "" ? "a membership change is in progress" : obstacle;
-    if (configurationIndex > commitIndex) return verdict("waiting", inProgress);
-    if (retired.includes(id)) return verdict("retired");
-    if (voters.includes(id)) return verdict("done", "");
-    if (!learners.includes(id)) return verdict("waiting", inProgress);
-    return verdict(staysLearner && predecessor === undefined ? "done" : "admitted");
+    const inProgress = blocker === "" ? "a membership change is in progress" : blocker;
+    if (configurationIndex > commitIndex) return status("waiting", inProgress);
+    if (retired.includes(id)) return status("retired");
+    if (voters.includes(id)) return status("done", "");
+    if (!learners.includes(id)) return status("waiting", inProgress);
+    return status(staysLearner && predecessor === undefined ? "done" : "admitted");
   }
 }
 
-function isChange(step: Step): step is MembersChange {
+function isChange(step: JoinStep): step is MembersChange {
   return step !== null && typeof step !== "string" && "kind" in step;
 }
 
-function textOf(obstacle: Obstacle | null): string | null {
-  return obstacle === null || typeof obstacle === "string" ? obstacle : obstacle.forOperator;
+function blockerMessage(blocker: Blocker | null): string | null {
+  return blocker === null || typeof blocker === "string" ? blocker : blocker.forOperator;
 }
 
 /** The other members with the name of `id`: voters first, and then the one with the plain name. */
-function namesakesOf(id: NodeId, { voters, learners }: Configuration): NodeId[] {
+function membersWithSameName(id: NodeId, { voters, learners }: Configuration): NodeId[] {
   const name = nameOfMember(id);
   return [...voters, ...learners].filter(
     (member) => member !== id && (member === name || nameOfMember(member) === name),
@@ -242,7 +251,7 @@ function namesakesOf(id: NodeId, { voters, learners }: Configuration): NodeId[] 
  * Only an operator adds a learner that is not meant to vote, and does so under a plain name. A
  * learner with a suffix is its successor, or else has not finished joining.
  */
-function isLearnerForGood(id: NodeId, { learners, staging, retired }: Configuration): boolean {
+function isPermanentLearner(id: NodeId, { learners, staging, retired }: Configuration): boolean {
   const name = nameOfMember(id);
   return learners.includes(id) && !staging.includes(id) && (id === name || retired.includes(name));
 }

@@ -49,9 +49,9 @@ export function planChange(
   const { known, force } = options;
   if ("address" in change) {
     const { address } = change;
-    const fault =
-      faultOfAddress(address) ?? (force ? null : faultOfLoopback(change.id, address, known));
-    if (fault !== null) return fault;
+    const problem =
+      checkAddressFormat(address) ?? (force ? null : checkLoopback(change.id, address, known));
+    if (problem !== null) return problem;
   }
   switch (change.kind) {
     case "add":
@@ -72,8 +72,8 @@ function planAdd(
   { id, address, asLearner }: Extract<MembersChange, { kind: "add" }>,
   known: Addresses,
 ): MemberPlan | string {
-  const fault = faultOfNew(configuration, id, address, known);
-  if (fault !== null) return fault;
+  const problem = checkNewMember(configuration, id, address, known);
+  if (problem !== null) return problem;
   const { voters, learners, staging } = configuration;
   const target = {
     voters,
@@ -85,7 +85,7 @@ function planAdd(
   return {
     target,
     finalVoters: asLearner ? voters : [...voters, id],
-    steps: asLearner ? [added] : [added, promotionOf(id)],
+    steps: asLearner ? [added] : [added, describePromotion(id)],
     replaces: null,
     newAddress: { id, address, isNewcomer: true, takenBy: null },
   };
@@ -99,17 +99,17 @@ function planPromote(
   const { voters, learners, staging } = configuration;
   if (voters.includes(id)) {
     if (!isProvisional(id, configuration)) return `${id} is already a voter`;
-    const target = { voters, learners, staging, addresses: listOf(known) };
+    const target = { voters, learners, staging, addresses: toAddressList(known) };
     const steps = [`make the provisional voter ${id} permanent`];
     return { target, finalVoters: voters, steps, replaces: null, newAddress: null };
   }
   if (!learners.includes(id)) return `${id} is not a member: add it first`;
-  const target = { voters, learners, staging: union(staging, id), addresses: listOf(known) };
+  const target = { voters, learners, staging: union(staging, id), addresses: toAddressList(known) };
   const finalVoters = [...voters, id];
-  return { target, finalVoters, steps: [promotionOf(id)], replaces: null, newAddress: null };
+  return { target, finalVoters, steps: [describePromotion(id)], replaces: null, newAddress: null };
 }
 
-function promotionOf(id: NodeId): string {
+function describePromotion(id: NodeId): string {
   return `promote ${id} to voter automatically once it has caught up`;
 }
 
@@ -125,7 +125,7 @@ function planRemove(
     voters: without(voters, id),
     learners: without(learners, id),
     staging: without(staging, id),
-    addresses: listOf(known).filter((member) => member.id !== id),
+    addresses: toAddressList(known).filter((member) => member.id !== id),
   };
   const how = voters.includes(id) ? "by joint consensus" : "in one step, because it is not a voter";
   const steps = [`remove ${id} permanently, ${how}`];
@@ -180,7 +180,7 @@ export function planReplace(
       voters: finalVoters,
       learners: learners.filter(isKept),
       staging: staging.filter(isKept),
-      addresses: listOf(known).filter((member) => member.id !== id),
+      addresses: toAddressList(known).filter((member) => member.id !== id),
     };
     const steps = [`replace ${id} with ${withId} in one step`];
     return { target, finalVoters, steps, replaces: null, newAddress: null };
@@ -189,13 +189,13 @@ export function planReplace(
   // A host that lost its disk keeps its address. The probe verifies that `id` no longer responds
   // there.
   const others = new Map([...known].filter(([member]) => member !== id));
-  const fault = isNewcomer ? faultOfNew(view.configuration, withId, address, others) : null;
-  if (fault !== null) return fault;
+  const problem = isNewcomer ? checkNewMember(view.configuration, withId, address, others) : null;
+  if (problem !== null) return problem;
   const target = {
     voters,
     learners: union(learners, withId),
     staging: without(staging, withId),
-    addresses: isNewcomer ? withAddress(known, withId, address) : listOf(known),
+    addresses: isNewcomer ? withAddress(known, withId, address) : toAddressList(known),
   };
   const steps = [
     `add ${withId} at ${known.get(withId) ?? address} as a learner, which does not vote`,
@@ -207,7 +207,7 @@ export function planReplace(
 }
 
 /** Rejects an address that is malformed, or that peers cannot connect to. */
-function faultOfAddress(text: string): string | null {
+function checkAddressFormat(text: string): string | null {
   const address = parseAddress(text);
   if (address === null) return `"${text}" is not host:port`;
   if (address.port === 0) return `${text} needs a fixed port: 0 means any free port`;
@@ -219,7 +219,7 @@ function faultOfAddress(text: string): string | null {
  * Rejects a loopback address if other members are on other machines: only its own machine can reach
  * it.
  */
-function faultOfLoopback(id: NodeId, text: string, known: Addresses): string | null {
+function checkLoopback(id: NodeId, text: string, known: Addresses): string | null {
   if (!isLoopback(text)) return null;
   const other = [...known].find((member) => member[0] !== id && !isLoopback(member[1]));
   if (other === undefined) return null;
@@ -236,7 +236,7 @@ function isLoopback(address: string): boolean {
 
 const WILDCARD_HOSTS: ReadonlySet<string> = new Set(["0.0.0.0", "::", "0"]);
 
-function faultOfNew(
+function checkNewMember(
   { voters, learners, retired }: Configuration,
   id: NodeId,
   address: string,
@@ -251,10 +251,10 @@ function faultOfNew(
 }
 
 function withAddress(known: Addresses, id: NodeId, address: string): MemberAddress[] {
-  return listOf(new Map([...known, [id, address]]));
+  return toAddressList(new Map([...known, [id, address]]));
 }
 
-function listOf(known: Addresses): MemberAddress[] {
+function toAddressList(known: Addresses): MemberAddress[] {
   return [...known].map(([id, address]) => ({ id, address }));
 }
 

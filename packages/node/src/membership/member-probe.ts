@@ -8,7 +8,7 @@ import type { TcpTransport } from "../transport/tcp-transport.ts";
  * The result of probing an address. Only `otherNode` proves that the expected node is not there.
  * `noAnswer` may be temporary.
  */
-export type ProbeAnswer =
+export type ProbeResult =
   | { readonly kind: "answered"; readonly hello: Hello }
   | {
       readonly kind: "otherNode";
@@ -62,7 +62,7 @@ export class MemberProbe {
   }
 
   /** Probes `address` (`host:port`), where `id` is expected. Never rejects. */
-  async ask(id: NodeId, address: string): Promise<ProbeAnswer> {
+  async ask(id: NodeId, address: string): Promise<ProbeResult> {
     if (this.#options.transport?.isCutOff(id) === true) {
       const reason = `cannot be probed: an injected fault cuts the link to ${id} (quorate heal)`;
       return { kind: "noAnswer", code: "timeout", reason };
@@ -76,7 +76,7 @@ export class MemberProbe {
       return this.#classify(id, await this.#handshake(address));
     } catch (error) {
       if (!(error instanceof ConnectionError)) throw error;
-      return withoutHello(error);
+      return classifyError(error);
     } finally {
       this.#running -= 1;
     }
@@ -87,7 +87,7 @@ export class MemberProbe {
     return await dialer.handshake(address, clientHello(nodeId, bootId), timeoutMs);
   }
 
-  #classify(id: NodeId, hello: Hello): ProbeAnswer {
+  #classify(id: NodeId, hello: Hello): ProbeResult {
     const { clusterId } = this.#options;
     const { from } = hello;
     if (hello.clusterId !== clusterId) {
@@ -99,13 +99,13 @@ export class MemberProbe {
   }
 }
 
-function withoutHello({
+function classifyError({
   kind,
   refusal,
   accepted,
   message,
   tlsFailure,
-}: ConnectionError): ProbeAnswer {
+}: ConnectionError): ProbeResult {
   if (tlsFailure !== null) {
     return { kind: "unfit", reason: `cannot be reached securely: ${message}` };
   }

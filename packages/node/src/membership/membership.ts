@@ -9,13 +9,13 @@ import { isProvisional } from "@quorate/wire";
 import type { RaftView } from "../raft/index.ts";
 import type { ChangeOutcome } from "../driver/driver-outcomes.ts";
 import type { LagMonitor } from "../reports/lag-monitor.ts";
-import type { AddressVerdict } from "./address-check.ts";
+import type { AddressCheckResult } from "./address-check.ts";
 import { checkAddress } from "./address-check.ts";
 import type { Addresses, MemberPlan, Replacement } from "./member-plan.ts";
 import { planChange, planReplace } from "./member-plan.ts";
-import type { ProbeAnswer, MemberProbe } from "./member-probe.ts";
-import { askWithOrigin } from "./origin-check.ts";
-import { confirming, shrinkingRiskOf } from "./provisional-members.ts";
+import type { ProbeResult, MemberProbe } from "./member-probe.ts";
+import { probeWithOrigin } from "./origin-check.ts";
+import { withConfirmed, checkShrinkRisk } from "./provisional-members.ts";
 import { describeQuorum } from "./quorum-arithmetic.ts";
 import type { Replica } from "./replica.ts";
 import type { Roster } from "./roster.ts";
@@ -32,12 +32,15 @@ export type MembersOutcome =
       readonly message: string | null;
     };
 
-interface Condition {
-  /** Null for an operator's request. */
+interface Precondition {
+  /**
+   * Returns why an automatic change must not proceed, or null. The function is null for an
+   * operator's request.
+   */
   readonly obstacle: (() => string | null) | null;
 }
 
-interface Parts extends Replica {
+interface Dependencies extends Replica {
   readonly roster: Roster;
   readonly probe: MemberProbe;
   readonly lag: LagMonitor;
@@ -50,36 +53,37 @@ interface Parts extends Replica {
  * the request is repeated, another leader continues from the current configuration.
  */
 export class Membership {
-  readonly #node: Parts;
-  #pending: (Replacement & Condition) | null = null;
-  #isTrying = false;
+  readonly #node: Dependencies;
+  #pending: (Replacement & Precondition) | null = null;
+  #isReplacing = false;
 
-  constructor(node: Parts) {
+  constructor(node: Dependencies) {
     this.#node = node;
   }
 
   /**
-   * Calls `done` once, now or later. A change with an `obstacle` is automatic: it confirms no successor,
-   * and a replacement ends before its second step if there is an obstacle then.
+   * Calls `done` once, now or later. A change with `findBlocker` is automatic: it confirms no
+   * provisional member, and a replacement is abandoned if `findBlocker` returns a reason before its
+   * second step.
    */
   change(
-    asked: ChangeMembersRequest,
+    changeRequest: ChangeMembersRequest,
     done: (outcome: MembersOutcome) => void,
-    obstacle: Condition["obstacle"] = null,
+    findBlocker: Precondition["obstacle"] = null,
   ): void {
-    const request = { ...asked, obstacle };
+    const request = { ...changeRequest, obstacle: findBlocker };
     const plan = this.#plan(request);
     if (!isPlan(plan)) {
       done(plan);
       return;
     }
     if (plan.newAddress === null) {
-      this.#carryOut(request, plan, done);
+      this.#execute(request, plan, done);
       return;
     }
     const { id, address } = plan.newAddress;
-    void askWithOrigin(this.#node, id, address).then((answer) =>
-      this.#answered(request, id, answer, done),
+    void probeWithOrigin(this.#node, id, address).then((answer) =>
+      this.#onProbeResult(request, id, answer, done),
     );
   }
 
@@ -90,15 +94,15 @@ export class Membership {
 
   /** Call after each step of the core. Continues a replacement that this node began. */
   observe(view: RaftView): void {
-    if (this.#pending === null || this.#isTrying) return;
+    if (this.#pending === null || this.#isReplacing) return;
     const { withId } = this.#pending;
     if (view.role !== "leader") {
-      this.#end(leadershipWentTo(view.leaderId));
+      this.#endReplacement(describeLeaderChange(view.leaderId));
       return;
     }
     if (isReplaced(view.configuration, this.#pending)) {
       // A repeated request completed it. It can still be lost until its entry is committed.
-      if (view.configurationIndex <= view.commitIndex) this.#end(null);
+      if (view.configurationIndex <= view.commitIndex) this.#endReplacement(null);
       return;
     }
     const peer = view.peers.find(({ id }) => id === withId);
@@ -107,15 +111,15 @@ export class Membership {
     const isMember = membersOf(view.configuration).includes(withId);
     const isBehind = peer?.recentlyActive !== true || peer.matchIndex < view.commitIndex;
     if (isMember && isBehind) return;
-    this.#isTrying = true;
+    this.#isReplacing = true;
     this.#node.clock.soon(() => this.#replace());
   }
 
   /** Plans again: the membership or the leader may have changed during the probe. */
-  #answered(
-    request: ChangeMembersRequest & Condition,
+  #onProbeResult(
+    request: ChangeMembersRequest & Precondition,
     id: NodeId,
-    answer: ProbeAnswer,
+    answer: ProbeResult,
     done: (outcome: MembersOutcome) => void,
   ): void {
     const plan = this.#plan(request);
@@ -128,21 +132,23 @@ export class Membership {
     const own = { ...identity, bootNumber: directory.identity.bootNumber };
     const known = id === identity.nodeId ? own : directory.peerIdentity(id);
     const facts = { answer, known, force: request.force, hasOrigin };
-    const verdict = plan.newAddress === null ? NOTHING_NEW : checkAddress(plan.newAddress, facts);
-    if (verdict.kind === "refused") done(refused(verdict.code, verdict.message));
-    else this.#carryOut(request, { ...plan, steps: [...plan.steps, ...verdict.steps] }, done);
+    const check = plan.newAddress === null ? NO_NEW_ADDRESS : checkAddress(plan.newAddress, facts);
+    if (check.kind === "refused") done(refused(check.code, check.message));
+    else this.#execute(request, { ...plan, steps: [...plan.steps, ...check.steps] }, done);
   }
 
-  #begin(replaces: Replacement | null, obstacle: Condition["obstacle"]): void {
+  #beginReplacement(replaces: Replacement | null, findBlocker: Precondition["obstacle"]): void {
     if (replaces === null) return;
     const { id, withId } = this.#pending ?? replaces;
     const isOther = id !== replaces.id || withId !== replaces.withId;
-    if (isOther) this.#end(`${replaces.id} is being replaced with ${replaces.withId} instead`);
-    this.#pending = { ...replaces, obstacle };
+    if (isOther) {
+      this.#endReplacement(`${replaces.id} is being replaced with ${replaces.withId} instead`);
+    }
+    this.#pending = { ...replaces, obstacle: findBlocker };
   }
 
   /** Ends the pending replacement. `failure` is null on success. */
-  #end(failure: string | null): void {
+  #endReplacement(failure: string | null): void {
     const pending = this.#pending;
     this.#pending = null;
     if (pending === null) return;
@@ -160,26 +166,28 @@ export class Membership {
     const pending = this.#pending;
     const view = this.#node.driver.view();
     if (pending === null || view.role !== "leader") {
-      this.#isTrying = false;
-      this.#end(leadershipWentTo(view.leaderId));
+      this.#isReplacing = false;
+      this.#endReplacement(describeLeaderChange(view.leaderId));
       return;
     }
     if (isReplaced(view.configuration, pending)) {
-      this.#isTrying = false;
+      this.#isReplacing = false;
       return;
     }
     const plan =
       pending.obstacle?.() ??
-      planReplace(view, pending, { known: this.#known(), hasCaughtUp: true });
+      planReplace(view, pending, { known: this.#knownAddresses(), hasCaughtUp: true });
     // A plan that starts over at the first step means that the new member was removed meanwhile.
     if (typeof plan === "string" || plan.replaces !== null) {
-      this.#isTrying = false;
-      this.#end(typeof plan === "string" ? plan : `${pending.withId} is no longer a member`);
+      this.#isReplacing = false;
+      this.#endReplacement(
+        typeof plan === "string" ? plan : `${pending.withId} is no longer a member`,
+      );
       return;
     }
     const { force } = pending;
     this.#node.driver.changeMembers(plan.target, { expectedIndex: null, force }, (outcome) => {
-      this.#isTrying = false;
+      this.#isReplacing = false;
       if (this.#pending !== pending) return;
       const isEarly =
         outcome.kind === "refused" && ["changeInProgress", "notReady"].includes(outcome.code);
@@ -189,35 +197,35 @@ export class Membership {
           ? null
           : outcome.kind === "refused"
             ? outcome.reason
-            : leadershipWentTo(outcome.leaderId);
-      this.#end(failure);
+            : describeLeaderChange(outcome.leaderId);
+      this.#endReplacement(failure);
     });
   }
 
-  #plan(request: ChangeMembersRequest & Condition): MemberPlan | MembersOutcome {
+  #plan(request: ChangeMembersRequest & Precondition): MemberPlan | MembersOutcome {
     const view = this.#node.driver.view();
     const { change, expectedConfigurationIndex, force } = request;
-    const refusal = refuseNow(view, expectedConfigurationIndex);
+    const refusal = checkCanChange(view, expectedConfigurationIndex);
     if (refusal !== null) return refusal;
-    const plan = planChange(view, change, { known: this.#known(), force });
+    const plan = planChange(view, change, { known: this.#knownAddresses(), force });
     if (typeof plan === "string") return refused("invalid", plan);
-    const risk = force ? null : shrinkingRiskOf(plan.finalVoters, view.configuration);
+    const risk = force ? null : checkShrinkRisk(plan.finalVoters, view.configuration);
     if (risk !== null) return refused("quorumAtRisk", risk);
     if (change.kind === "remove" || change.kind === "updateAddress") return plan;
     const id = change.kind === "replace" ? change.withId : change.id;
     // The first member of a name is listed too, or an abandoned successor would make it provisional.
     if (request.obstacle !== null && isProvisional(id, view.configuration)) return plan;
-    return { ...plan, target: { ...plan.target, ...confirming(id, view.configuration) } };
+    return { ...plan, target: { ...plan.target, ...withConfirmed(id, view.configuration) } };
   }
 
   /** A dry run gets only these checks. The core validates a real change again, more strictly. */
-  #carryOut(
+  #execute(
     {
       dryRun,
       force,
       expectedConfigurationIndex: expectedIndex,
-      obstacle,
-    }: ChangeMembersRequest & Condition,
+      obstacle: findBlocker,
+    }: ChangeMembersRequest & Precondition,
     { target, finalVoters, steps, replaces }: MemberPlan,
     done: (outcome: MembersOutcome) => void,
   ): void {
@@ -225,7 +233,7 @@ export class Membership {
     const { identity, lag } = this.#node;
     const arithmetic = describeQuorum(view, identity.nodeId, finalVoters, lag);
     const lines = [...steps, ...arithmetic.lines];
-    if (!force && arithmetic.lossesAfter < 0) {
+    if (!force && arithmetic.toleranceAfter < 0) {
       done(refused("quorumAtRisk", `the cluster would lose its quorum: ${arithmetic.after}`));
       return;
     }
@@ -234,13 +242,13 @@ export class Membership {
       return;
     }
     this.#node.driver.changeMembers(target, { expectedIndex, force }, (outcome) => {
-      if (outcome.kind === "applied") this.#begin(replaces, obstacle);
-      done(outcomeOf(outcome, lines));
+      if (outcome.kind === "applied") this.#beginReplacement(replaces, findBlocker);
+      done(toMembersOutcome(outcome, lines));
     });
   }
 
   /** Every member's address: from the configuration, or else the one given at startup. */
-  #known(): Addresses {
+  #knownAddresses(): Addresses {
     const { voters, learners, addresses } = this.#node.driver.view().configuration;
     const known = new Map<NodeId, string>();
     for (const id of [...voters, ...learners]) {
@@ -252,12 +260,12 @@ export class Membership {
   }
 }
 
-function leadershipWentTo(leaderId: NodeId | null): string {
+function describeLeaderChange(leaderId: NodeId | null): string {
   return leaderId === null ? "this node lost leadership" : `leadership moved to ${leaderId}`;
 }
 
 /** Another request added the new member during the probe. */
-const NOTHING_NEW: AddressVerdict = { kind: "fine", steps: [] };
+const NO_NEW_ADDRESS: AddressCheckResult = { kind: "fine", steps: [] };
 
 function isPlan(plan: MemberPlan | MembersOutcome): plan is MemberPlan {
   return "target" in plan;
@@ -271,7 +279,7 @@ function membersOf({ voters, learners }: Configuration): NodeId[] {
   return [...voters, ...learners];
 }
 
-function refuseNow(view: RaftView, expectedIndex: LogIndex | null): MembersOutcome | null {
+function checkCanChange(view: RaftView, expectedIndex: LogIndex | null): MembersOutcome | null {
   if (view.role !== "leader") {
     const { leaderId } = view;
     return { ...refused(leaderId === null ? "noLeader" : "notLeader", null), leaderId };
@@ -289,7 +297,7 @@ function refuseNow(view: RaftView, expectedIndex: LogIndex | null): MembersOutco
       );
 }
 
-function outcomeOf(outcome: ChangeOutcome, steps: string[]): MembersOutcome {
+function toMembersOutcome(outcome: ChangeOutcome, steps: string[]): MembersOutcome {
   switch (outcome.kind) {
     case "applied":
       return { kind: "done", configurationIndex: outcome.index, steps };

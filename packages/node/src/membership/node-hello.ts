@@ -60,7 +60,7 @@ export interface HelloSender {
  * Builds the hello for the peer `to`, or for an inbound connection (null). `bulk` marks a
  * connection that carries snapshots.
  */
-export function helloOf(
+export function createHello(
   node: Replica,
   sender: HelloSender,
   to: NodeId | null,
@@ -72,7 +72,7 @@ export function helloOf(
   const origin = known.origin?.id ?? sender.joined;
   const replaces = known.origin?.replaces;
   return {
-    ...introductionOf(node.identity),
+    ...baseHello(node.identity),
     to,
     capabilities: bulk ? [...CAPABILITIES, BULK_CAPABILITY] : CAPABILITIES,
     bootNumber: node.directory.identity.bootNumber,
@@ -88,7 +88,7 @@ export function helloOf(
  * Leaves out the oldest epochs if the hello is too large, as with the longest names and addresses. The
  * receiver then compares fewer of them, as if the sender had dropped them already.
  */
-export function fitted(hello: Hello): Hello {
+export function trimToFit(hello: Hello): Hello {
   const { epochs = [] } = hello;
   if (epochs.length <= 1) return hello;
   try {
@@ -96,16 +96,16 @@ export function fitted(hello: Hello): Hello {
     return hello;
   } catch (error) {
     if (!(error instanceof EncodeError)) throw error;
-    return fitted({ ...hello, epochs: epochs.slice(1) });
+    return trimToFit({ ...hello, epochs: epochs.slice(1) });
   }
 }
 
 /** The hello of a node that has no data directory yet. */
 export function blankHello(identity: NodeIdentity): Hello {
-  return { ...introductionOf(identity), isEmpty: true };
+  return { ...baseHello(identity), isEmpty: true };
 }
 
-function introductionOf(identity: NodeIdentity): Hello {
+function baseHello(identity: NodeIdentity): Hello {
   const { clusterId, nodeId, incarnation, bootId, address, softwareVersion } = identity;
   return {
     type: "Hello",

@@ -2,26 +2,26 @@ import type { Hello, NodeId } from "@quorate/wire";
 import { ORIGIN_CAPABILITY } from "@quorate/wire";
 import { RequestError } from "@quorate/client/lib";
 import { createClient } from "../transport/connect.ts";
-import { refuseNewcomer } from "../transport/same-lineage.ts";
-import type { ProbeAnswer, MemberProbe } from "./member-probe.ts";
+import { checkNewMember } from "../transport/same-lineage.ts";
+import type { ProbeResult, MemberProbe } from "./member-probe.ts";
 import { knownMembersOf } from "./node-hello.ts";
 import type { Replica } from "./replica.ts";
 
 const STATUS_TIMEOUT_MS = 2000;
 
 /**
- * Like `probe.ask`, but also checks the responding node's data: it must belong to this lineage, or be
- * empty.
+ * Probes an address, and also checks the responding node's data: it must belong to this lineage, or
+ * be empty.
  */
-export async function askWithOrigin(
+export async function probeWithOrigin(
   { probe, identity, driver, store }: Replica & { readonly probe: MemberProbe },
   id: NodeId,
   address: string,
-): Promise<ProbeAnswer> {
+): Promise<ProbeResult> {
   const answer = await probe.ask(id, address);
   if (answer.kind !== "answered") return answer;
   const own = { ...identity, ...knownMembersOf(driver.view()), level: store.level };
-  const reason = refuseNewcomer(own, await withEmptiness(answer.hello, address));
+  const reason = checkNewMember(own, await addIsEmpty(answer.hello, address));
   return reason === null ? answer : { kind: "unfit", reason };
 }
 
@@ -29,7 +29,7 @@ export async function askWithOrigin(
  * Early 0.1 nodes report an empty log only in their status, not in their hello. They have no TLS, so a
  * probe reaches one only while plaintext is allowed.
  */
-async function withEmptiness(hello: Hello, address: string): Promise<Hello> {
+async function addIsEmpty(hello: Hello, address: string): Promise<Hello> {
   if (hello.capabilities.includes(ORIGIN_CAPABILITY)) return hello;
   const client = createClient({ endpoints: [address], timeoutMs: STATUS_TIMEOUT_MS });
   try {

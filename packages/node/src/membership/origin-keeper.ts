@@ -14,15 +14,16 @@ export interface OriginKeeperOptions {
     id: NodeId,
   ) => Pick<Hello, "incarnation" | "capabilities" | "origin"> | null;
   /** Proposes an origin. Does nothing if that is not possible now. */
-  readonly mint: (origin: Origin) => void;
+  readonly propose: (origin: Origin) => void;
   /** Called when this node learns the origin of its lineage. */
   readonly onKnown: () => void;
 }
 
 /**
- * Gives a lineage its origin as soon as every member supports origins. An early 0.1 member would
- * drop the origin from its snapshots and from membership changes that it leads, so the lineage has
- * none until every member is upgraded and connected.
+ * Assigns a lineage its origin (a random id and the list of founders) as soon as every member
+ * supports origins. An early 0.1 member would drop the origin from its snapshots and from
+ * membership changes that it leads, so the lineage has none until every member is upgraded and
+ * connected.
  */
 export class OriginKeeper implements DriverObserver {
   readonly #options: OriginKeeperOptions;
@@ -35,7 +36,7 @@ export class OriginKeeper implements DriverObserver {
     if (after.origin !== null && after.origin.id !== before.origin?.id) this.#options.onKnown();
     if (after.role !== "leader" || after.configuration.origin !== undefined) return;
     const origin = this.#originFor(after);
-    if (origin !== null) this.#options.mint(origin);
+    if (origin !== null) this.#options.propose(origin);
   }
 
   /** Null unless every member is known to support origins. */
@@ -52,12 +53,12 @@ export class OriginKeeper implements DriverObserver {
       known ??= hello?.origin ?? null;
     }
     // A member that remembers an origin was down while all others were downgraded to early 0.1.
-    return { id: known ?? drawId(this.#options.random), founders };
+    return { id: known ?? randomOriginId(this.#options.random), founders };
   }
 }
 
 /** 128 random bits. */
-function drawId(random: Random): string {
+function randomOriginId(random: Random): string {
   const draw = (): string =>
     random
       .below(2 ** 32)

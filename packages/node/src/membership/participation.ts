@@ -6,19 +6,20 @@ import type { Replica } from "./replica.ts";
 
 /**
  * Decides whether this node may exchange Raft messages. A restarted node cannot know that its data
- * is current, so it first asks its peers. If one of them shows that it is a copy, it is excluded for
- * good, also towards the peers that do not know.
+ * is current, so it first contacts its peers. If one of them shows that the data is a stale copy,
+ * the node permanently stops exchanging Raft messages with all peers, including those that do not
+ * know.
  */
 export class Participation {
   readonly #node: Replica;
   #exclusion: HelloRefused | null;
-  #hasAsked: boolean;
+  #hasContactedPeers: boolean;
 
   constructor(node: Replica) {
     const reason = readExclusion(node.directory);
     this.#node = node;
     this.#exclusion = reason === null ? null : copyRefusal(node.identity.nodeId, reason);
-    this.#hasAsked = node.directory.identity.bootNumber === 1;
+    this.#hasContactedPeers = node.directory.identity.bootNumber === 1;
   }
 
   /** Why this node is excluded, and the repair. Null if it is not. */
@@ -27,11 +28,14 @@ export class Participation {
   }
 
   get isAllowed(): boolean {
-    this.#hasAsked ||= this.#node.transport.hasTriedAll;
-    return this.#hasAsked && this.#exclusion === null;
+    this.#hasContactedPeers ||= this.#node.transport.hasTriedAll;
+    return this.#hasContactedPeers && this.#exclusion === null;
   }
 
-  /** Entries that were lost to damage count, because the vote floor stands in for them. */
+  /**
+   * This node's term, vote and last index. Entries lost to corruption count, because the vote floor
+   * stands in for them.
+   */
   get standing(): Standing {
     const { currentTerm, votedFor, lastLogIndex, voteFloor } = this.#node.driver.view();
     return {

@@ -10,7 +10,7 @@ export interface QuorumArithmetic {
   /** The last line, without its label. */
   readonly after: string;
   /** Voter failures tolerated after the change. Negative if too few voters are responding. */
-  readonly lossesAfter: number;
+  readonly toleranceAfter: number;
 }
 
 /**
@@ -27,51 +27,51 @@ export function describeQuorum(
   const live = new Set(view.peers.filter((peer) => peer.recentlyActive).map(({ id }) => id));
   live.add(nodeId);
   const lagging = view.configuration.voters.filter((id) => live.has(id) && lag.isLagging(id));
-  const before = votesOf(view.configuration.voters, live, lagging);
+  const before = countVotes(view.configuration.voters, live, lagging);
   const known = new Set(view.peers.map(({ id }) => id));
   const newcomers = voters.filter((id) => id !== nodeId && !known.has(id));
-  const after = votesOf(voters, live, lagging, newcomers);
+  const after = countVotes(voters, live, lagging, newcomers);
   const changes = !sameVoters(view.configuration.voters, voters);
   if (!changes) {
     // Lag is no reason to refuse such a change: correcting an address may fix it.
-    const lossesAfter = before.losses + lagging.length;
-    return { lines: [`votes: ${before.text}`], after: before.text, lossesAfter };
+    const toleranceAfter = before.tolerance + lagging.length;
+    return { lines: [`votes: ${before.text}`], after: before.text, toleranceAfter };
   }
   return {
     lines: [
       `votes before: ${before.text}`,
-      `votes during: needs majorities of both the old and the new voters; ${safe(
-        Math.min(before.losses, after.losses),
+      `votes during: needs majorities of both the old and the new voters; ${describeTolerance(
+        Math.min(before.tolerance, after.tolerance),
       )}`,
       `votes after: ${after.text}`,
     ],
     after: after.text,
-    lossesAfter: after.losses,
+    toleranceAfter: after.tolerance,
   };
 }
 
-function votesOf(
+function countVotes(
   voters: readonly NodeId[],
   live: ReadonlySet<NodeId>,
   lagging: readonly NodeId[],
   newcomers: readonly NodeId[] = [],
-): { readonly text: string; readonly losses: number } {
+): { readonly text: string; readonly tolerance: number } {
   const silent = voters.filter((id) => !live.has(id) && !newcomers.includes(id));
   const majority = majorityOf(voters.length);
   const behind = voters.filter((id) => lagging.includes(id));
-  const losses = voters.length - silent.length - behind.length - majority;
+  const tolerance = voters.length - silent.length - behind.length - majority;
   const responding = voters.length - silent.length - newcomers.length;
   const answer = `${responding} of ${voters.length} voters respond`;
   const added = newcomers.map((id) => `, ${id} counts once it has caught up`).join("");
   const missing = silent.length === 0 ? "" : ` (not ${silent.join(", ")})`;
   const lag = behind.length === 0 ? "" : `, ${behind.join(" and ")} cannot keep up`;
-  const text = `${answer}${missing}${lag}${added}, the quorum is ${majority}; ${safe(losses)}`;
-  return { text, losses };
+  const text = `${answer}${missing}${lag}${added}, the quorum is ${majority}; ${describeTolerance(tolerance)}`;
+  return { text, tolerance };
 }
 
-function safe(losses: number): string {
-  if (losses < 0) return `${-losses} too few: nothing can be committed`;
-  return losses === 0 ? "no further failure is tolerated" : `${losses} more may fail`;
+function describeTolerance(tolerance: number): string {
+  if (tolerance < 0) return `${-tolerance} too few: nothing can be committed`;
+  return tolerance === 0 ? "no further failure is tolerated" : `${tolerance} more may fail`;
 }
 
 function sameVoters(a: readonly NodeId[], b: readonly NodeId[]): boolean {

@@ -45,7 +45,7 @@ export interface NodeDirectory extends Storage {
   whenSnapshotLost?(onChange: (loss: string | null) => void): void;
 }
 
-/** What a node's owner gives to all its parts, real or simulated. */
+/** The dependencies that all components of a node share, real or simulated. */
 export interface NodeEnvironment {
   readonly config: EffectiveConfig;
   readonly identity: NodeIdentity;
@@ -56,7 +56,7 @@ export interface NodeEnvironment {
   readonly log: Log;
   /** Wall clock in ms since 1970. Used for display and for certificates' expiry, never for consensus. */
   readonly wallMs: () => number;
-  /** The URL that etcd's clients are told for this node. Absent without `etcd-listen`. */
+  /** The URL that this node advertises to etcd clients. Absent without `etcd-listen`. */
   readonly etcdUrl?: string | undefined;
   /** How long an idle client session lasts. Default: ten minutes. */
   readonly sessionTtlMs?: number | undefined;
@@ -65,8 +65,9 @@ export interface NodeEnvironment {
 }
 
 /**
- * The lowest parts of a running node. A higher part is given the node, and calls them directly. Its
- * constructor may use only the parts that `NodeAssembly` has created before it.
+ * The lowest-level components of a running node. A higher-level component receives this object, and
+ * calls them directly. Its constructor may use only the components that `NodeAssembly` has created
+ * before it.
  */
 export interface Replica extends NodeEnvironment {
   readonly security: PortSecurity;

@@ -49,7 +49,7 @@ export class Roster {
     return new Map(
       this.members.map((id) => [
         id,
-        id === identity.nodeId ? NEWEST_LEVEL : levelOf(transport.answerOf(id)),
+        id === identity.nodeId ? NEWEST_LEVEL : maxStoreLevel(transport.answerOf(id)),
       ]),
     );
   }
@@ -97,7 +97,7 @@ export function addressIn({ addresses }: Configuration, id: NodeId): string | nu
   return addresses.find((member) => member.id === id)?.address ?? null;
 }
 
-function levelOf(hello: Hello | null): number | null {
+function maxStoreLevel(hello: Hello | null): number | null {
   if (hello === null) return null;
   const { capabilities, newestLevel } = hello;
   if (newestLevel !== undefined) return newestLevel;

@@ -3,7 +3,7 @@ import type { Clock } from "../ports/clock.ts";
 import type { Log } from "../reports/log.ts";
 
 /** A shorter replay is not logged. */
-const NOTICEABLE_MS = 1000;
+const LOG_THRESHOLD_MS = 1000;
 
 /**
  * Tells when a started node has applied the entries that it knew to be committed. Until then its
@@ -32,8 +32,8 @@ export class StartupReplay {
     this.#waiting = start.lastApplied < start.commitIndex ? [] : null;
   }
 
-  /** Calls `done` at once if the replay is over, and otherwise in a turn of its own. */
-  whenOver(done: () => void): void {
+  /** Calls `done` immediately if the replay has finished, and otherwise asynchronously once it has. */
+  whenDone(done: () => void): void {
     if (this.#waiting === null) done();
     else this.#waiting.push(done);
   }
@@ -51,7 +51,7 @@ export class StartupReplay {
     const nowMs = this.#clock.nowMs();
     this.#startedMs ??= nowMs;
     const elapsedMs = Math.round(nowMs - this.#startedMs);
-    if (elapsedMs < NOTICEABLE_MS) return;
+    if (elapsedMs < LOG_THRESHOLD_MS) return;
     const entries = this.#entries;
     if (remaining <= 0) {
       this.#log.info({ entries, elapsedMs }, `replayed ${entries} log entries in ${elapsedMs} ms`);

@@ -19,7 +19,7 @@ export class UpgradeGuard {
   constructor(node: NodeEnvironment, onRaised: () => void) {
     this.#node = node;
     this.#onRaised = onRaised;
-    this.#note(node.directory.recovered.entries);
+    this.#scanForUpgrades(node.directory.recovered.entries);
   }
 
   /** The level that a peer must support. */
@@ -29,10 +29,15 @@ export class UpgradeGuard {
 
   /** Call before a message is sent: a leader sends its entries before it stores them. */
   beforeSend(message: RaftMessage): void {
-    if (message.type === "AppendEntries" && this.#note(message.entries)) this.#onRaised();
+    if (message.type === "AppendEntries" && this.#scanForUpgrades(message.entries)) {
+      this.#onRaised();
+    }
   }
 
-  /** Wraps the storage, so that the directory has an entry's format before it has the entry. */
+  /**
+   * Wraps the storage, so that the directory's format is upgraded before the `upgrade` entry is
+   * written.
+   */
   around(storage: Storage): Storage {
     return {
       get recovered() {
@@ -51,12 +56,12 @@ export class UpgradeGuard {
     const replacesFrom = snapshot?.keepsLog === false ? 0 : (entries[0]?.index ?? Infinity);
     // Without the entry, older peers are safe again. The directory keeps its format.
     if (replacesFrom <= this.#logged.index) this.#logged = { index: 0, level: 0 };
-    if (this.#note(entries)) this.#onRaised();
+    if (this.#scanForUpgrades(entries)) this.#onRaised();
     this.#node.directory.requireStoreLevel(this.#logged.level);
   }
 
   /** Returns whether the level has risen. */
-  #note(entries: readonly LogEntry[]): boolean {
+  #scanForUpgrades(entries: readonly LogEntry[]): boolean {
     const before = this.#logged;
     for (const entry of entries) {
       const level = entry.kind === "command" ? upgradeLevelOf(entry.data) : 0;

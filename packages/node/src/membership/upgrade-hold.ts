@@ -8,7 +8,7 @@ import type { Roster } from "./roster.ts";
 /** A row in the table of peers, under an id that no node can have, so that earlier releases ignore it. */
 const HOLD_ROW = "(hold)";
 
-interface Parts extends NodeEnvironment {
+interface Dependencies extends NodeEnvironment {
   readonly roster: Roster;
 }
 
@@ -20,9 +20,9 @@ interface Parts extends NodeEnvironment {
  * store has that level.
  */
 export class UpgradeHold {
-  readonly #node: Parts;
+  readonly #node: Dependencies;
 
-  constructor(node: Parts) {
+  constructor(node: Dependencies) {
     this.#node = node;
   }
 

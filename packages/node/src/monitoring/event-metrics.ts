@@ -37,7 +37,7 @@ export class EventMetrics implements Meter {
   readonly #roundTripSeconds: Histogram;
   readonly #loopDelaySeconds: Histogram;
   readonly #peers = new Set<NodeId>();
-  #ledTerm: Term | null = null;
+  #lastLeaderTerm: Term | null = null;
 
   constructor(library: typeof Prometheus, registry: Prometheus.Registry) {
     const registers = [registry];
@@ -110,9 +110,9 @@ export class EventMetrics implements Meter {
   }
 
   onStep(_before: RaftView, { leaderId, currentTerm }: RaftView): void {
-    if (leaderId === null || currentTerm === this.#ledTerm) return;
-    if (this.#ledTerm !== null) this.#leaderChanges.inc();
-    this.#ledTerm = currentTerm;
+    if (leaderId === null || currentTerm === this.#lastLeaderTerm) return;
+    if (this.#lastLeaderTerm !== null) this.#leaderChanges.inc();
+    this.#lastLeaderTerm = currentTerm;
   }
 
   onPersisted(_batch: PersistBatch, durationMs: number): void {

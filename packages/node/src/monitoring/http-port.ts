@@ -4,12 +4,12 @@ import type { AddressInfo, Socket } from "node:net";
 import type { Listener } from "@quorate/wire/net";
 import { formatAddress, ListenError } from "@quorate/wire/net";
 import type { Clock } from "../ports/clock.ts";
-import { sourceOf } from "../service/access/source-of.ts";
+import { sourceKey } from "../service/access/source-key.ts";
 import type { Log } from "../reports/log.ts";
 
-/** They come out of the file descriptors that the node reserves for itself. */
+/** These connections use the file descriptors that the node reserves for itself. */
 export const HTTP_CONNECTIONS_MAX = 32;
-/** For a connection's whole life: its one request, and the reply. */
+/** Covers a connection's whole lifetime: its single request and the reply. */
 export const HTTP_DEADLINE_MS = 10_000;
 const HEADERS_MAX_BYTES = 8 * 1024;
 
@@ -31,7 +31,7 @@ export interface HttpPortOptions {
 export class HttpPort implements Listener {
   host = "";
   port = 0;
-  /** It has none of the native protocol. */
+  /** Always empty: this port has no native-protocol connections. */
   readonly connections: Listener["connections"] = new Set();
   readonly #options: HttpPortOptions;
   readonly #servers: Http.Server[] = [];
@@ -77,15 +77,19 @@ export class HttpPort implements Listener {
     await Promise.all(closed);
   }
 
-  /** Makes room at the limit: if idle connections kept a probe out, the node would be restarted. */
+  /**
+   * Evicts a connection at the limit: if idle connections blocked a liveness probe, the node would
+   * be restarted.
+   */
   #admit(socket: Socket): void {
-    const victim = this.#sockets.size < HTTP_CONNECTIONS_MAX ? undefined : this.#victim();
+    const victim =
+      this.#sockets.size < HTTP_CONNECTIONS_MAX ? undefined : this.#pickSocketToEvict();
     if (victim !== undefined) {
       this.#sockets.delete(victim);
       victim.destroy();
     }
     const address = formatAddress({ host: socket.remoteAddress ?? "?", port: 1 });
-    this.#sockets.set(socket, { source: sourceOf(address), isServed: false });
+    this.#sockets.set(socket, { source: sourceKey(address), isServed: false });
     const deadline = this.#options.clock.after(HTTP_DEADLINE_MS, () => socket.destroy());
     socket.once("close", () => {
       deadline.cancel();
@@ -94,7 +98,7 @@ export class HttpPort implements Listener {
   }
 
   /** The oldest socket of the host that has the most, and if possible one whose reply is not being built. */
-  #victim(): Socket | undefined {
+  #pickSocketToEvict(): Socket | undefined {
     const byHost = Map.groupBy(this.#sockets, ([, { source }]) => source);
     const [most = []] = [...byHost.values()].toSorted((a, b) => b.length - a.length);
     return (most.find(([, { isServed }]) => !isServed) ?? most[0])?.[0];

@@ -5,29 +5,41 @@ import type { StateMetric } from "./state-metrics.ts";
 type Member = NodeStatus & Pick<MonitoredNode, "proposals">;
 
 const perPeer =
-  (read: (peer: PeerStatus, own: Member) => number | boolean | null): StateMetric<Member>[2] =>
-  (own) =>
-    own.peers.map((peer) => [{ peer: peer.id }, read(peer, own)]);
+  (read: (peer: PeerStatus, status: Member) => number | boolean | null): StateMetric<Member>[2] =>
+  (status) =>
+    status.peers.map((peer) => [{ peer: peer.id }, read(peer, status)]);
 
 const RAFT: readonly StateMetric<Member>[] = [
-  ["raft_has_leader", "Whether this node knows a leader.", (own) => own.leaderId !== null],
-  ["raft_is_leader", "Whether this node is the leader.", (own) => own.role === "leader"],
-  ["raft_term", "The current term.", (own) => own.currentTerm],
-  ["raft_voters", "Members that vote.", (own) => own.members.filter(({ voter }) => voter).length],
+  ["raft_has_leader", "Whether this node knows a leader.", (status) => status.leaderId !== null],
+  ["raft_is_leader", "Whether this node is the leader.", (status) => status.role === "leader"],
+  ["raft_term", "The current term.", (status) => status.currentTerm],
+  [
+    "raft_voters",
+    "Members that vote.",
+    (status) => status.members.filter(({ voter }) => voter).length,
+  ],
   ["raft_voters_reachable", "Voters that this node is connected to, and itself.", reachableVoters],
-  ["raft_last_log_index", "The index of the last entry in the log.", (own) => own.lastLogIndex],
-  ["raft_commit_index", "The highest index known to be committed.", (own) => own.commitIndex],
-  ["raft_applied_index", "The highest index applied to the store.", (own) => own.lastApplied],
-  ["raft_proposals_pending", "Proposed entries without an outcome.", (own) => own.proposals.size],
+  [
+    "raft_last_log_index",
+    "The index of the last entry in the log.",
+    (status) => status.lastLogIndex,
+  ],
+  ["raft_commit_index", "The highest index known to be committed.", (status) => status.commitIndex],
+  ["raft_applied_index", "The highest index applied to the store.", (status) => status.lastApplied],
+  [
+    "raft_proposals_pending",
+    "Proposed entries without an outcome.",
+    (status) => status.proposals.size,
+  ],
   [
     "raft_proposals_failed_total",
     "Proposed entries that were overwritten, or whose outcome is unknown.",
-    (own) => own.proposals.failedCount,
+    (status) => status.proposals.failedCount,
   ],
   [
     "member_provisional",
     "Whether the member has replaced a voter automatically, and is not confirmed.",
-    (own) => own.members.map(({ id, provisional }) => [{ member: id }, provisional === true]),
+    (status) => status.members.map(({ id, provisional }) => [{ member: id }, provisional === true]),
     "member",
   ],
   [
@@ -39,7 +51,9 @@ const RAFT: readonly StateMetric<Member>[] = [
   [
     "peer_lag_entries",
     "Entries of the leader's log that the peer has not stored. Only on the leader.",
-    perPeer(({ matchIndex }, own) => (matchIndex === null ? null : own.lastLogIndex - matchIndex)),
+    perPeer(({ matchIndex }, status) =>
+      matchIndex === null ? null : status.lastLogIndex - matchIndex,
+    ),
     "peer",
   ],
   [
@@ -51,30 +65,30 @@ const RAFT: readonly StateMetric<Member>[] = [
 ];
 
 const STORE: readonly StateMetric<Member>[] = [
-  ["store_bytes", "Size of the current keys and values.", (own) => own.storeBytes],
-  ["store_history_bytes", "Memory that old revisions take.", (own) => own.historyBytes ?? 0],
-  ["store_max_bytes", "The quota, at which puts are refused.", (own) => own.storeMaxBytes],
-  ["store_keys", "Keys in the store.", (own) => own.keyCount],
-  ["store_revision", "The store's revision.", (own) => own.revision],
-  ["store_watches", "Watches that are open on this node.", (own) => own.watches],
-  ["store_leases", "Leases in the store.", (own) => own.leases],
+  ["store_bytes", "Size of the current keys and values.", (status) => status.storeBytes],
+  ["store_history_bytes", "Memory that old revisions take.", (status) => status.historyBytes ?? 0],
+  ["store_max_bytes", "The quota, at which puts are refused.", (status) => status.storeMaxBytes],
+  ["store_keys", "Keys in the store.", (status) => status.keyCount],
+  ["store_revision", "The store's revision.", (status) => status.revision],
+  ["store_watches", "Watches that are open on this node.", (status) => status.watches],
+  ["store_leases", "Leases in the store.", (status) => status.leases],
   [
     "store_hash_mismatch",
     "Whether this node's state differs from the leader's.",
-    (own) => (own.differsFrom ?? null) !== null,
+    (status) => (status.differsFrom ?? null) !== null,
   ],
   [
     "backup_last_success_timestamp_seconds",
     "When the last backup from this process was taken, or 0. Stale backups do not count.",
-    (own) => (own.lastBackupAtMs ?? 0) / 1000,
+    (status) => (status.lastBackupAtMs ?? 0) / 1000,
   ],
-  ["client_connections", "Open client connections.", (own) => own.clientConnections],
-  ["disk_log_bytes", "Size of the log's files.", (own) => own.storageBytes],
-  ["disk_snapshot_bytes", "Size of the latest snapshot.", (own) => own.snapshotBytes],
+  ["client_connections", "Open client connections.", (status) => status.clientConnections],
+  ["disk_log_bytes", "Size of the log's files.", (status) => status.storageBytes],
+  ["disk_snapshot_bytes", "Size of the latest snapshot.", (status) => status.snapshotBytes],
   [
     "disk_snapshot_check_failed",
     "Whether the latest snapshot failed its check, so that the log was kept.",
-    (own) => (own.snapshotFailure ?? null) !== null,
+    (status) => (status.snapshotFailure ?? null) !== null,
   ],
   [
     "disk_state",

@@ -3,12 +3,12 @@ import type Prometheus from "@prometheus-io/client";
 import type { MemoryBudget } from "../budget/memory-budget.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Log } from "../reports/log.ts";
-import type { Expiring } from "../security/expiry.ts";
+import type { ExpiringCredential } from "../security/expiry.ts";
 import { BUDGET_METRICS } from "./budget-metrics.ts";
 import { EventMetrics } from "./event-metrics.ts";
 import { HttpPort, type HttpReply } from "./http-port.ts";
 import { MEMBER_METRICS } from "./member-metrics.ts";
-import type { Phase } from "./monitored-node.ts";
+import type { NodePhase } from "./monitored-node.ts";
 import { PROBE_PATH, Probes } from "./probes.ts";
 import { PROCESS_METRICS } from "./process-metrics.ts";
 import { Sampler } from "./sampler.ts";
@@ -23,7 +23,7 @@ export interface MonitorOptions {
   readonly dataDirectory: string;
   readonly descriptorsMax: number | null;
   readonly budget: MemoryBudget;
-  readonly expiring: () => readonly Expiring[];
+  readonly expiring: () => readonly ExpiringCredential[];
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -35,15 +35,18 @@ export async function createMonitor(options: MonitorOptions): Promise<Monitor> {
   return new Monitor(options, process.getBuiltinModule("node:http"), library);
 }
 
-/** A node's metrics and probes. It is there before the node has data, and until it has stopped. */
+/** A node's metrics and probes. Available from before the node has data until it has stopped. */
 export class Monitor {
   /** The owner keeps it up to date. */
-  phase: Phase = { kind: "loading" };
-  /** The owner makes it listen. */
+  phase: NodePhase = { kind: "loading" };
+  /** The owner calls `listen` on it. */
   readonly port: HttpPort;
   readonly meter: EventMetrics;
   readonly #options: MonitorOptions;
-  /** Its own, because a process may embed several nodes, and have metrics of its own. */
+  /**
+   * Not the global registry, because a process may embed several nodes, and have metrics of its
+   * own.
+   */
   readonly #registry: Prometheus.Registry;
   readonly #probes: Probes;
   readonly #sampler: Sampler;
@@ -53,7 +56,7 @@ export class Monitor {
 
   constructor(options: MonitorOptions, http: typeof Http, library: typeof Prometheus) {
     const { clock, log } = options;
-    const phase = (): Phase => this.phase;
+    const phase = (): NodePhase => this.phase;
     this.#options = options;
     this.#registry = new library.Registry();
     this.#readState = this.#registerState(library);
@@ -76,15 +79,15 @@ export class Monitor {
     return () => {
       const { phase } = this;
       const node = "node" in phase ? phase.node : null;
-      const own = node === null ? null : { ...node.status(), proposals: node.proposals };
+      const status = node === null ? null : { ...node.status(), proposals: node.proposals };
       // A node that was started with `join` has a directory, but knows no members until it is added.
       // A removed node has a stale copy, which says nothing about the cluster.
-      const isOutside = own !== null && (own.members.length === 0 || own.retired);
-      setMember(isOutside ? null : own);
+      const isNonMember = status !== null && (status.members.length === 0 || status.retired);
+      setMember(isNonMember ? null : status);
       setBudget(this.#options.budget);
       setProcess({
         ...this.#options,
-        isWaiting: phase.kind === "waiting" || isOutside,
+        isWaiting: phase.kind === "waiting" || isNonMember,
         isLoading: phase.kind === "loading",
         diskFreeBytes: this.#sampler.diskFreeBytes,
         expiring: this.#options.expiring(),

@@ -13,6 +13,6 @@ export interface MonitoredNode {
 }
 
 /** `waiting`: for `quorate init`, or to be admitted. `loading`: reading its data directory. */
-export type Phase =
+export type NodePhase =
   | { readonly kind: "waiting" | "loading" }
   | { readonly kind: "serving" | "stopping"; readonly node: MonitoredNode };

@@ -2,7 +2,7 @@ import type { NodeStatus } from "@quorate/wire";
 import { pacedMs, isSlow } from "@quorate/wire";
 import type { Clock } from "../ports/clock.ts";
 import type { HttpReply } from "./http-port.ts";
-import type { MonitoredNode, Phase } from "./monitored-node.ts";
+import type { MonitoredNode, NodePhase } from "./monitored-node.ts";
 
 /** How long `linearizable_read` waits. A prober's own timeout should be longer. */
 export const READ_DEADLINE_MS = 2000;
@@ -11,7 +11,7 @@ export const PROBE_PATH: RegExp = /^\/(?<probe>livez|readyz)(?:\/(?<check>[^/]+)
 
 /** Why a check fails, or null. */
 type Failure = string | null;
-type Check = (phase: Phase, status: NodeStatus | null) => Failure | Promise<Failure>;
+type Check = (phase: NodePhase, status: NodeStatus | null) => Failure | Promise<Failure>;
 
 const NOT_SERVING = {
   waiting: "the node has no data: it is waiting for quorate init, or to join its cluster",
@@ -22,25 +22,26 @@ const NOT_SERVING = {
 /** `/livez` and `/readyz`, with the checks, parameters and output of etcd's. */
 export class Probes {
   readonly #clock: Clock;
-  readonly #phase: () => Phase;
+  readonly #phase: () => NodePhase;
   /** The probes that wait for the one read in flight. */
   readonly #readers = new Set<(failure: Failure) => void>();
   #isReading = false;
   readonly #checks: Readonly<Record<"livez" | "readyz", Readonly<Record<string, Check>>>> = {
-    // The status was read from the store. A restart mends nothing else: not a wait, not a lost quorum.
+    // Always passes, because the status was read from the store. A restart would fix neither a
+    // waiting node nor a lost quorum.
     livez: { serializable_read: () => null },
     readyz: {
-      data_corruption: (_phase, status) => (status === null ? null : whyCorrupt(status)),
+      data_corruption: (_phase, status) => (status === null ? null : checkCorruption(status)),
       serializable_read: ({ kind }) => (kind === "serving" ? null : NOT_SERVING[kind]),
       linearizable_read: (phase, status) =>
         phase.kind === "serving"
           ? this.#read(phase.node, isSlow(status ?? {}))
           : NOT_SERVING[phase.kind],
-      non_learner: (_phase, status) => (status === null ? null : whyNoVoter(status)),
+      non_learner: (_phase, status) => (status === null ? null : checkIsVoter(status)),
     },
   };
 
-  constructor(clock: Clock, phase: () => Phase) {
+  constructor(clock: Clock, phase: () => NodePhase) {
     this.#clock = clock;
     this.#phase = phase;
   }
@@ -53,8 +54,8 @@ export class Probes {
   ): Promise<HttpReply> {
     const all = Object.entries(this.#checks[probe]);
     const names = all.map(([name]) => name);
-    const known = `the checks of /${probe} are ${names.join(", ")}\n`;
-    if (only !== undefined && !names.includes(only)) return { status: 404, text: known };
+    const usage = `the checks of /${probe} are ${names.join(", ")}\n`;
+    if (only !== undefined && !names.includes(only)) return { status: 404, text: usage };
     const excluded = query.getAll("exclude").flatMap((list) => list.split(","));
     const phase = this.#phase();
     const status = "node" in phase ? phase.node.status() : null;
@@ -68,7 +69,7 @@ export class Probes {
     }
     // Not an error, so that a probe written for etcd or a later version still works.
     if (excluded.some((name) => !names.includes(name))) {
-      lines.push(`warn: unknown exclude; ${known}`);
+      lines.push(`warn: unknown exclude; ${usage}`);
     }
     if (isFailed) return { status: 503, text: lines.join("") };
     return { status: 200, text: `${query.has("verbose") ? lines.join("") : ""}ok\n` };
@@ -83,8 +84,8 @@ export class Probes {
         this.#readers.delete(finish);
         resolve(failure);
       };
-      const late = `the node has not caught up with a leader in ${waitMs} ms`;
-      const deadline = this.#clock.after(waitMs, () => finish(late));
+      const timeoutMessage = `the node has not caught up with a leader in ${waitMs} ms`;
+      const deadline = this.#clock.after(waitMs, () => finish(timeoutMessage));
       this.#readers.add(finish);
       if (this.#isReading) return;
       this.#isReading = true;
@@ -97,14 +98,14 @@ export class Probes {
   }
 }
 
-function whyCorrupt({ storageLoss = null, differsFrom = null }: NodeStatus): Failure {
+function checkCorruption({ storageLoss = null, differsFrom = null }: NodeStatus): Failure {
   if (storageLoss !== null) {
     return "the node has lost its files: run quorate status before you stop it";
   }
   return differsFrom === null ? null : "its state differs from the leader's";
 }
 
-function whyNoVoter({ members, nodeId, retired }: NodeStatus): Failure {
+function checkIsVoter({ members, nodeId, retired }: NodeStatus): Failure {
   const own = members.find(({ id }) => id === nodeId);
   if (retired) return "the node was removed from its cluster";
   if (own === undefined) return "the node is not a member yet";

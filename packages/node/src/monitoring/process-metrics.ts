@@ -4,10 +4,10 @@ import { SOFTWARE_VERSION } from "@quorate/wire";
 import { memoryLimitBytes } from "../config/memory-quota.ts";
 import type { AccessState } from "../kv/access/access-state.ts";
 import { ADMIN_RIGHTS } from "../kv/access/rights.ts";
-import type { Expiring } from "../security/expiry.ts";
+import type { ExpiringCredential } from "../security/expiry.ts";
 import type { StateMetric } from "./state-metrics.ts";
 
-/** What is known of a node in every phase. */
+/** The node state that is available in every lifecycle phase. */
 export interface ProcessState {
   readonly clusterId: string;
   readonly name: string;
@@ -15,7 +15,7 @@ export interface ProcessState {
   readonly isLoading: boolean;
   readonly diskFreeBytes: number | null;
   readonly descriptorsMax: number | null;
-  readonly expiring: readonly Expiring[];
+  readonly expiring: readonly ExpiringCredential[];
   /** Null until the node has loaded its data. */
   readonly access: AccessState | null;
 }
@@ -36,15 +36,15 @@ export const PROCESS_METRICS: readonly StateMetric<ProcessState>[] = [
   [
     "quorate_node_waiting",
     "Whether the node waits to become a member, or was removed.",
-    (own) => own.isWaiting,
+    (state) => state.isWaiting,
   ],
-  ["quorate_node_loading", "Whether the node is loading its data.", (own) => own.isLoading],
-  ["quorate_disk_free_bytes", "Free space for the data directory.", (own) => own.diskFreeBytes],
+  ["quorate_node_loading", "Whether the node is loading its data.", (state) => state.isLoading],
+  ["quorate_disk_free_bytes", "Free space for the data directory.", (state) => state.diskFreeBytes],
   [
     "quorate_certificate_expiry_timestamp_seconds",
     "When the first of a kind expires, of those that the node cannot renew.",
     ({ expiring, access }) => [
-      ...firstOfEachKind(expiring).map(
+      ...earliestPerKind(expiring).map(
         ({ kind, expiresAtMs }) => [{ kind }, expiresAtMs / 1000] as const,
       ),
       [{ kind: "user" }, access === null ? null : firstUserExpirySeconds(access)],
@@ -55,7 +55,7 @@ export const PROCESS_METRICS: readonly StateMetric<ProcessState>[] = [
     "quorate_certificate_lifetime_seconds",
     "For how long that one is valid in all.",
     ({ expiring }) =>
-      firstOfEachKind(expiring).map(({ kind, validFromMs, expiresAtMs }) => [
+      earliestPerKind(expiring).map(({ kind, validFromMs, expiresAtMs }) => [
         { kind },
         (expiresAtMs - validFromMs) / 1000,
       ]),
@@ -70,10 +70,10 @@ export const PROCESS_METRICS: readonly StateMetric<ProcessState>[] = [
   ["process_cpu_seconds_total", "User and system CPU time.", cpuSeconds],
   ["process_start_time_seconds", "When the process started.", () => performance.timeOrigin / 1000],
   ["process_open_fds", "Open file descriptors.", openDescriptors],
-  ["process_max_fds", "The limit on open file descriptors.", (own) => own.descriptorsMax],
+  ["process_max_fds", "The limit on open file descriptors.", (state) => state.descriptorsMax],
 ];
 
-function firstOfEachKind(expiring: readonly Expiring[]): Expiring[] {
+function earliestPerKind(expiring: readonly ExpiringCredential[]): ExpiringCredential[] {
   const latestFirst = expiring.toSorted((a, b) => b.expiresAtMs - a.expiresAtMs);
   return [...new Map(latestFirst.map((one) => [one.kind, one])).values()];
 }

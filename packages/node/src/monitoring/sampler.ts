@@ -1,15 +1,15 @@
 import { statfs } from "node:fs/promises";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { EventMetrics } from "./event-metrics.ts";
-import type { Phase } from "./monitored-node.ts";
+import type { NodePhase } from "./monitored-node.ts";
 
 const INTERVAL_MS = 100;
 /** Peers are pinged once a second. */
-const SLOW_EVERY = 10;
+const TICKS_PER_SLOW_SAMPLE = 10;
 
 export interface SamplerOptions {
   readonly events: EventMetrics;
-  readonly phase: () => Phase;
+  readonly phase: () => NodePhase;
   readonly dataDirectory: string;
   readonly clock: Clock;
 }
@@ -21,7 +21,7 @@ export class Sampler {
   readonly #options: SamplerOptions;
   #timer: Timer | null = null;
   #count = 0;
-  #isAskingDisk = false;
+  #isSamplingDisk = false;
 
   constructor(options: SamplerOptions) {
     this.#options = options;
@@ -33,10 +33,10 @@ export class Sampler {
     this.#timer = clock.after(INTERVAL_MS, () => {
       events.onLoopDelay(Math.max(0, clock.nowMs() - dueMs));
       this.start();
-      if (this.#count++ % SLOW_EVERY !== 0) return;
-      const now = phase();
-      events.onRoundTrips("node" in now ? now.node.roundTripsMs() : new Map());
-      if (!this.#isAskingDisk) void this.#askDisk();
+      if (this.#count++ % TICKS_PER_SLOW_SAMPLE !== 0) return;
+      const current = phase();
+      events.onRoundTrips("node" in current ? current.node.roundTripsMs() : new Map());
+      if (!this.#isSamplingDisk) void this.#sampleDisk();
     });
   }
 
@@ -44,11 +44,11 @@ export class Sampler {
     this.#timer?.cancel();
   }
 
-  async #askDisk(): Promise<void> {
-    this.#isAskingDisk = true;
+  async #sampleDisk(): Promise<void> {
+    this.#isSamplingDisk = true;
     // The directory does not exist until the node has created it.
     const stats = await statfs(this.#options.dataDirectory).catch(() => null);
     this.diskFreeBytes = stats === null ? null : stats.bavail * stats.bsize;
-    this.#isAskingDisk = false;
+    this.#isSamplingDisk = false;
   }
 }

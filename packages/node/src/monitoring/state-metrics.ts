@@ -27,8 +27,10 @@ export function registerState<Source>(
       metric.reset();
       // A reset leaves a zero, which would claim that a waiting node has no leader and an empty store.
       metric.remove({});
-      const found = (source === null ? null : read(source)) ?? [];
-      for (const [labels, value] of typeof found === "object" ? found : [[{}, found] as const]) {
+      const samples = (source === null ? null : read(source)) ?? [];
+      for (const [labels, value] of typeof samples === "object"
+        ? samples
+        : [[{}, samples] as const]) {
         if (value === null || value === undefined) continue;
         if (metric instanceof Gauge) metric.set(labels, Number(value));
         else metric.inc(labels, Number(value));

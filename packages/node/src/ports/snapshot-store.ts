@@ -51,7 +51,7 @@ export interface SnapshotReceiver {
    * Syncs and verifies the complete file. It is deleted if it is corrupted or `check` rejects it.
    * `check` is finished only for an intact file.
    */
-  finish(done: (isSound: boolean) => void, check?: ContentCheck): void;
+  finish(done: (isValid: boolean) => void, check?: ContentCheck): void;
   /**
    * Stops receiving. The stored bytes are kept for resuming, until a different snapshot is
    * received.

@@ -2,7 +2,10 @@ import type { Clock } from "./clock.ts";
 
 const SLICE_MS = 4;
 
-/** Shares the event loop during work of unknown cost. Awaiting a settled promise does not. */
+/**
+ * Yields to the event loop periodically during work of unknown cost. Awaiting a settled promise
+ * would not yield.
+ */
 export class TimeSlice {
   readonly #clock: Clock;
   #beganMs: number;
@@ -12,7 +15,7 @@ export class TimeSlice {
     this.#beganMs = clock.nowMs();
   }
 
-  async yieldIfOver(): Promise<void> {
+  async yieldIfExpired(): Promise<void> {
     if (this.#clock.nowMs() - this.#beganMs < SLICE_MS) return;
     await new Promise<void>((resolve) => this.#clock.soon(resolve));
     this.#beganMs = this.#clock.nowMs();

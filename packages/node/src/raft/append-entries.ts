@@ -1,7 +1,7 @@
 import type { AppendEntries, AppendEntriesReply, LogIndex, NodeId } from "@quorate/wire";
 import { requireAgreement } from "./contradiction.ts";
 import type { RaftState } from "./raft-state.ts";
-import { becomeFollower, heardLeader, mayLead } from "./raft-state.ts";
+import { becomeFollower, recordLeaderContact, mayLead } from "./raft-state.ts";
 
 /** A follower acknowledges nothing new while it has more than this of committed entries to apply. */
 export const UNAPPLIED_MAX_BYTES: number = 32 * 1024 * 1024;
@@ -18,9 +18,9 @@ export function handleAppendEntries(state: RaftState, from: NodeId, request: App
     requireAgreement(state, from, entry);
   }
   becomeFollower(state, request.leaderId);
-  heardLeader(state);
+  recordLeaderContact(state);
 
-  if (!agreesBefore(state, request)) {
+  if (!prevEntryMatches(state, request)) {
     state.sendWhenDurable(from, rejection(state, request), 0);
     return;
   }
@@ -47,7 +47,7 @@ function isWellFormed(state: RaftState, request: AppendEntries): boolean {
 }
 
 /** The consistency check. Compacted entries are committed, and therefore the same everywhere. */
-function agreesBefore(state: RaftState, request: AppendEntries): boolean {
+function prevEntryMatches(state: RaftState, request: AppendEntries): boolean {
   if (request.prevLogIndex < state.log.firstIndex - 1) return true;
   return state.log.termAt(request.prevLogIndex) === request.prevLogTerm;
 }

@@ -8,13 +8,17 @@ export interface ConfigurationCodec {
   decode(data: Uint8Array): Configuration;
 }
 
-interface Placed {
+interface IndexedConfiguration {
   /** Index of its entry; 0 for the bootstrap configuration. */
   readonly index: LogIndex;
   readonly configuration: Configuration;
 }
 
-export type ConfigurationsImage = readonly [base: Placed, placed: Placed[], proven: Origin | null];
+export type ConfigurationsImage = readonly [
+  base: IndexedConfiguration,
+  placed: IndexedConfiguration[],
+  proven: Origin | null,
+];
 
 /**
  * The configurations in the log. A server uses the latest one, committed or not (Raft §6). If that
@@ -22,12 +26,12 @@ export type ConfigurationsImage = readonly [base: Placed, placed: Placed[], prov
  */
 export class ConfigurationLog {
   readonly #codec: ConfigurationCodec;
-  #base: Placed;
-  #placed: Placed[] = [];
+  #base: IndexedConfiguration;
+  #entries: IndexedConfiguration[] = [];
   /** Remains valid if the entries that proved it are truncated. */
   #provenOrigin: Origin | null = null;
 
-  constructor(codec: ConfigurationCodec, base: Placed, entries: readonly LogEntry[]) {
+  constructor(codec: ConfigurationCodec, base: IndexedConfiguration, entries: readonly LogEntry[]) {
     this.#codec = codec;
     this.#base = base;
     for (const entry of entries) this.appended(entry);
@@ -52,14 +56,14 @@ export class ConfigurationLog {
   }
 
   /** The configuration that was in force once the log reached `index`. */
-  at(index: LogIndex): Placed {
+  at(index: LogIndex): IndexedConfiguration {
     assert(index >= this.#base.index, `no configuration is known at ${index}`);
-    return this.#placed.findLast((placed) => placed.index <= index) ?? this.#base;
+    return this.#entries.findLast((entry) => entry.index <= index) ?? this.#base;
   }
 
   /** The configurations that may be in force in the cluster, given that `index` is committed. */
   since(index: LogIndex): Configuration[] {
-    const later = this.#placed.filter((placed) => placed.index > index);
+    const later = this.#entries.filter((entry) => entry.index > index);
     return [this.at(index), ...later].map(({ configuration }) => configuration);
   }
 
@@ -68,7 +72,7 @@ export class ConfigurationLog {
     if (entry.kind !== "configuration" || entry.index <= this.#base.index) return;
     const configuration = this.#codec.decode(entry.data);
     this.#provenOrigin ??= this.current.origin ?? null;
-    this.#placed.push({ index: entry.index, configuration });
+    this.#entries.push({ index: entry.index, configuration });
   }
 
   /** False for a configuration entry that cannot be decoded. */
@@ -99,24 +103,24 @@ export class ConfigurationLog {
 
   /** The log was truncated from `index` onwards. */
   cutFrom(index: LogIndex): void {
-    this.#placed = this.#placed.filter((placed) => placed.index < index);
+    this.#entries = this.#entries.filter((entry) => entry.index < index);
   }
 
   /** A snapshot at `lastIncludedIndex` contains `base`, so earlier configurations are dropped. */
-  startAt(base: Placed, lastIncludedIndex: LogIndex): void {
+  startAt(base: IndexedConfiguration, lastIncludedIndex: LogIndex): void {
     this.#base = base;
-    this.#placed = this.#placed.filter((placed) => placed.index > lastIncludedIndex);
+    this.#entries = this.#entries.filter((entry) => entry.index > lastIncludedIndex);
   }
 
   image(): ConfigurationsImage {
-    return [this.#base, this.#placed, this.#provenOrigin];
+    return [this.#base, this.#entries, this.#provenOrigin];
   }
 
   load(image: ConfigurationsImage): void {
-    [this.#base, this.#placed, this.#provenOrigin] = image;
+    [this.#base, this.#entries, this.#provenOrigin] = image;
   }
 
-  get #last(): Placed {
-    return this.#placed.at(-1) ?? this.#base;
+  get #last(): IndexedConfiguration {
+    return this.#entries.at(-1) ?? this.#base;
   }
 }

@@ -31,7 +31,7 @@ export interface CoreImage {
   readonly leader: (Omit<LeaderState, "progress"> & { readonly progress: ProgressImage[] }) | null;
 }
 
-export function imageOf(state: RaftState): CoreImage {
+export function captureImage(state: RaftState): CoreImage {
   const {
     random: _,
     observer: _observer,

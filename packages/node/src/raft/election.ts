@@ -7,10 +7,10 @@ import {
   abortReads,
   becomeFollower,
   becomeLeader,
-  drawHurriedTimeout,
+  drawShortTimeout,
   resetElectionTimer,
 } from "./raft-state.ts";
-import { hearsLeader } from "./request-vote.ts";
+import { hasRecentLeader } from "./request-vote.ts";
 
 /**
  * Elections with short timeouts after the leader's process exits, before the usual timeouts apply.
@@ -34,7 +34,7 @@ export type ExpiryResult = "expired" | "isLeader" | "mayNotCampaign" | "leaseMay
 export function expireTimer(state: RaftState): ExpiryResult {
   if (state.role === "leader") return "isLeader";
   if (!state.mayCampaign) return "mayNotCampaign";
-  if (state.config.leaseReads && hearsLeader(state)) return "leaseMayRun";
+  if (state.config.leaseReads && hasRecentLeader(state)) return "leaseMayRun";
   campaign(state, "timerForced");
   return "expired";
 }
@@ -43,7 +43,7 @@ export function expireTimer(state: RaftState): ExpiryResult {
  * Holds a follower one tick short of timing out its leader. Waiting longer is always safe (Raft
  * §5.6).
  */
-export function excuseLeader(state: RaftState, peer: NodeId): void {
+export function deferLeaderTimeout(state: RaftState, peer: NodeId): void {
   if (state.leaderId !== peer || state.leaderSilenceTicks !== state.config.electionTicks - 1) {
     return;
   }
@@ -125,19 +125,20 @@ export function handleRequestVoteReply(
   from: NodeId,
   reply: RequestVoteReply,
 ): void {
-  if (!reply.voteGranted && state.revision > 1) hurryRetry(state);
+  if (!reply.voteGranted && state.revision > 1) shortenRetryTimeout(state);
   countVote(state, from, reply.voteGranted);
   decideElection(state);
 }
 
 /**
- * The first refusal suggests a split vote, which a hurried candidate retries soon. The time that the
- * refusal took shows how slow the disks are, and so how long the other replies may still take.
+ * The first refusal suggests a split vote, so a candidate that uses short timeouts retries soon.
+ * The time that the refusal took shows how slow the disks are, and so how long the other replies
+ * may still take.
  */
-function hurryRetry(state: RaftState): void {
+function shortenRetryTimeout(state: RaftState): void {
   if (state.hurriedElections === 0 || [...state.votes.values()].includes(false)) return;
   const slowness = Math.max(1, Math.ceil(state.electionElapsedTicks / FAST_REPLY_TICKS));
-  const ticks = Math.max(state.electionElapsedTicks + 1, slowness * drawHurriedTimeout(state));
+  const ticks = Math.max(state.electionElapsedTicks + 1, slowness * drawShortTimeout(state));
   state.electionTimeoutTicks = Math.min(state.electionTimeoutTicks, ticks);
 }
 
@@ -165,7 +166,7 @@ export function handleTimeoutNow(state: RaftState, from: NodeId, message: Timeou
  * start PreVote in a fixed order, the first at once and the others after staggered, jittered
  * delays, so that they rarely split the vote.
  */
-export function hurryElection(state: RaftState, peer: NodeId): void {
+export function expediteElection(state: RaftState, peer: NodeId): void {
   if (state.role !== "follower" || state.leaderId !== peer) return;
   // Voters must wait out the timeout even for a dead leader, because its lease may still be in use.
   const mustWait = !state.mayCampaign || state.config.leaseReads;
@@ -181,20 +182,23 @@ export function hurryElection(state: RaftState, peer: NodeId): void {
     state.electionElapsedTicks = 0;
     state.electionTimeoutTicks = 1 + 2 * rank + state.random.below(2);
   } else {
-    askAtOnce(state);
+    startImmediatePreVote(state);
   }
 }
 
 /**
- * The first voter in the order has no rival to avoid, and every write is waiting for it. The others
+ * The first voter in the order cannot split the vote, and every write is waiting for it. The others
  * may refuse because they have not noticed the failure yet, so it retries at the next tick.
  */
-function askAtOnce(state: RaftState): void {
+function startImmediatePreVote(state: RaftState): void {
   startPreVote(state, "firstInOrder");
   if (state.role === "preCandidate") state.electionTimeoutTicks = 1;
 }
 
-/** Steps down for good. Silence would not depose a server that believes itself the only voter. */
+/**
+ * Steps down permanently. The quorum check would not depose a server that believes itself the only
+ * voter.
+ */
 export function withdraw(state: RaftState): void {
   if (state.role !== "follower") state.observer?.changes("withdrawn");
   state.isWithdrawn = true;

@@ -2,7 +2,7 @@ export { assert, InvariantError } from "./assert.ts";
 export { ContradictionError } from "./contradiction.ts";
 export type { RaftConfig } from "./raft-config.ts";
 export { RAFT_DEFAULTS } from "./raft-config.ts";
-export type { Deference, Observer, Refusal, Transition } from "./observer.ts";
+export type { FollowReason, Observer, Refusal, Transition } from "./observer.ts";
 export type { Random } from "./random.ts";
 export type {
   DeferredEnvelope,

@@ -5,7 +5,7 @@ import { advanceCommitIndex } from "./leader.ts";
 import type { SnapshotPoint } from "./output.ts";
 import { entrySizeBytes } from "./raft-log.ts";
 import type { RaftState } from "./raft-state.ts";
-import { becomeFollower, heardLeader, mayLead } from "./raft-state.ts";
+import { becomeFollower, recordLeaderContact, mayLead } from "./raft-state.ts";
 
 /**
  * A follower that is further behind than this is sent a snapshot instead of the log, because
@@ -27,8 +27,8 @@ export function handleInstallSnapshot(
   const { lastIncludedIndex: index, lastIncludedTerm: term } = message;
   requireAgreement(state, from, { index, term });
   becomeFollower(state, message.leaderId);
-  heardLeader(state);
-  if (hasAlready(state, message)) acknowledgeInstalled(state, from, message);
+  recordLeaderContact(state);
+  if (logCoversSnapshot(state, message)) acknowledgeInstalled(state, from, message);
   else state.outbox.snapshotChunks.push({ from, message });
 }
 
@@ -57,7 +57,7 @@ export function acknowledgeChunk(
  */
 export function installSnapshot(state: RaftState, from: NodeId, message: InstallSnapshot): boolean {
   if (state.role === "leader") return false;
-  if (hasAlready(state, message)) {
+  if (logCoversSnapshot(state, message)) {
     acknowledgeInstalled(state, from, message);
     return false;
   }
@@ -151,7 +151,7 @@ export function handleInstallSnapshotReply(
   }
 }
 
-function hasAlready(state: RaftState, message: InstallSnapshot): boolean {
+function logCoversSnapshot(state: RaftState, message: InstallSnapshot): boolean {
   const { lastIncludedIndex, lastIncludedTerm } = message;
   return (
     lastIncludedIndex <= state.commitIndex ||

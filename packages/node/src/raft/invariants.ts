@@ -59,10 +59,10 @@ function checkMembersTransition(before: RaftView, after: RaftView): void {
   if (before.configurationIndex > before.commitIndex) return;
   const isKept = after.configurationIndex >= before.configurationIndex;
   assert(isKept, "a committed configuration was rolled back (Raft §6)");
-  const isBack = before.configuration.retired.some(
+  const hasRejoined = before.configuration.retired.some(
     (id) => !after.configuration.retired.includes(id),
   );
-  assert(!isBack, "a removed server's id is no longer retired");
+  assert(!hasRejoined, "a removed server's id is no longer retired");
 }
 
 function checkMembers(view: RaftView): void {
@@ -70,10 +70,10 @@ function checkMembers(view: RaftView): void {
   assert(view.configurationIndex <= view.lastLogIndex, "configurationIndex exceeds lastLogIndex");
   assert(!learners.some((id) => isVoter(view.configuration, id)), "a learner is also a voter");
   assert(!staging.some((id) => !learners.includes(id)), "a staging member is not a learner");
-  const isBack = retired.some((id) =>
+  const hasRejoined = retired.some((id) =>
     [voters, votersOutgoing, learners].some((members) => members.includes(id)),
   );
-  assert(!isBack, "a retired id is a member");
+  assert(!hasRejoined, "a retired id is a member");
 }
 
 function checkOrder(view: RaftView): void {

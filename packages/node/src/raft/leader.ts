@@ -16,7 +16,7 @@ export function tickLeader(state: RaftState, leader: LeaderState): void {
   const lacksMajority = isCutOff(state);
   if (lacksMajority) {
     abortReads(state);
-  } else if (!hearsQuorum(state, leader)) {
+  } else if (!isQuorumActive(state, leader)) {
     state.observer?.changes("quorumSilent");
     becomeFollower(state, null);
     return;
@@ -37,7 +37,7 @@ export function tickLeader(state: RaftState, leader: LeaderState): void {
   }
   for (const progress of leader.progress.values()) {
     progress.confirmedLastReads = false;
-    if (lacksMajority && isLeftAlone(state, progress)) continue;
+    if (lacksMajority && areHeartbeatsPaused(state, progress)) continue;
     if (isHeartbeatDue || needsUpdate(state, leader, progress)) {
       sendHeartbeat(state, leader, progress);
     }
@@ -45,20 +45,24 @@ export function tickLeader(state: RaftState, leader: LeaderState): void {
 }
 
 /**
- * Whether this is a leader that hears no majority, and stays in office as in the paper. Its clients are
- * told that there is no leader. With lease reads it steps down, because its voters are bound to it.
+ * Whether this is a leader that has lost contact with a majority, but remains leader as in the
+ * paper. Its clients are told that there is no leader. With lease reads it steps down instead,
+ * because its followers would refuse to vote for another.
  */
 export function isCutOff(state: RaftState): boolean {
   const { leader, config, revision } = state;
   if (config.plainElections !== true || config.leaseReads || revision < 3) return false;
-  return leader !== null && !hearsQuorum(state, leader);
+  return leader !== null && !isQuorumActive(state, leader);
 }
 
 /**
  * If only a follower's replies are lost, heartbeats would keep it from campaigning. So a cut-off leader
  * pauses them for three election timeouts in four. It must resume, because not every follower may campaign.
  */
-function isLeftAlone({ config: { electionTicks } }: RaftState, { silentTicks }: Progress): boolean {
+function areHeartbeatsPaused(
+  { config: { electionTicks } }: RaftState,
+  { silentTicks }: Progress,
+): boolean {
   return silentTicks % (4 * electionTicks) >= electionTicks;
 }
 
@@ -90,12 +94,12 @@ function yieldLeadership(state: RaftState, leader: LeaderState): boolean {
  * A follower's process has exited, and the messages in flight to it are lost. If no majority
  * remains, the leader steps down at once instead of accepting proposals that it cannot commit.
  */
-export function loseFollower(state: RaftState, leader: LeaderState, id: NodeId): void {
+export function handleFollowerDown(state: RaftState, leader: LeaderState, id: NodeId): void {
   const progress = leader.progress.get(id);
   if (progress === undefined) return;
   progress.probeFrom(progress.matchIndex + 1);
   progress.silentTicks = state.config.electionTicks;
-  if (hearsQuorum(state, leader)) return;
+  if (isQuorumActive(state, leader)) return;
   state.observer?.changes("quorumDown");
   becomeFollower(state, null);
 }
@@ -104,7 +108,7 @@ export function loseFollower(state: RaftState, leader: LeaderState, id: NodeId):
  * Holds a follower one tick short of counting as silent. Reads and leases rely on rounds, not on
  * this.
  */
-export function excuseFollower(state: RaftState, leader: LeaderState, id: NodeId): void {
+export function deferFollowerTimeout(state: RaftState, leader: LeaderState, id: NodeId): void {
   const progress = leader.progress.get(id);
   if (progress?.silentTicks === state.config.electionTicks - 1) progress.silentTicks -= 1;
 }
@@ -118,7 +122,7 @@ export function handleAppendEntriesReply(
   const { leader } = state;
   assert(leader !== null, "a leader without its state");
   const progress = leader.progress.get(from);
-  if (progress === undefined || !isPossible(state, leader, reply)) return;
+  if (progress === undefined || !isValidReply(state, leader, reply)) return;
   progress.heard();
   progress.ackedRound = Math.max(progress.ackedRound, reply.round);
   if (reply.success) {
@@ -128,7 +132,7 @@ export function handleAppendEntriesReply(
     if (state.leader !== leader) return;
     continueTransfer(state, leader);
   } else if (reply.prevLogIndex <= progress.matchIndex) {
-    doubtMatch(state, leader, progress, reply);
+    checkForLostLog(state, leader, progress, reply);
   } else if (!isStaleRejection(progress, reply)) {
     progress.probeFrom(nextIndexAfterRejection(state, reply));
   }
@@ -140,7 +144,7 @@ export function handleAppendEntriesReply(
  * late, or the follower's disk has lost them. A new round distinguishes the two: only a follower
  * that has lost its log can reject messages that are sent from now on.
  */
-function doubtMatch(
+function checkForLostLog(
   state: RaftState,
   leader: LeaderState,
   progress: Progress,
@@ -181,7 +185,7 @@ function matchIndexOf(state: RaftState, leader: LeaderState, id: NodeId): LogInd
  * Whether a quorum replied within an election timeout. If not, another server may lead (Diss.
  * §6.2).
  */
-function hearsQuorum(state: RaftState, leader: LeaderState): boolean {
+function isQuorumActive(state: RaftState, leader: LeaderState): boolean {
   const { configuration, config, nodeId } = state;
   return hasQuorum(
     configuration,
@@ -195,7 +199,7 @@ function hearsQuorum(state: RaftState, leader: LeaderState): boolean {
  * was re-elected, it gets a rejection that belongs to none of its current rounds. Such a rejection
  * has no hint.
  */
-function isPossible(state: RaftState, leader: LeaderState, reply: AppendEntriesReply): boolean {
+function isValidReply(state: RaftState, leader: LeaderState, reply: AppendEntriesReply): boolean {
   const { lastIndex } = state.log;
   if (!reply.success && reply.conflictIndex === 0) return false;
   return (

@@ -75,11 +75,11 @@ export function tickTransfer(state: RaftState, leader: LeaderState): void {
  * damaged.
  */
 function bestTarget(state: RaftState, leader: LeaderState): NodeId | null {
-  const heard = [...leader.progress.values()]
+  const active = [...leader.progress.values()]
     .filter((one) => one.wasHeardWithin(state.config.electionTicks))
     .filter(({ id }) => state.configuration.voters.includes(id))
     .sort((one, other) => other.matchIndex - one.matchIndex);
-  const [best = heard[0]] = heard
+  const [best = active[0]] = active
     .filter(({ matchIndex }) => matchIndex >= state.commitIndex)
     .sort((one, other) => one.vainTransfers - other.vainTransfers);
   return best?.id ?? null;

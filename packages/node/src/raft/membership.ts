@@ -67,13 +67,13 @@ export function changeMembers(
   const { leader } = state;
   if (leader === null) return { kind: "notLeader", leaderId: state.leaderId };
   const refusal =
-    refuseForState(state, leader, options) ??
-    refuseForTarget(state.configuration, target) ??
-    (options.force ? null : refuseForQuorum(state, leader, target));
+    checkLeaderState(state, leader, options) ??
+    checkTarget(state.configuration, target) ??
+    (options.force ? null : checkTargetQuorum(state, leader, target));
   if (refusal !== null) return refusal;
   const { configuration } = state;
   const changesVoters = !sameIds(target.voters, configuration.voters);
-  const next = changesVoters ? enterJoint(configuration, target) : settled(configuration, target);
+  const next = changesVoters ? enterJoint(configuration, target) : nonJoint(configuration, target);
   if (!state.configurations.canHold(next)) {
     return { kind: "refused", code: "invalid", reason: "an id or an address is not well-formed" };
   }
@@ -88,7 +88,7 @@ export function changeMembers(
 export function mintOrigin(state: RaftState, origin: Origin): ChangeResult {
   const { leader, configuration } = state;
   if (leader === null) return { kind: "notLeader", leaderId: state.leaderId };
-  const refusal = refuseForState(state, leader, { expectedIndex: null });
+  const refusal = checkLeaderState(state, leader, { expectedIndex: null });
   if (refusal !== null) return refusal;
   const founders = origin.founders.map(({ id }) => id);
   if (configuration.origin !== undefined || !sameIds(founders, allMembers(configuration))) {
@@ -106,7 +106,7 @@ export function settleConfiguration(state: RaftState): void {
   const { leader, configuration, configurations } = state;
   if (leader === null || configurations.currentIndex > state.commitIndex) return;
   if (configuration.votersOutgoing.length > 0) {
-    appendConfiguration(state, leader, settled(configuration, configuration));
+    appendConfiguration(state, leader, nonJoint(configuration, configuration));
   } else if (!isVoter(configuration, state.nodeId)) {
     state.observer?.changes("notVoter");
     handOverOnRetirement(state, leader);
@@ -124,7 +124,7 @@ export function tickMembers(state: RaftState, leader: LeaderState): void {
 }
 
 /** Updates the leader's progress map to match the current configuration, sorted by id. */
-function followMembers(state: RaftState, leader: LeaderState): void {
+function syncProgress(state: RaftState, leader: LeaderState): void {
   const members = new Set(state.peers());
   for (const progress of leader.progress.values()) {
     if (members.has(progress.id)) progress.departedTicks = null;
@@ -137,7 +137,7 @@ function followMembers(state: RaftState, leader: LeaderState): void {
   leader.progress = new Map([...leader.progress].toSorted(([a], [b]) => (a < b ? -1 : 1)));
 }
 
-function refuseForState(
+function checkLeaderState(
   state: RaftState,
   leader: LeaderState,
   { expectedIndex }: Pick<ChangeOptions, "expectedIndex">,
@@ -148,8 +148,8 @@ function refuseForState(
     return { kind: "refused", code: "conflict", reason };
   }
   if (state.commitIndex < leader.noopIndex) {
-    // The bug of 2015: until an entry of this term is committed, an unknown change may be in
-    // progress.
+    // Until an entry of this term is committed, an unknown change may be in progress (the bug in
+    // Raft's membership changes that was reported in 2015).
     const reason = `the leader has not committed an entry in term ${state.currentTerm} yet`;
     return { kind: "refused", code: "notReady", reason };
   }
@@ -164,12 +164,9 @@ function refuseForState(
   return null;
 }
 
-function refuseForTarget(
-  current: Configuration,
-  target: ConfigurationTarget,
-): ChangeRefusal | null {
+function checkTarget(current: Configuration, target: ConfigurationTarget): ChangeRefusal | null {
   const members = [...target.voters, ...target.learners];
-  const back = members.find((id) => current.retired.includes(id));
+  const reusedId = members.find((id) => current.retired.includes(id));
   const demoted = target.learners.find((id) => current.voters.includes(id));
   const reasons = [
     target.voters.length === 0 ? "a cluster needs at least one voter" : null,
@@ -177,7 +174,7 @@ function refuseForTarget(
     target.staging.some((id) => !target.learners.includes(id))
       ? "only learners can be staged for promotion"
       : null,
-    back === undefined ? null : `${back} was a member before, and an id cannot be reused`,
+    reusedId === undefined ? null : `${reusedId} was a member before, and an id cannot be reused`,
     demoted === undefined
       ? null
       : `${demoted} is a voter and cannot become a learner; remove it and add a new member`,
@@ -187,22 +184,22 @@ function refuseForTarget(
 }
 
 /** The new voters must be able to form a quorum. Voters that are silent now count as failed. */
-function refuseForQuorum(
+function checkTargetQuorum(
   state: RaftState,
   leader: LeaderState,
   target: ConfigurationTarget,
 ): ChangeRefusal | null {
   const { electionTicks } = state.config;
-  const isExpected = (id: NodeId): boolean =>
+  const isRecentlyActive = (id: NodeId): boolean =>
     leader.progress.get(id)?.wasHeardWithin(electionTicks) === true;
   const silent = target.voters.filter((id) => {
     const hasAnswered = leader.progress.get(id)?.hasAnswered === true;
-    return id !== state.nodeId && !(hasAnswered && isExpected(id));
+    return id !== state.nodeId && !(hasAnswered && isRecentlyActive(id));
   });
   const live = target.voters.length - silent.length;
   const needed = majorityOf(target.voters.length);
   if (live >= needed) return null;
-  const awaited = silent.filter(isExpected);
+  const awaited = silent.filter(isRecentlyActive);
   if (live + awaited.length >= needed) {
     // A leader this new cannot know yet which voters have failed.
     const reason = `${awaited.join(", ")} has not replied to this leader yet`;
@@ -215,22 +212,22 @@ function refuseForQuorum(
 }
 
 function enterJoint(current: Configuration, target: ConfigurationTarget): Configuration {
-  return follow(current, target, current.voters);
+  return nextConfiguration(current, target, current.voters);
 }
 
 /** The configuration of `target` alone, not joint. */
-function settled(current: Configuration, target: ConfigurationTarget): Configuration {
-  return follow(current, target, []);
+function nonJoint(current: Configuration, target: ConfigurationTarget): Configuration {
+  return nextConfiguration(current, target, []);
 }
 
 /** Builds the next configuration. Members that it drops are retired, including learners. */
-function follow(
+function nextConfiguration(
   current: Configuration,
   target: ConfigurationTarget,
   votersOutgoing: readonly NodeId[],
 ): Configuration {
   const members = new Set([...target.voters, ...votersOutgoing, ...target.learners]);
-  const gone = allMembers(current).filter((id) => !members.has(id));
+  const removed = allMembers(current).filter((id) => !members.has(id));
   const { origin } = current;
   const confirmed = (target.confirmed ?? current.confirmed ?? []).filter((id) => members.has(id));
   const known = [...current.addresses, ...target.addresses].filter(({ id }) => members.has(id));
@@ -240,7 +237,7 @@ function follow(
     learners: target.learners.toSorted(),
     staging: target.staging.toSorted(),
     addresses: [...new Map(known.map((member) => [member.id, member])).values()].toSorted(byId),
-    retired: [...new Set([...current.retired, ...gone])].toSorted(),
+    retired: [...new Set([...current.retired, ...removed])].toSorted(),
     ...(origin === undefined ? {} : { origin: withFoundersIn(origin, members) }),
     ...(confirmed.length === 0 ? {} : { confirmed: confirmed.toSorted() }),
   };
@@ -258,7 +255,7 @@ function appendConfiguration(
 ): { index: LogIndex; term: Term } {
   const data = state.configurations.encode(configuration);
   const { index, term } = state.appendOwn("configuration", data);
-  followMembers(state, leader);
+  syncProgress(state, leader);
   return { index, term };
 }
 
@@ -313,8 +310,8 @@ function tickDeparted(state: RaftState, leader: LeaderState, progress: Progress)
   const { currentIndex } = state.configurations;
   progress.departedTicks = (progress.departedTicks ?? 0) + 1;
   const isInformed = progress.matchIndex >= currentIndex && progress.sentCommit >= currentIndex;
-  const isOver = progress.departedTicks >= 4 * state.config.electionTicks;
-  if (state.commitIndex >= currentIndex && (isInformed || isOver)) {
+  const isTimedOut = progress.departedTicks >= 4 * state.config.electionTicks;
+  if (state.commitIndex >= currentIndex && (isInformed || isTimedOut)) {
     leader.progress.delete(progress.id);
   }
 }

@@ -28,18 +28,19 @@ export type Transition =
   | "withdrawn";
 
 /** Why a message makes a server a follower, or changes its term, vote or leader. */
-export type Deference = "laterTerm" | "leaderHeard" | "voteGranted";
+export type FollowReason = "laterTerm" | "leaderHeard" | "voteGranted";
 
 /**
- * Learns why a core decides as it does, which its outputs do not show. It is called just before the
- * core acts, so the core's state still holds the cause. It may read the core, but not change it.
+ * Receives the reasons for the core's decisions, which its outputs do not show. It is called just
+ * before the core acts, so the core's state still holds the cause. It may read the core, but not
+ * change it.
  */
 export interface Observer {
   /** @param isSilent - whether the request gets no reply */
   refuses(reason: Refusal, isSilent: boolean): void;
   changes(reason: Transition): void;
   /** One message may give several reasons. */
-  defers?(reason: Deference): void;
-  /** The log is cut at `first`, the leader's entry that conflicts with it. */
+  defers?(reason: FollowReason): void;
+  /** The log is truncated at `first`, the leader's entry that conflicts with it. */
   truncates?(first: EntryId): void;
 }

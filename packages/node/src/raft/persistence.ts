@@ -55,7 +55,7 @@ export class Persistence {
     this.#firstUnhandedIndex = lastIndex + 1;
   }
 
-  /** The newest batch that was handed out; 0 before the first. */
+  /** The sequence of the newest batch that was handed to the driver; 0 before the first. */
   get handedSequence(): number {
     return this.#nextSequence - 1;
   }
@@ -66,7 +66,7 @@ export class Persistence {
     if (commitIndex > this.#handedHardState.commitIndex) this.#commitPointLagTicks += 1;
   }
 
-  /** Whether a tick would age nothing. */
+  /** Whether no batch is in flight, and no commit index is waiting to be stored. */
   isSettled(commitIndex: LogIndex): boolean {
     return this.#inFlight === null && commitIndex <= this.#handedHardState.commitIndex;
   }
@@ -199,12 +199,12 @@ export class Persistence {
 
   #mustWrite(hardState: HardState): boolean {
     const isLate = this.#commitPointLagTicks >= COMMIT_POINT_LAG_TICKS;
-    return isLate || differ(hardState, this.#handedHardState);
+    return isLate || termOrVoteDiffers(hardState, this.#handedHardState);
   }
 
   #sequenceForHardState(hardState: HardState): number {
-    if (!differ(hardState, this.durable)) return 0;
-    if (this.#inFlight !== null && !differ(hardState, this.#handedHardState)) {
+    if (!termOrVoteDiffers(hardState, this.durable)) return 0;
+    if (this.#inFlight !== null && !termOrVoteDiffers(hardState, this.#handedHardState)) {
       return this.#inFlight.sequence;
     }
     return this.#nextSequence;
@@ -219,7 +219,7 @@ export class Persistence {
   }
 }
 
-/** Whether a promise made on `a` is not covered by `b`. The commit point promises nothing. */
-function differ(a: HardState, b: HardState): boolean {
+/** Ignores the commit index, because no message has to wait for that to be durable. */
+function termOrVoteDiffers(a: HardState, b: HardState): boolean {
   return a.currentTerm !== b.currentTerm || a.votedFor !== b.votedFor;
 }

@@ -161,7 +161,8 @@ export class Progress {
   }
 
   /**
-   * Clears any doubt: the follower may have rightly rejected these entries before it stored them.
+   * Also clears the suspicion of a lost log: the follower may have rightly rejected these entries
+   * before it stored them.
    */
   #raiseMatch(index: LogIndex): void {
     if (index <= this.matchIndex) return;

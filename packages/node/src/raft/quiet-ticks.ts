@@ -2,10 +2,10 @@ import { needsUpdate } from "./leader.ts";
 import type { LeaderState, RaftState } from "./raft-state.ts";
 
 /**
- * How many of the next ticks would only advance timers, unless an input comes first. The answer
- * errs towards 0, and is 0 once a peer is overdue: from then on the driver looks at every tick.
+ * How many of the next ticks would only advance timers, unless an input comes first. The result
+ * errs towards 0, and is 0 once a peer is overdue: from then on the driver runs every tick on time.
  */
-export function quietTicksOf(state: RaftState): number {
+export function countQuietTicks(state: RaftState): number {
   if (!state.persistence.isSettled(state.commitIndex) || state.forwardedReads.size > 0) return 0;
   const ticks = state.leader === null ? followerTicks(state) : leaderTicks(state, state.leader);
   return Math.max(0, ticks);

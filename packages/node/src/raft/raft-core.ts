@@ -14,22 +14,22 @@ import type {
 } from "@quorate/wire";
 import { dispatch } from "./dispatch.ts";
 import type { ConfigurationCodec } from "./configuration-log.ts";
-import { type CoreImage, imageOf, loadImage } from "./core-image.ts";
+import { type CoreImage, captureImage, loadImage } from "./core-image.ts";
 import type { ExpiryResult } from "./election.ts";
 import {
   countOwnVote,
-  excuseLeader,
+  deferLeaderTimeout,
   expireTimer,
-  hurryElection,
+  expediteElection,
   tickElection,
   withdraw,
 } from "./election.ts";
 import { acknowledgeChunk, compactLog, installSnapshot, wouldCompact } from "./install-snapshot.ts";
 import {
   advanceCommitIndex,
-  excuseFollower,
+  deferFollowerTimeout,
   isCutOff,
-  loseFollower,
+  handleFollowerDown,
   tickLeader,
 } from "./leader.ts";
 import type { TransferResult } from "./leadership-transfer.ts";
@@ -44,7 +44,7 @@ import type {
   SnapshotChunk,
   SnapshotPoint,
 } from "./output.ts";
-import { quietTicksOf } from "./quiet-ticks.ts";
+import { countQuietTicks } from "./quiet-ticks.ts";
 import type { RaftConfig } from "./raft-config.ts";
 import { assertRaftConfig } from "./raft-config.ts";
 import { entrySizeBytes } from "./raft-log.ts";
@@ -167,10 +167,10 @@ export class RaftCore implements LiveView {
    * through them, and give them to {@link passQuietTicks} before the next input.
    */
   get quietTicks(): number {
-    return quietTicksOf(this.#state);
+    return countQuietTicks(this.#state);
   }
 
-  /** The same as `count` calls of {@link tick}. A trace marks that they come after their time. */
+  /** The same as `count` calls of {@link tick}. A trace marks these ticks as delivered late. */
   passQuietTicks(count: number): void {
     for (let given = 0; given < count; given++) this.tick();
   }
@@ -276,8 +276,8 @@ export class RaftCore implements LiveView {
   peerDown(peer: NodeId): void {
     const state = this.#state;
     if (state.config.plainElections === true) return;
-    if (state.leader === null) hurryElection(state, peer);
-    else loseFollower(state, state.leader, peer);
+    if (state.leader === null) expediteElection(state, peer);
+    else handleFollowerDown(state, state.leader, peer);
   }
 
   /**
@@ -286,8 +286,8 @@ export class RaftCore implements LiveView {
    */
   peerDelayed(peer: NodeId): void {
     const state = this.#state;
-    if (state.leader === null) excuseLeader(state, peer);
-    else excuseFollower(state, state.leader, peer);
+    if (state.leader === null) deferLeaderTimeout(state, peer);
+    else deferFollowerTimeout(state, state.leader, peer);
   }
 
   /** Acts as if the election timer expired now, or returns why it cannot. */
@@ -425,7 +425,7 @@ export class RaftCore implements LiveView {
 
   /** Its entire state, except the entries and any output that has not been taken. */
   image(): CoreImage {
-    return imageOf(this.#state);
+    return captureImage(this.#state);
   }
 
   /** For a replay: resumes from the image of a core that had the same entries. */
@@ -476,7 +476,7 @@ export class RaftCore implements LiveView {
       state.observer?.refuses("hearsLeader", true);
       return false;
     }
-    if (isOfDeparted(state, from, message)) return false;
+    if (isReplyFromRemoved(state, from, message)) return false;
     adoptTerm(state, message.term);
     return true;
   }
@@ -561,7 +561,7 @@ export class RaftCore implements LiveView {
  * that is informing it (Diss. §4.2.3). If its removal is rolled back, a later leader's requests
  * will show that.
  */
-function isOfDeparted(state: RaftState, from: NodeId, { type }: RaftMessage): boolean {
+function isReplyFromRemoved(state: RaftState, from: NodeId, { type }: RaftMessage): boolean {
   if (type !== "AppendEntriesReply" && type !== "InstallSnapshotReply") return false;
   const progress = state.leader?.progress.get(from);
   return progress !== undefined && progress.departedTicks !== null;

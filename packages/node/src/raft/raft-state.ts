@@ -79,7 +79,10 @@ export class RaftState {
   readonly outbox: Outbox = new Outbox();
   readonly persistence: Persistence;
   observer: Observer | null = null;
-  /** The version of the core's decisions. Replays of traces have 1 for 0.3 or before, and 2 for 0.4. */
+  /**
+   * The version of the core's behavior. It is 1 when replaying a trace of release 0.3 or earlier,
+   * and 2 for 0.4.
+   */
   readonly revision: 1 | 2 | 3 = 3;
 
   // Persistent state on all servers.
@@ -252,12 +255,12 @@ export function adoptTerm(state: RaftState, term: Term): void {
   state.observer?.defers?.("laterTerm");
   state.currentTerm = term;
   state.votedFor = null;
-  if (state.revision > 1) endHurry(state);
+  if (state.revision > 1) restoreNormalTimeout(state);
   becomeFollower(state, null);
 }
 
 /** A later term has a candidate, whose requests may still be waiting for its disk. */
-function endHurry(state: RaftState): void {
+function restoreNormalTimeout(state: RaftState): void {
   const { electionTicks } = state.config;
   state.hurriedElections = 0;
   if (state.electionTimeoutTicks < electionTicks) state.electionTimeoutTicks += electionTicks;
@@ -311,7 +314,7 @@ export function mayLead(state: RaftState, from: NodeId, leaderId: NodeId): boole
 }
 
 /** Resets the election timer after a message from the leader of this term. */
-export function heardLeader(state: RaftState): void {
+export function recordLeaderContact(state: RaftState): void {
   state.leaderSilenceTicks = 0;
   state.hurriedElections = 0;
   resetElectionTimer(state);
@@ -338,14 +341,15 @@ export function abortReads(state: RaftState): void {
   leader.waitingReads = [];
 }
 
-export function drawHurriedTimeout({ config, random }: RaftState): number {
+export function drawShortTimeout({ config, random }: RaftState): number {
   return config.heartbeatTicks + random.below(config.heartbeatTicks);
 }
 
 function drawElectionTimeout(state: RaftState): number {
   const { config, random, hurriedElections } = state;
-  // Unlike pre-votes, votes wait for two disks in turn, which may outlast a hurried timeout.
+  // Unlike pre-votes, votes wait for two disk writes in sequence, which may outlast a short
+  // timeout.
   const awaitsDisks = state.role === "candidate" && state.revision > 1;
-  if (hurriedElections > 0 && !awaitsDisks) return drawHurriedTimeout(state);
+  if (hurriedElections > 0 && !awaitsDisks) return drawShortTimeout(state);
   return config.electionTicks + random.below(config.electionTicks);
 }

@@ -92,7 +92,7 @@ export function startReadRound(state: RaftState, leader: LeaderState): void {
  * still open (decision 0020).
  */
 function sendRound(state: RaftState, leader: LeaderState, reads: readonly PendingRead[]): void {
-  const knowsQuickest = hasQuorum(
+  const knowsFastestQuorum = hasQuorum(
     state.configuration,
     (id) => id === state.nodeId || leader.progress.get(id)?.confirmedLastReads === true,
   );
@@ -100,7 +100,7 @@ function sendRound(state: RaftState, leader: LeaderState, reads: readonly Pendin
     // A follower cannot serve its read until it knows that the index is committed.
     const needsCommit =
       progress.sentCommit < state.commitIndex && reads.some(({ from }) => from === progress.id);
-    if (!knowsQuickest || progress.confirmedLastReads || needsCommit) {
+    if (!knowsFastestQuorum || progress.confirmedLastReads || needsCommit) {
       sendHeartbeat(state, leader, progress);
     }
   }

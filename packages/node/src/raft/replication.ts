@@ -7,7 +7,7 @@ import type { LeaderState, RaftState } from "./raft-state.ts";
 /** Sends each follower what it lacks, as far as its window allows. */
 export function replicate(state: RaftState, leader: LeaderState): void {
   for (const progress of leader.progress.values()) {
-    followLogStart(state, progress);
+    chooseLogOrSnapshot(state, progress);
     while (isWindowOpen(state, progress) && progress.nextIndex <= state.log.lastIndex) {
       sendNextEntries(state, leader, progress);
     }
@@ -35,10 +35,10 @@ export function tickAnnouncements(state: RaftState, leader: LeaderState): void {
 }
 
 /** Whether a follower is sent the log or a snapshot depends on what the log still has (Raft §7). */
-function followLogStart(state: RaftState, progress: Progress): void {
+function chooseLogOrSnapshot(state: RaftState, progress: Progress): void {
   const isInLog = state.log.termAt(progress.nextIndex - 1) !== null;
-  const awaits = progress.state === "snapshot";
-  if (isInLog === !awaits) return;
+  const awaitsSnapshot = progress.state === "snapshot";
+  if (isInLog === !awaitsSnapshot) return;
   if (isInLog) {
     progress.probeFrom(progress.nextIndex);
     return;

@@ -9,11 +9,11 @@ import { becomeFollower, resetElectionTimer } from "./raft-state.ts";
  * Whether this voter has heard from a leader within the minimum election timeout, and therefore
  * ignores candidates (Diss. §4.2.3). Always true on the leader, until its quorum check fails.
  */
-export function hearsLeader(state: RaftState): boolean {
+export function hasRecentLeader(state: RaftState): boolean {
   if (state.role === "leader") return true;
   // With leases this holds for the whole timeout, even if the leader is no longer known.
-  const isLoyal = state.leaderId !== null || state.config.leaseReads;
-  return isLoyal && state.leaderSilenceTicks < state.config.electionTicks;
+  const mayHaveLeader = state.leaderId !== null || state.config.leaseReads;
+  return mayHaveLeader && state.leaderSilenceTicks < state.config.electionTicks;
 }
 
 /**
@@ -22,7 +22,7 @@ export function hearsLeader(state: RaftState): boolean {
  * It still keeps out removed servers, and leases rely on it.
  */
 export function ignoresCandidate(state: RaftState, from: NodeId, request: RequestVote): boolean {
-  if (request.leadershipTransfer || !hearsLeader(state)) return false;
+  if (request.leadershipTransfer || !hasRecentLeader(state)) return false;
   const { plainElections = false, leaseReads } = state.config;
   return !plainElections || leaseReads || !isVoter(state.configuration, from);
 }
@@ -43,7 +43,7 @@ export function handlePreVote(state: RaftState, from: NodeId, request: PreVote):
 function preVoteRefusal(state: RaftState, from: NodeId, request: PreVote): Refusal | null {
   if (request.candidateId !== from) return "wrongSender";
   if (request.term <= state.currentTerm) return "termReached";
-  return hearsLeader(state) ? "hearsLeader" : logRefusal(state, request);
+  return hasRecentLeader(state) ? "hearsLeader" : logRefusal(state, request);
 }
 
 /**
@@ -64,15 +64,15 @@ function voteRefusal(state: RaftState, from: NodeId, request: RequestVote): Refu
   if (request.candidateId !== from) return "wrongSender";
   if (state.votedFor === from) return logRefusal(state, request);
   if (state.votedFor !== null) return "alreadyVoted";
-  return isPromised(state, request) ? "hearsLeader" : logRefusal(state, request);
+  return isBoundByLease(state, request) ? "hearsLeader" : logRefusal(state, request);
 }
 
 /**
  * Whether a lease may rely on this voter, in any term: it may have learned of the new term from a
  * reply that overtook the request (Diss. §6.4.1).
  */
-function isPromised(state: RaftState, { leadershipTransfer }: RequestVote): boolean {
-  return state.config.leaseReads && !leadershipTransfer && hearsLeader(state);
+function isBoundByLease(state: RaftState, { leadershipTransfer }: RequestVote): boolean {
+  return state.config.leaseReads && !leadershipTransfer && hasRecentLeader(state);
 }
 
 function grantVote(state: RaftState, candidateId: NodeId): void {

@@ -10,15 +10,15 @@ import type { Chunks, StateRestorer, StateSnapshot } from "../ports/state-machin
 import type { RecoveredState } from "../raft/index.ts";
 import type { Log } from "../reports/log.ts";
 import { BackupStream } from "../service/backup/backup-stream.ts";
-import type { KeptData } from "../storage/directory/seal.ts";
+import type { SealedData } from "../storage/directory/seal.ts";
 
-/** Work between two turns of the event loop, so that the node keeps answering. */
+/** Bytes processed before yielding to the event loop, so that the node stays responsive. */
 const SLICE_BYTES = 256 * 1024;
 /** What an entry costs to apply, besides its size. */
 const ENTRY_COST_BYTES = 128;
 
 export interface CopyWriterOptions {
-  readonly kept: KeptData;
+  readonly kept: SealedData;
   /** In its initial state, to which it is returned after each attempt. */
   readonly application: AnyApplication | null;
   readonly clock: Clock;
@@ -27,8 +27,9 @@ export interface CopyWriterOptions {
 }
 
 /**
- * Applies a sealed node's whole log to a new store, and saves that as a backup. The uncommitted tail
- * is included, because the lost leader may have acknowledged it.
+ * Applies the whole log of a node that is sealed (stopped for a recovery) to a new store, and saves
+ * that as a backup. The uncommitted tail is included, because the lost leader may have acknowledged
+ * it.
  */
 export class CopyWriter {
   readonly #options: CopyWriterOptions;
@@ -80,16 +81,16 @@ export class CopyWriter {
 
   async #write(): Promise<void> {
     const { kept, application, log } = this.#options;
-    // The store that the node had as a member.
+    // Frees the store that the node had as a member.
     collectDropped();
     const store = new KvStateMachine(application, this.#options.clock);
     store.replayThrough(Infinity);
     const accessChangedAtMs = await this.#applyAll(store, await this.#load(store));
     const accessKnownUntilMs = accessChangedAtMs ?? kept.snapshotTimeMs();
-    const header = { ...this.#headerOf(store), accessKnownUntilMs };
+    const header = { ...this.#createHeader(store), accessKnownUntilMs };
     const snapshot = store.view("current");
     try {
-      const content = this.#counted(this.#chunksOf(snapshot));
+      const content = this.#trackProgress(this.#readChunks(snapshot));
       await kept.writeCopy({ header, content }, (bytes) => (this.#workedBytes += bytes));
     } finally {
       snapshot.release();
@@ -110,7 +111,7 @@ export class CopyWriter {
       },
       onSnapshotAgain: () => (loading.restorer = null),
     });
-    const content = this.#counted(kept.readSnapshot(recovered.snapshot));
+    const content = this.#trackProgress(kept.readSnapshot(recovered.snapshot));
     await loading.restorer?.loadApplication?.(content, clock);
     loading.restorer?.finish();
     const lastIndex = recovered.entries.at(-1)?.index ?? recovered.snapshot.lastIncludedIndex;
@@ -149,14 +150,14 @@ export class CopyWriter {
     return accessChangedAtMs;
   }
 
-  async *#chunksOf(snapshot: StateSnapshot): AsyncIterable<Uint8Array> {
+  async *#readChunks(snapshot: StateSnapshot): AsyncIterable<Uint8Array> {
     for (let chunk; (chunk = snapshot.read(SLICE_BYTES)) !== null;) {
       yield chunk;
       await snapshot.fill?.(this.#options.clock);
     }
   }
 
-  async *#counted(chunks: Chunks): AsyncIterable<Uint8Array> {
+  async *#trackProgress(chunks: Chunks): AsyncIterable<Uint8Array> {
     for await (const chunk of chunks) {
       this.#closed.signal.throwIfAborted();
       this.#workedBytes += chunk.length;
@@ -164,7 +165,7 @@ export class CopyWriter {
     }
   }
 
-  #headerOf(store: KvStateMachine): BackupHeader {
+  #createHeader(store: KvStateMachine): BackupHeader {
     const { clusterId, log } = this.#options.kept.seal;
     const point = {
       clusterId,

@@ -12,23 +12,23 @@ import type { Log } from "../reports/log.ts";
 import { StorageError } from "../storage/index.ts";
 import type { CopyWriter } from "./copy-writer.ts";
 import { conflict } from "../service/recovery-desk.ts";
-import type { KeptData, SecurityFlags } from "../storage/directory/seal.ts";
-import { applyCommand, refusePlan } from "../storage/directory/seal.ts";
+import type { SealedData, SecurityFlags } from "../storage/directory/seal.ts";
+import { formatApplyCommand, checkSurvivor } from "../storage/directory/seal.ts";
 import type { PeerRows } from "../storage/directory/waiting-directory.ts";
 
 const CHUNK_BYTES = 1024 * 1024;
 
 type Refusal = Pick<ErrorReply, "code" | "message">;
 
-/** The waiting node that a sealed node runs as. */
-interface Founder {
+/** A sealed node runs as a waiting node: one that is not a member of any cluster yet. */
+interface WaitingNodeHandle {
   readonly status: WaitingStatus;
   readonly isStopped: boolean;
   stop(): void;
 }
 
 export interface SealedNodeOptions {
-  readonly kept: KeptData;
+  readonly kept: SealedData;
   readonly copy: CopyWriter;
   readonly log: Log;
   /** The waiting node has stopped. The owner closes its port, and starts the old member. */
@@ -36,8 +36,8 @@ export interface SealedNodeOptions {
 }
 
 /**
- * What a survivor adds to a waiting node: the old data, and the plan that it founds by
- * (docs/internals/decisions/0032-recovery-is-a-restore.md).
+ * The recovery state of a member that survived a lost quorum: its old data, and the plan for
+ * founding the new cluster (docs/internals/decisions/0032-recovery-is-a-restore.md).
  */
 export class SealedNode {
   readonly #options: SealedNodeOptions;
@@ -48,20 +48,26 @@ export class SealedNode {
 
   /** Why it waits. Completes a sentence that starts with its name. */
   get text(): string {
-    return `is sealed for a recovery that has not finished: run ${applyCommand(this.#options.kept.seal.plan)}`;
+    return `is sealed for a recovery that has not finished: run ${formatApplyCommand(this.#options.kept.seal.plan)}`;
   }
 
-  /** They protect the kept data, as they did while the node was a member. */
+  /** The security flags that protect the old data, as they did while the node was a member. */
   get flags(): SecurityFlags {
     return this.#options.kept.seal.flags;
   }
 
-  /** A recovery must not finish an upgrade, even if the members with the setting are lost. */
+  /**
+   * The stored upgrade hold. A recovery must not finish an upgrade, even if the members that set
+   * the hold are lost.
+   */
   get hold(): PeerRows {
     return this.#options.kept.seal.hold ?? [];
   }
 
-  /** Whether the node may promise this. An empty cluster must never take the place of its data. */
+  /**
+   * Whether the node may accept this reservation to found a cluster. An empty cluster must never
+   * replace its data.
+   */
   allows({ founders, restore }: Reservation): boolean {
     const names = this.#options.kept.seal.plan.survivors.map(({ name }) => name);
     return restore !== undefined && founders.map(({ id }) => id).join() === names.join();
@@ -70,14 +76,17 @@ export class SealedNode {
   /** Calls `reply` once, now or later. */
   serve(
     request: RecoverRequest | ReadCopyRequest,
-    node: Founder,
+    node: WaitingNodeHandle,
     reply: (reply: RecoverReply | CopyReply | Refusal) => void,
   ): void {
     if (request.type === "Recover") reply(this.#recover(request, node));
     else void this.#readCopy(request).then(reply);
   }
 
-  #recover({ requestId, step, plan }: RecoverRequest, node: Founder): RecoverReply | Refusal {
+  #recover(
+    { requestId, step, plan }: RecoverRequest,
+    node: WaitingNodeHandle,
+  ): RecoverReply | Refusal {
     if (node.isStopped) return { code: "stopping", message: "it is about to reopen its port" };
     try {
       const refusal =
@@ -102,26 +111,29 @@ export class SealedNode {
     }
   }
 
-  #state(node: Founder): SurvivorState {
+  #state(node: WaitingNodeHandle): SurvivorState {
     const { log, plan } = this.#options.kept.seal;
-    const held = node.status.reservation === null ? "sealed" : "reserved";
-    return { phase: node.isStopped ? "sealing" : held, log, connected: [], plan };
+    const sealedPhase = node.status.reservation === null ? "sealed" : "reserved";
+    return { phase: node.isStopped ? "sealing" : sealedPhase, log, connected: [], plan };
   }
 
-  /** The node keeps its reservations, which decide whether it may still found with other survivors. */
+  /**
+   * The node keeps its reservations, which decide whether it may still found a cluster with other
+   * survivors.
+   */
   #reseal(plan: RecoverRequest["plan"]): Refusal | null {
     const { kept, log } = this.#options;
     if (plan === null) return { code: "invalid", message: "a seal needs a plan" };
     if (plan.id === kept.seal.plan.id) return null;
-    const obstacle = refusePlan(kept.seal.log, plan);
-    if (obstacle !== null) return conflict(obstacle);
+    const problem = checkSurvivor(kept.seal.log, plan);
+    if (problem !== null) return conflict(problem);
     kept.reseal({ ...kept.seal, plan });
-    log.warn({ plan: plan.id, lost: plan.lost }, `sealed anew by ${applyCommand(plan)}`);
+    log.warn({ plan: plan.id, lost: plan.lost }, `sealed anew by ${formatApplyCommand(plan)}`);
     return null;
   }
 
-  /** To its old lineage, a node that has promised nothing was merely down for a while. */
-  #unseal(node: Founder): Refusal | null {
+  /** Safe only without a reservation: to its old cluster, the node was then merely down for a while. */
+  #unseal(node: WaitingNodeHandle): Refusal | null {
     const { kept, log } = this.#options;
     const { name } = kept.seal.log;
     if (node.status.reservation !== null) {

@@ -1,6 +1,6 @@
 import type { EntryId, NodeId, PreVote, RaftMessage, RequestVote } from "@quorate/wire";
 import type { Clock } from "../ports/clock.ts";
-import type { Deference, Observer, RaftView, Refusal, Transition } from "../raft/index.ts";
+import type { FollowReason, Observer, RaftView, Refusal, Transition } from "../raft/index.ts";
 import { allVoters } from "../raft/index.ts";
 import type { EventDraft } from "./event-text.ts";
 import { formatDuration, formatRange, reasonText, refusalText } from "./event-text.ts";
@@ -13,7 +13,7 @@ export interface DecisionEventsOptions {
   readonly emit: (draft: EventDraft) => void;
 }
 
-type Reason = Transition | Deference;
+type Reason = Transition | FollowReason;
 
 /**
  * The events of the core's decisions, with the reasons that the core gives. One step of the driver
@@ -32,8 +32,8 @@ export class DecisionEvents implements Observer {
   /** The sender of the latest message. */
   #sender: NodeId = "";
   #request: RequestVote | PreVote | null = null;
-  readonly #heard = { term: 0, atMs: 0 };
-  #goneLeader: NodeId | null = null;
+  readonly #lastLeaderContact = { term: 0, atMs: 0 };
+  #downLeader: NodeId | null = null;
   #campaignBeganMs = 0;
   #ledSinceMs = 0;
 
@@ -44,12 +44,12 @@ export class DecisionEvents implements Observer {
   changes(reason: Transition): void {
     // This one only continues `timerShortened`.
     if (reason !== "firstInOrder") this.#report();
-    if (reason === "timerShortened") this.#goneLeader = this.#options.view().leaderId;
+    if (reason === "timerShortened") this.#downLeader = this.#options.view().leaderId;
     this.#reason = reason;
   }
 
-  defers(reason: Deference): void {
-    this.#goneLeader = null;
+  defers(reason: FollowReason): void {
+    this.#downLeader = null;
     if (this.#reason !== null) return;
     this.#report();
     this.#reason = reason;
@@ -81,10 +81,10 @@ export class DecisionEvents implements Observer {
     switch (message.type) {
       case "AppendEntries":
       case "InstallSnapshot":
-        // A deposed leader does not end the silence of its successor.
-        if (message.term < this.#heard.term) break;
-        this.#heard.term = message.term;
-        this.#heard.atMs = this.#options.clock.nowMs();
+        // A message from a deposed leader does not count as contact with the current one.
+        if (message.term < this.#lastLeaderContact.term) break;
+        this.#lastLeaderContact.term = message.term;
+        this.#lastLeaderContact.atMs = this.#options.clock.nowMs();
         break;
       case "RequestVote":
       case "PreVote":
@@ -132,14 +132,15 @@ export class DecisionEvents implements Observer {
 
   #roleChanged(reason: Reason, before: RaftView, after: RaftView): void {
     const nowMs = this.#options.clock.nowMs();
-    const silenceMs = this.#heard.term === 0 ? null : Math.round(nowMs - this.#heard.atMs);
+    const silenceMs =
+      this.#lastLeaderContact.term === 0 ? null : Math.round(nowMs - this.#lastLeaderContact.atMs);
     const { withdrawal } = this;
-    const goneLeader = this.#goneLeader;
+    const goneLeader = this.#downLeader;
     const why = reasonText(reason, { before, after, silenceMs, goneLeader, withdrawal });
     const { role: from, currentTerm: previousTerm } = before;
     const { role: to, currentTerm: term, leaderId, lastLogIndex, lastLogTerm } = after;
     if (to === "leader") {
-      this.#won(after, nowMs);
+      this.#reportElectionWon(after, nowMs);
     } else if (to === "preCandidate") {
       this.#campaignBeganMs = nowMs;
       const text = `${why}; requested pre-votes for term ${term + 1}`;
@@ -165,11 +166,11 @@ export class DecisionEvents implements Observer {
         details,
       );
     }
-    this.#goneLeader = null;
+    this.#downLeader = null;
     this.#refusers.clear();
   }
 
-  #won(after: RaftView, nowMs: number): void {
+  #reportElectionWon(after: RaftView, nowMs: number): void {
     this.#ledSinceMs = nowMs;
     this.#voters.add(this.#options.nodeId);
     const voters = [...this.#voters].toSorted();

@@ -3,20 +3,23 @@ import type { KvResult } from "../kv/commands/kv-result.ts";
 
 export type EntryOutcome = "applied" | "duplicate" | "refused" | "mixed";
 
-const REMEMBERED = 1024;
+const CAPACITY = 1024;
 
-/** What applying the latest commands did. The log alone cannot tell a write from its retry. */
+/**
+ * The outcomes of the most recently applied commands. The log alone cannot tell a write from its
+ * retry.
+ */
 export class EntryOutcomes {
-  readonly #indexes = new Float64Array(REMEMBERED);
-  readonly #outcomes: EntryOutcome[] = Array.from({ length: REMEMBERED }, () => "applied");
+  readonly #indexes = new Float64Array(CAPACITY);
+  readonly #outcomes: EntryOutcome[] = Array.from({ length: CAPACITY }, () => "applied");
 
   add(index: LogIndex, result: KvResult): void {
-    this.#indexes[index % REMEMBERED] = index;
-    this.#outcomes[index % REMEMBERED] = outcomeOf(index, result);
+    this.#indexes[index % CAPACITY] = index;
+    this.#outcomes[index % CAPACITY] = classifyResult(index, result);
   }
 
   at(index: LogIndex): EntryOutcome | undefined {
-    const slot = index % REMEMBERED;
+    const slot = index % CAPACITY;
     return this.#indexes[slot] === index ? this.#outcomes[slot] : undefined;
   }
 }
@@ -31,14 +34,14 @@ const REFUSALS: ReadonlySet<KvResult["kind"]> = new Set([
   "invalid",
 ] as const);
 
-function outcomeOf(index: LogIndex, result: KvResult): EntryOutcome {
+function classifyResult(index: LogIndex, result: KvResult): EntryOutcome {
   if (result.kind === "changes") return commonOutcome(index, result.results);
   if ("at" in result && result.at.index !== index) return "duplicate";
   if (result.kind === "applicationAnswer") {
     if (result.original !== undefined) return "duplicate";
     return (readReplyStatus(result.answer) ?? "ok") === "ok" ? "applied" : "refused";
   }
-  // An entry's description shows the branch for success.
+  // An entry's description shows only the success branch, which did not run.
   if (result.kind === "txnAnswer" && !result.answer.succeeded) return "refused";
   return REFUSALS.has(result.kind) ? "refused" : "applied";
 }
@@ -46,7 +49,7 @@ function outcomeOf(index: LogIndex, result: KvResult): EntryOutcome {
 function commonOutcome(index: LogIndex, results: readonly KvResult[]): EntryOutcome {
   let common: EntryOutcome | undefined;
   for (const result of results) {
-    const outcome = outcomeOf(index, result);
+    const outcome = classifyResult(index, result);
     common ??= outcome;
     if (outcome !== common) return "mixed";
   }

@@ -12,22 +12,22 @@ const LISTED_MAX = 6;
 
 /** Summarizes a log entry in one human-readable line. */
 export function describeEntry({ index, term, kind, data }: LogEntry): DescribedEntry {
-  const as = (word: string, text: string): DescribedEntry => ({
+  const describeAs = (word: string, text: string): DescribedEntry => ({
     index,
     term,
     kind: word,
     text: startOfText(text, TEXT_MAX_UNITS).toWellFormed(),
   });
-  if (kind === "noop") return as("noop", `no-op: term ${term} begins`);
+  if (kind === "noop") return describeAs("noop", `no-op: term ${term} begins`);
   if (kind === "configuration") {
     const members = decodeConfiguration(data);
-    return as(
+    return describeAs(
       members.votersOutgoing.length > 0 ? "joint" : "members",
       `members ${memberText(members)}`,
     );
   }
   const command = decodeCommand(data);
-  return as(command.kind, commandText(command));
+  return describeAs(command.kind, commandText(command));
 }
 
 function commandText(command: DecodedCommand): string {
@@ -81,7 +81,7 @@ function accessText(change: AccessChange): string {
     ...("user" in change ? [change.user] : []),
     ...("role" in change ? [change.role] : []),
   ];
-  return [change.kind, ...names.map((name) => shown(Buffer.from(name)))].join(" ");
+  return [change.kind, ...names.map((name) => preview(Buffer.from(name)))].join(" ");
 }
 
 function stepsText(steps: readonly (ListedChange | Operation)[]): string {
@@ -92,10 +92,10 @@ function stepsText(steps: readonly (ListedChange | Operation)[]): string {
 function stepText(step: ListedChange | Operation): string {
   if ("transaction" in step) return `txn: ${stepsText(step.transaction.success)}`;
   if (step.kind === "txn") return "txn";
-  if (step.kind === "put") return `put ${shown(step.key)}=${shown(step.value)}`;
-  return `${step.kind === "range" ? "get" : "del"} ${shown(step.key)}`;
+  if (step.kind === "put") return `put ${preview(step.key)}=${preview(step.value)}`;
+  return `${step.kind === "range" ? "get" : "del"} ${preview(step.key)}`;
 }
 
-function shown(bytes: Uint8Array): string {
+function preview(bytes: Uint8Array): string {
   return visibleStart(bytes, SHOWN_MAX_BYTES);
 }

@@ -12,7 +12,7 @@ export interface EventSourceOptions extends DecisionEventsOptions {
 }
 
 /** Minimum interval between two events of a high-frequency kind: commits and slow writes. */
-const FOLD_MS = 1000;
+const THROTTLE_MS = 1000;
 
 /**
  * Derives a node's events from its state before and after each step, and from the messages it
@@ -23,7 +23,7 @@ export class EventSource implements DriverObserver {
   readonly decisions: DecisionEvents;
   readonly #options: EventSourceOptions;
   #commitReportedMs = Number.NEGATIVE_INFINITY;
-  #commitFold: { first: LogIndex; last: LogIndex; timer: Timer } | null = null;
+  #pendingCommits: { first: LogIndex; last: LogIndex; timer: Timer } | null = null;
   #slowReportedMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: EventSourceOptions) {
@@ -47,7 +47,9 @@ export class EventSource implements DriverObserver {
 
   onPersisted(batch: PersistBatch, durationMs: number): void {
     const nowMs = this.#options.clock.nowMs();
-    if (durationMs <= this.#options.persistSlowMs || nowMs - this.#slowReportedMs < FOLD_MS) return;
+    if (durationMs <= this.#options.persistSlowMs || nowMs - this.#slowReportedMs < THROTTLE_MS) {
+      return;
+    }
     this.#slowReportedMs = nowMs;
     const entries = batch.entries.length === 1 ? "1 entry" : `${batch.entries.length} entries`;
     const text = `had a slow disk write: ${formatDuration(durationMs)}${batch.entries.length === 0 ? "" : ` for ${entries}`}`;
@@ -77,24 +79,29 @@ export class EventSource implements DriverObserver {
 
   #committed(first: LogIndex, last: LogIndex): void {
     const { clock } = this.#options;
-    if (this.#commitFold !== null) {
-      this.#commitFold.last = last;
+    if (this.#pendingCommits !== null) {
+      this.#pendingCommits.last = last;
       return;
     }
-    const waitMs = this.#commitReportedMs + FOLD_MS - clock.nowMs();
+    const waitMs = this.#commitReportedMs + THROTTLE_MS - clock.nowMs();
     const timer = clock.after(Math.max(0, waitMs), () => this.#flushCommits());
-    this.#commitFold = { first, last, timer };
+    this.#pendingCommits = { first, last, timer };
     if (waitMs <= 0) this.#flushCommits();
   }
 
   #flushCommits(): void {
-    const fold = this.#commitFold;
-    if (fold === null) return;
-    fold.timer.cancel();
-    this.#commitFold = null;
+    const pending = this.#pendingCommits;
+    if (pending === null) return;
+    pending.timer.cancel();
+    this.#pendingCommits = null;
     this.#commitReportedMs = this.#options.clock.nowMs();
-    const details = { firstIndex: fold.first, lastIndex: fold.last };
-    this.#emit("committed", "info", `committed ${formatRange(fold.first, fold.last)}`, details);
+    const details = { firstIndex: pending.first, lastIndex: pending.last };
+    this.#emit(
+      "committed",
+      "info",
+      `committed ${formatRange(pending.first, pending.last)}`,
+      details,
+    );
   }
 
   #emit(

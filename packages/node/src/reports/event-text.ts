@@ -7,7 +7,7 @@ import type {
   RequestVote,
   Term,
 } from "@quorate/wire";
-import type { Deference, RaftView, Refusal, Transition } from "../raft/index.ts";
+import type { FollowReason, RaftView, Refusal, Transition } from "../raft/index.ts";
 
 /** An event before it is given a sequence number and timestamps. */
 export interface EventDraft {
@@ -33,8 +33,8 @@ export function formatRange(first: LogIndex, last: LogIndex): string {
   return first === last ? String(first) : `${first}–${last} (${last - first + 1} entries)`;
 }
 
-/** What surrounds one decision of the core. */
-interface Circumstances {
+/** The state around one decision of the Raft core. */
+interface DecisionContext {
   readonly before: RaftView;
   readonly after: RaftView;
   /** Time since a leader was last heard. */
@@ -44,64 +44,65 @@ interface Circumstances {
   readonly withdrawal: string | null;
 }
 
-const REASONS: Record<Transition | Deference, string | ((around: Circumstances) => string)> = {
-  leaderDown: timeoutText,
-  timerShortened: timeoutText,
-  firstInOrder: timeoutText,
-  timerExpired: timeoutText,
-  timerForced: "was told to time out",
-  timeoutNow: "the leader asked it to take over",
-  preVotesWon: "a majority would vote for it",
-  preVotesLost: "too many refused their pre-votes",
-  ownVoteDurable: "stored its own vote",
-  votesWon: "a majority voted for it",
-  votesLost: "too many refused their votes",
-  mayNotCampaign: "it can no longer campaign",
-  quorumSilent: "lost contact with the majority",
-  quorumDown: "lost contact with the majority",
-  diskStalled: "its disk is stalled or full",
-  notVoter: "it is no longer a voter",
-  withdrawn: ({ withdrawal }) => withdrawal ?? "its data is out of date",
-  laterTerm: ({ after }) => `saw term ${after.currentTerm}`,
-  leaderHeard: ({ after }) => `heard from leader ${after.leaderId}`,
-  voteGranted: ({ after }) => `voted for ${after.votedFor}`,
-};
+const REASONS: Record<Transition | FollowReason, string | ((context: DecisionContext) => string)> =
+  {
+    leaderDown: timeoutText,
+    timerShortened: timeoutText,
+    firstInOrder: timeoutText,
+    timerExpired: timeoutText,
+    timerForced: "was told to time out",
+    timeoutNow: "the leader asked it to take over",
+    preVotesWon: "a majority would vote for it",
+    preVotesLost: "too many refused their pre-votes",
+    ownVoteDurable: "stored its own vote",
+    votesWon: "a majority voted for it",
+    votesLost: "too many refused their votes",
+    mayNotCampaign: "it can no longer campaign",
+    quorumSilent: "lost contact with the majority",
+    quorumDown: "lost contact with the majority",
+    diskStalled: "its disk is stalled or full",
+    notVoter: "it is no longer a voter",
+    withdrawn: ({ withdrawal }) => withdrawal ?? "its data is out of date",
+    laterTerm: ({ after }) => `saw term ${after.currentTerm}`,
+    leaderHeard: ({ after }) => `heard from leader ${after.leaderId}`,
+    voteGranted: ({ after }) => `voted for ${after.votedFor}`,
+  };
 
 /** The core's reason for a change of role, as a clause. */
-export function reasonText(reason: Transition | Deference, around: Circumstances): string {
+export function reasonText(reason: Transition | FollowReason, context: DecisionContext): string {
   const text = REASONS[reason];
-  return typeof text === "string" ? text : text(around);
+  return typeof text === "string" ? text : text(context);
 }
 
-function timeoutText({ before, silenceMs, goneLeader }: Circumstances): string {
+function timeoutText({ before, silenceMs, goneLeader }: DecisionContext): string {
   if (goneLeader !== null) return `detected that leader ${goneLeader} is down`;
   if (before.role === "candidate") return `had no majority in term ${before.currentTerm}`;
   if (before.leaderId === null || silenceMs === null) return "had no known leader";
   return `heard nothing from ${before.leaderId} for ${formatDuration(silenceMs)}`;
 }
 
-/** The core's reason to refuse `request`, as a clause. `mine` is its state at that moment. */
+/** The core's reason to refuse `request`, as a clause. `view` is its state at that moment. */
 export function refusalText(
   reason: Refusal,
   request: RequestVote | PreVote,
-  mine: RaftView,
+  view: RaftView,
 ): string {
-  const its = position(request.lastLogIndex, request.lastLogTerm);
+  const candidateEnd = position(request.lastLogIndex, request.lastLogTerm);
   switch (reason) {
     case "wrongSender":
       return "the request names another candidate";
     case "termReached":
-      return `the current term is already ${mine.currentTerm}`;
+      return `the current term is already ${view.currentTerm}`;
     case "alreadyVoted":
-      return `had voted for ${mine.votedFor} already`;
+      return `had voted for ${view.votedFor} already`;
     case "hearsLeader":
-      return mine.leaderId === null
+      return view.leaderId === null
         ? "a leader's lease may still be running"
-        : `${mine.leaderId} leads term ${mine.currentTerm}`;
+        : `${view.leaderId} leads term ${view.currentTerm}`;
     case "logBehind":
-      return `its log ends at ${its}, behind this node's ${position(mine.lastLogIndex, mine.lastLogTerm)}`;
+      return `its log ends at ${candidateEnd}, behind this node's ${position(view.lastLogIndex, view.lastLogTerm)}`;
     case "belowVoteFloor":
-      return `its log ends at ${its}, behind this node's before that was damaged`;
+      return `its log ends at ${candidateEnd}, behind this node's before that was damaged`;
   }
 }
 

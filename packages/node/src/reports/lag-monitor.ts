@@ -16,7 +16,7 @@ const LAG_LIMIT_ELECTIONS = 3;
  */
 const UNCOMMITTED_FACTOR = 10;
 
-interface Parts {
+interface Dependencies {
   readonly identity: NodeIdentity;
   readonly config: EffectiveConfig;
   readonly clock: Clock;
@@ -41,11 +41,11 @@ interface Follower {
  * learner (Diss. §4.2.1), a round lasts until the follower has what was committed at its start.
  */
 export class LagMonitor {
-  readonly #node: Parts;
+  readonly #node: Dependencies;
   readonly #limitMs: number;
   readonly #followers = new Map<NodeId, Follower>();
 
-  constructor(node: Parts) {
+  constructor(node: Dependencies) {
     this.#node = node;
     this.#limitMs = Math.max(
       LAG_LIMIT_MIN_MS,

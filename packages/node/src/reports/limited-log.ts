@@ -1,15 +1,15 @@
 import type { Clock } from "../ports/clock.ts";
 import type { Log } from "./log.ts";
 
-/** Lines of one kind that are written at once, after a quiet time. */
+/** Token bucket size: the lines of one kind that may be written in a burst. */
 const BURST = 300;
-/** From then on, one is written in this time. */
-const EVERY_MS = 500;
+/** After a burst, one line is allowed per interval. */
+const REFILL_INTERVAL_MS = 500;
 /** Further kinds share one limit. */
 const KINDS_MAX = 256;
 
 type Level = keyof Log;
-type Facts = Readonly<Record<string, unknown>>;
+type Fields = Readonly<Record<string, unknown>>;
 
 /**
  * Limits the rate of each kind of line, so that no client can fill the disk or hide other lines. The
@@ -18,28 +18,28 @@ type Facts = Readonly<Record<string, unknown>>;
  */
 export function limitedLog(log: Log, clock: Pick<Clock, "nowMs">): Log {
   const kinds = new Map<string, { tokens: number; atMs: number; skipped: number }>();
-  const write = (level: Level, facts: Facts, text: string): void => {
-    if (facts["event"] === "accessChanged") return log[level](facts, text);
-    const own = `${level} ${kindOf(facts, text)}`;
-    const kind = kinds.size < KINDS_MAX || kinds.has(own) ? own : "";
+  const write = (level: Level, fields: Fields, text: string): void => {
+    if (fields["event"] === "accessChanged") return log[level](fields, text);
+    const lineKind = `${level} ${kindOf(fields, text)}`;
+    const kind = kinds.size < KINDS_MAX || kinds.has(lineKind) ? lineKind : "";
     const nowMs = clock.nowMs();
     const before = kinds.get(kind) ?? { tokens: BURST, atMs: nowMs, skipped: 0 };
-    const tokens = Math.min(BURST, before.tokens + (nowMs - before.atMs) / EVERY_MS);
+    const tokens = Math.min(BURST, before.tokens + (nowMs - before.atMs) / REFILL_INTERVAL_MS);
     const { skipped } = before;
     if (tokens < 1) return void kinds.set(kind, { tokens, atMs: nowMs, skipped: skipped + 1 });
     kinds.set(kind, { tokens: tokens - 1, atMs: nowMs, skipped: 0 });
-    log[level](skipped === 0 ? facts : { ...facts, skipped }, text);
+    log[level](skipped === 0 ? fields : { ...fields, skipped }, text);
   };
-  const at = (level: Level): Log[Level] =>
-    ((first: Facts | string, text = "") =>
+  const forLevel = (level: Level): Log[Level] =>
+    ((first: Fields | string, text = "") =>
       typeof first === "string"
         ? write(level, {}, first)
         : write(level, first, text)) as Log[Level];
-  return { debug: at("debug"), info: at("info"), warn: at("warn") };
+  return { debug: forLevel("debug"), info: forLevel("info"), warn: forLevel("warn") };
 }
 
 /** Without an event or a code, a line's first words stand for it: names and numbers come later. */
-function kindOf({ event, code }: Facts, text: string): string {
+function kindOf({ event, code }: Fields, text: string): string {
   const kind = event ?? code;
   return typeof kind === "string" ? kind : text.split(" ", 2).join(" ");
 }

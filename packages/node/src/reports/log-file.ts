@@ -177,15 +177,15 @@ class LineWriter {
 
 /** Removes `<path>.1` if the log was not truncated after the copy and still contains all of it. */
 function removeInterruptedRotation(path: string): void {
-  const aside = `${path}.1`;
+  const rotated = `${path}.1`;
   try {
-    const asideBytes = fs.statSync(aside).size;
-    if (asideBytes === 0 || fs.statSync(path).size < asideBytes) return;
-    const length = Math.min(MARK_BYTES, asideBytes);
-    const isSame = [0, asideBytes - length].every((at) =>
-      readAt(aside, at, length).equals(readAt(path, at, length)),
+    const rotatedBytes = fs.statSync(rotated).size;
+    if (rotatedBytes === 0 || fs.statSync(path).size < rotatedBytes) return;
+    const length = Math.min(MARK_BYTES, rotatedBytes);
+    const isSame = [0, rotatedBytes - length].every((at) =>
+      readAt(rotated, at, length).equals(readAt(path, at, length)),
     );
-    if (isSame) fs.rmSync(aside);
+    if (isSame) fs.rmSync(rotated);
   } catch {
     // One of the files does not exist.
   }

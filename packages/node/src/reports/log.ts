@@ -39,7 +39,7 @@ export function openDestination({
   return path === null ? new StandardOutput() : new LogFile({ path, maxBytes });
 }
 
-/** `destination`, which gets sentences instead of JSON if it is a terminal. */
+/** Wraps `destination` to write human-readable lines instead of JSON, if it is a terminal. */
 export function readableOnTerminal(destination: LogFile | StandardOutput): DestinationStream {
   if (destination instanceof LogFile || !isatty(1)) return destination;
   return { write: (line) => destination.write(`${formatLogLine(line, "brief")}\n`) };

@@ -35,7 +35,11 @@ export function retiredEvent(index: number): EventDraft {
  * A member is not reachable at `expected`, its configured address. `address` is where it was found;
  * null if it connects to this node but cannot be reached at any address.
  */
-export function elsewhereEvent(peer: NodeId, address: string | null, expected: string): EventDraft {
+export function addressMismatchEvent(
+  peer: NodeId,
+  address: string | null,
+  expected: string,
+): EventDraft {
   const text =
     address === null
       ? `receives connections from ${peer}, but cannot reach it at ${expected}; ` +

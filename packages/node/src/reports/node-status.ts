@@ -20,7 +20,7 @@ export type NodeIdentity = Pick<
 >;
 
 /** `stored` is the part from the data directory, if any. Each call generates a new `bootId`. */
-export function identityOf<Stored extends object>(
+export function createIdentity<Stored extends object>(
   config: NodeConfig,
   stored: Stored,
 ): Omit<NodeIdentity, "nodeId" | "incarnation"> & Stored {

@@ -7,25 +7,25 @@ export function combineObservers<Result>(
   observers: readonly DriverObserver<Result>[],
 ): Hooks<Result> {
   // Looked up once: searching objects of so many shapes for a hook costs more than most hooks do.
-  const all = (name: keyof Hooks<Result>): ((...given: unknown[]) => void) => {
+  const fanOut = (name: keyof Hooks<Result>): ((...args: unknown[]) => void) => {
     const hooks = observers.flatMap((one) => one[name]?.bind(one) ?? []);
-    return (...given) => {
-      for (const hook of hooks) Reflect.apply(hook, undefined, given);
+    return (...args) => {
+      for (const hook of hooks) Reflect.apply(hook, undefined, args);
     };
   };
   return {
-    onStep: all("onStep"),
-    onMessageReceived: all("onMessageReceived"),
-    onMessageSent: all("onMessageSent"),
-    onPersisted: all("onPersisted"),
-    onApplied: all("onApplied"),
-    onAppliedPart: all("onAppliedPart"),
-    onSnapshotTaken: all("onSnapshotTaken"),
-    onSnapshotInstalled: all("onSnapshotInstalled"),
-    onSnapshotSending: all("onSnapshotSending"),
-    onSnapshotDamaged: all("onSnapshotDamaged"),
-    onSnapshotRejected: all("onSnapshotRejected"),
-    onPeerConnected: all("onPeerConnected"),
-    onPeerDown: all("onPeerDown"),
+    onStep: fanOut("onStep"),
+    onMessageReceived: fanOut("onMessageReceived"),
+    onMessageSent: fanOut("onMessageSent"),
+    onPersisted: fanOut("onPersisted"),
+    onApplied: fanOut("onApplied"),
+    onAppliedPart: fanOut("onAppliedPart"),
+    onSnapshotTaken: fanOut("onSnapshotTaken"),
+    onSnapshotInstalled: fanOut("onSnapshotInstalled"),
+    onSnapshotSending: fanOut("onSnapshotSending"),
+    onSnapshotDamaged: fanOut("onSnapshotDamaged"),
+    onSnapshotRejected: fanOut("onSnapshotRejected"),
+    onPeerConnected: fanOut("onPeerConnected"),
+    onPeerDown: fanOut("onPeerDown"),
   };
 }

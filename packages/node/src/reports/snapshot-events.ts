@@ -9,7 +9,7 @@ export function snapshotTaken(name: SnapshotName, work: SnapshotWork): EventDraf
   return {
     kind: "snapshotTaken",
     severity: "info",
-    text: `took a snapshot at ${at(name)}, ${cost(work)}`,
+    text: `took a snapshot at ${formatPosition(name)}, ${formatCost(work)}`,
     details: detailsOf(name, work),
   };
 }
@@ -18,7 +18,7 @@ export function snapshotInstalled(name: SnapshotName, work: SnapshotWork): Event
   return {
     kind: "snapshotInstalled",
     severity: "good",
-    text: `installed the leader's snapshot at ${at(name)}, ${cost(work)}`,
+    text: `installed the leader's snapshot at ${formatPosition(name)}, ${formatCost(work)}`,
     details: detailsOf(name, work),
   };
 }
@@ -27,7 +27,7 @@ export function snapshotSending(to: NodeId, name: SnapshotName, totalBytes: numb
   return {
     kind: "snapshotSending",
     severity: "info",
-    text: `started sending ${to} the snapshot at ${at(name)}, ${formatBytes(totalBytes, "binary")}`,
+    text: `started sending ${to} the snapshot at ${formatPosition(name)}, ${formatBytes(totalBytes, "binary")}`,
     details: { to, index: name.lastIncludedIndex, term: name.lastIncludedTerm, bytes: totalBytes },
   };
 }
@@ -36,7 +36,7 @@ export function snapshotDamaged(from: NodeId, name: SnapshotName): EventDraft {
   return {
     kind: "snapshotDamaged",
     severity: "bad",
-    text: `received a damaged snapshot from ${from} at ${at(name)}; requested it again`,
+    text: `received a damaged snapshot from ${from} at ${formatPosition(name)}; requested it again`,
     details: { from, index: name.lastIncludedIndex, term: name.lastIncludedTerm },
   };
 }
@@ -50,11 +50,11 @@ export function snapshotRejected(name: SnapshotName, failure: string): EventDraf
   };
 }
 
-function at({ lastIncludedIndex, lastIncludedTerm }: SnapshotName): string {
+function formatPosition({ lastIncludedIndex, lastIncludedTerm }: SnapshotName): string {
   return `${lastIncludedIndex}@${lastIncludedTerm}`;
 }
 
-function cost({ bytes, durationMs }: SnapshotWork): string {
+function formatCost({ bytes, durationMs }: SnapshotWork): string {
   return `${formatBytes(bytes, "binary")} in ${formatDuration(durationMs)}`;
 }
 

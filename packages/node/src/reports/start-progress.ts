@@ -33,7 +33,7 @@ const COSTS = { log: 1, snapshot: 1 } as const;
 
 type StartPart = keyof typeof COSTS;
 
-const WORDS: Readonly<Record<StartPart, string>> = {
+const LABELS: Readonly<Record<StartPart, string>> = {
   log: "reading its log",
   snapshot: "loading its snapshot",
 };
@@ -57,7 +57,7 @@ export class StartProgress {
   #totals: Bytes | null = null;
   #percent = 0;
   /** Counts the updates, which shows progress even in phases that count no bytes. */
-  #moves = 0;
+  #updateCount = 0;
   #lastSeen = "0,0";
   readonly #usage: () => ResourceUsage;
   #lastUsage: ResourceUsage;
@@ -90,34 +90,34 @@ export class StartProgress {
   #schedule(): Timer {
     return this.#clock.after(INTERVAL_MS, () => {
       this.#timer = this.#schedule();
-      if (this.#hasMoved()) this.#write();
+      if (this.#hasProgressed()) this.#write();
     });
   }
 
   /** Whether the process has loaded bytes, used the CPU or read from disk since the last call. */
-  #hasMoved(): boolean {
+  #hasProgressed(): boolean {
     const { log, snapshot } = this.#read;
     const seen = [log, snapshot].join();
     const usage = this.#usage();
     const isWorking =
       usage.cpuMs - this.#lastUsage.cpuMs > IDLE_CPU_MS ||
       usage.diskReads > this.#lastUsage.diskReads;
-    const hasMoved = isWorking || seen !== this.#lastSeen;
+    const hasProgressed = isWorking || seen !== this.#lastSeen;
     this.#lastUsage = usage;
     this.#lastSeen = seen;
-    return hasMoved;
+    return hasProgressed;
   }
 
   #write(): void {
-    this.#moves += 1;
+    this.#updateCount += 1;
     const totals = (this.#totals ??= this.#measure());
     this.#percent = Math.max(this.#percent, percentOf(this.#read, totals));
     const part = PARTS.find((each) => this.#read[each] < totals[each]) ?? "snapshot";
     const fields = {
       pid: process.pid,
       percent: this.#percent,
-      doing: WORDS[part],
-      moves: this.#moves,
+      doing: LABELS[part],
+      moves: this.#updateCount,
     };
     // Fails silently if the disk is full or the directory does not exist yet.
     const isWritten = attempt(() => this.#replace(JSON.stringify(fields)), false);

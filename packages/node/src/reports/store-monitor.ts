@@ -9,7 +9,7 @@ import type { Telemetry } from "./telemetry.ts";
 /** Fraction of the quota at which the store is reported as nearly full. */
 const WARNING_FRACTION = 0.8;
 
-interface Parts {
+interface Dependencies {
   readonly config: EffectiveConfig;
   readonly store: KvStateMachine;
   readonly driver: RaftDriver<KvResult>;
@@ -18,19 +18,19 @@ interface Parts {
 
 /** Emits events when the store fills up, and when its state differs from the leader's. */
 export class StoreMonitor {
-  readonly #node: Parts;
+  readonly #node: Dependencies;
   /** The leader whose state hash differed at the last comparable check; null if none did. */
   differsFrom: NodeId | null = null;
   #reportedLevel = 0;
 
-  constructor(node: Parts) {
+  constructor(node: Dependencies) {
     this.#node = node;
   }
 
   onApplied({ index }: LogEntry, result: KvResult | null): void {
     if (result?.kind !== "maintained") return;
     this.#reportLevel();
-    if (result.isConfirmed === true) this.#clear(index);
+    if (result.isConfirmed === true) this.#clearAlarm(index);
     const { leaderId } = this.#node.driver.view();
     if (result.difference === null || leaderId === null || this.differsFrom === leaderId) return;
     this.differsFrom = leaderId;
@@ -54,7 +54,7 @@ export class StoreMonitor {
    * A leader passes its own check, so this also clears the alarm of a diverged member that has
    * become the leader. The same entry raises the alarm on the other members, and they name it.
    */
-  #clear(index: number): void {
+  #clearAlarm(index: number): void {
     if (this.differsFrom === null) return;
     this.differsFrom = null;
     this.#node.telemetry.emit({

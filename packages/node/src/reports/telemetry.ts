@@ -42,7 +42,7 @@ export type TelemetryCounters = Pick<
   | "commitP99Ms"
 >;
 
-interface Parts {
+interface Dependencies {
   readonly identity: NodeIdentity;
   readonly directory: Storage;
   readonly driver: RaftDriver<KvResult>;
@@ -65,12 +65,12 @@ export class Telemetry implements DriverObserver<KvResult> {
   #readsServed = 0;
   #requestsFailed = 0;
   #writesApplied = 0;
-  readonly #node: Parts;
+  readonly #node: Dependencies;
   readonly #listeners = new Set<TelemetryListener>();
   readonly #persistMs = new LatencyWindow();
   readonly #commitMs = new LatencyWindow();
 
-  constructor(node: Parts) {
+  constructor(node: Dependencies) {
     this.#node = node;
     this.rates = new MessageRates(node.clock);
     this.source = new EventSource({
@@ -180,6 +180,6 @@ export class Telemetry implements DriverObserver<KvResult> {
 }
 
 /** Index of the last entry on disk when the directory was opened. */
-export function lastIndexOf({ recovered }: Pick<Storage, "recovered">): LogIndex {
+export function lastRecoveredIndex({ recovered }: Pick<Storage, "recovered">): LogIndex {
   return recovered.entries.at(-1)?.index ?? recovered.snapshot.lastIncludedIndex;
 }

@@ -6,14 +6,14 @@ import {
   parseClusterKey,
   serializeClusterKey,
 } from "@quorate/wire/pki";
-import type { CertificateOrder } from "./issue-on-thread.ts";
+import type { CertificateRequest } from "./issue-on-thread.ts";
 
 /** Exported so that tests can reuse the thread. */
-export function serve(port: MessagePort, order: CertificateOrder | string): void {
+export function serve(port: MessagePort, request: CertificateRequest | string): void {
   const result: Promise<unknown> =
-    typeof order === "string"
-      ? createClusterKey(order).then(serializeClusterKey)
-      : issueNodeCertificate(parseClusterKey(order.clusterKey), order.options);
+    typeof request === "string"
+      ? createClusterKey(request).then(serializeClusterKey)
+      : issueNodeCertificate(parseClusterKey(request.clusterKey), request.options);
   // No top-level await: V8 aborts the process if such a thread is ended at the wrong moment, as
   // `process.exit` may do (nodejs/node#62114).
   result.then(
@@ -28,4 +28,4 @@ export function serve(port: MessagePort, order: CertificateOrder | string): void
   );
 }
 
-if (parentPort !== null) serve(parentPort, workerData as CertificateOrder | string);
+if (parentPort !== null) serve(parentPort, workerData as CertificateRequest | string);

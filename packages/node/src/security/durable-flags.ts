@@ -5,8 +5,8 @@ import type { SecurityFlags } from "../storage/directory/seal.ts";
 /** The flags' row in the table of peers. No node can have this id (docs/internals/disk-format.md). */
 const ROW = "(security)";
 
-/** The flags at one access revision. */
-export interface RevisedFlags extends SecurityFlags {
+/** The security flags as of one access revision. */
+export interface VersionedFlags extends SecurityFlags {
   readonly revision: number;
 }
 
@@ -24,10 +24,10 @@ export interface FlagStorage {
  */
 export class DurableFlags implements SecurityFlags {
   readonly #storage: FlagStorage;
-  readonly #applied: () => RevisedFlags;
-  #stored: RevisedFlags;
+  readonly #applied: () => VersionedFlags;
+  #stored: VersionedFlags;
 
-  constructor(storage: FlagStorage, applied: () => RevisedFlags) {
+  constructor(storage: FlagStorage, applied: () => VersionedFlags) {
     const row = storage.peerIdentity(ROW);
     this.#storage = storage;
     this.#applied = applied;

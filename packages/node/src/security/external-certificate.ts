@@ -4,9 +4,9 @@ import crypto from "node:crypto";
 import { identityUri, nameOfMember } from "@quorate/wire";
 import { authorityId, isAuthority, isValidAt, pemBlocks } from "@quorate/wire/net";
 import { assert } from "../raft/index.ts";
-import type { Expiring } from "./expiry.ts";
-import { timeText } from "./expiry.ts";
-import type { Holder } from "./own-certificate.ts";
+import type { ExpiringCredential } from "./expiry.ts";
+import { formatTime } from "./expiry.ts";
+import type { CertificateHolder } from "./own-certificate.ts";
 import { crlPeriod } from "./revocation-list.ts";
 import type { TlsFile } from "./tls-files.ts";
 import { fileError } from "./tls-files.ts";
@@ -34,23 +34,23 @@ const REFUSALS: Readonly<Record<string, readonly [TlsFile["setting"], string, st
 /** @throws ConfigError unless peers that trust the same CAs would accept this node, if not revoked. */
 export async function checkExternalCertificate(
   [certFile, keyFile, caFile, crlFile]: readonly TlsFile[],
-  holder: Holder,
+  holder: CertificateHolder,
   nowMs: number,
 ): Promise<TlsIdentity> {
   assert(
     certFile !== undefined && keyFile !== undefined && caFile !== undefined,
     "a file is unread",
   );
-  const presented = certificatesIn(certFile);
-  const trusted = certificatesIn(caFile);
+  const presented = parseCertificates(certFile);
+  const trusted = parseCertificates(caFile);
   const [leaf] = presented;
-  const key = privateKeyIn(keyFile);
+  const key = parsePrivateKey(keyFile);
   if (!leaf.checkPrivateKey(key)) {
     const problem = `is not the key of the first certificate in ${certFile.path}`;
     throw fileError(keyFile, problem, "a certificate and the key that it was issued for");
   }
   checkName(certFile, leaf, holder);
-  const issuers = issuersOf(leaf, [...trusted, ...presented.slice(1)], nowMs);
+  const issuers = findIssuerChain(leaf, [...trusted, ...presented.slice(1)], nowMs);
   const [signer] = issuers;
   if (signer === undefined || !issuers.some((each) => trusted.includes(each) && isRoot(each))) {
     const remedy = "put the root CA in tls-ca, and intermediate CAs after the node's certificate";
@@ -66,12 +66,12 @@ export async function checkExternalCertificate(
       .toSorted((a, b) => Number(isValidAt(b, nowMs)) - Number(isValidAt(a, nowMs)))
       .join(""),
     key: key.export({ type: "pkcs8", format: "pem" }).toString(),
-    ...(crlFile === undefined ? {} : { crl: blocksIn(crlFile, "X509 CRL") }),
+    ...(crlFile === undefined ? {} : { crl: parsePemBlocks(crlFile, "X509 CRL") }),
   };
   const revocation = await checkHandshake(credentials, certFile, crlFile);
   const own = expiryOf(certFile, leaf);
   const cas = issuers.map((each) => expiryOf(fileOf(each), each));
-  const lists = (credentials.crl ?? []).flatMap((list): Expiring[] => {
+  const lists = (credentials.crl ?? []).flatMap((list): ExpiringCredential[] => {
     const period = crlPeriod(list);
     const subject = `a revocation list in ${crlFile?.path}`;
     const remedy = "replace it, because an expired list refuses every certificate";
@@ -81,8 +81,8 @@ export async function checkExternalCertificate(
     signerId: idOf(signer),
     trustedIds: trusted.map(idOf),
     certificateExpiresAtMs: own.expiresAtMs,
-    caExpiresAtMs: firstEnd(cas),
-    crlExpiresAtMs: lists.length === 0 ? null : firstEnd(lists),
+    caExpiresAtMs: earliestExpiry(cas),
+    crlExpiresAtMs: lists.length === 0 ? null : earliestExpiry(lists),
   };
   return { credentials, facts, expiring: [own, ...cas, ...lists], ...revocation };
 }
@@ -105,7 +105,7 @@ async function checkHandshake(
   throw fileError(setting === "tls-crl" ? crlFile : certFile, problem, remedy);
 }
 
-function expiryOf({ path }: TlsFile, certificate: X509Certificate): Expiring {
+function expiryOf({ path }: TlsFile, certificate: X509Certificate): ExpiringCredential {
   return {
     kind: isAuthority(certificate) ? "ca" : "certificate",
     subject: `${isAuthority(certificate) ? `CA ${idOf(certificate)}` : "the certificate"} in ${path}`,
@@ -115,11 +115,11 @@ function expiryOf({ path }: TlsFile, certificate: X509Certificate): Expiring {
   };
 }
 
-function firstEnd(expiring: readonly Expiring[]): number {
+function earliestExpiry(expiring: readonly ExpiringCredential[]): number {
   return Math.min(...expiring.map(({ expiresAtMs }) => expiresAtMs));
 }
 
-function blocksIn(file: TlsFile, label: string): [string, ...string[]] {
+function parsePemBlocks(file: TlsFile, label: string): [string, ...string[]] {
   const blocks = pemBlocks(file.text, label);
   if (blocks === null) throw fileError(file, "is cut short", "copy it again");
   const [first, ...rest] = blocks;
@@ -127,8 +127,8 @@ function blocksIn(file: TlsFile, label: string): [string, ...string[]] {
   return [first, ...rest];
 }
 
-function certificatesIn(file: TlsFile): [X509Certificate, ...X509Certificate[]] {
-  const [first, ...rest] = blocksIn(file, "CERTIFICATE");
+function parseCertificates(file: TlsFile): [X509Certificate, ...X509Certificate[]] {
+  const [first, ...rest] = parsePemBlocks(file, "CERTIFICATE");
   const decode = (block: string): X509Certificate => new crypto.X509Certificate(block);
   try {
     return [decode(first), ...rest.map(decode)];
@@ -137,8 +137,8 @@ function certificatesIn(file: TlsFile): [X509Certificate, ...X509Certificate[]] 
   }
 }
 
-function privateKeyIn(file: TlsFile): KeyObject {
-  const [block] = blocksIn(file, "PRIVATE KEY");
+function parsePrivateKey(file: TlsFile): KeyObject {
+  const [block] = parsePemBlocks(file, "PRIVATE KEY");
   if (block.includes("ENCRYPTED")) {
     throw fileError(file, "is encrypted", "remove its passphrase with openssl pkey");
   }
@@ -149,7 +149,11 @@ function privateKeyIn(file: TlsFile): KeyObject {
   }
 }
 
-function checkName(file: TlsFile, leaf: X509Certificate, { nodeId, clusterId }: Holder): void {
+function checkName(
+  file: TlsFile,
+  leaf: X509Certificate,
+  { nodeId, clusterId }: CertificateHolder,
+): void {
   const uriOf = (name: string): string => identityUri({ kind: "node", clusterId, name });
   const uris = (leaf.subjectAltName ?? "")
     .split(", ")
@@ -163,7 +167,7 @@ function checkName(file: TlsFile, leaf: X509Certificate, { nodeId, clusterId }: 
 }
 
 /** The CAs above a certificate, nearest first. Like OpenSSL, it prefers those that are valid now. */
-function issuersOf(
+function findIssuerChain(
   certificate: X509Certificate,
   candidates: readonly X509Certificate[],
   nowMs: number,
@@ -174,7 +178,7 @@ function issuersOf(
   const issuer = issuers.find((each) => isValidAt(each, nowMs)) ?? issuers[0];
   if (issuer === undefined) return [];
   const others = candidates.filter((each) => each !== issuer);
-  return isRoot(issuer) ? [issuer] : [issuer, ...issuersOf(issuer, others, nowMs)];
+  return isRoot(issuer) ? [issuer] : [issuer, ...findIssuerChain(issuer, others, nowMs)];
 }
 
 function isRoot(certificate: X509Certificate): boolean {
@@ -186,7 +190,7 @@ function checkTimes(file: TlsFile, certificate: X509Certificate, nowMs: number):
   if (fromMs <= nowMs && nowMs < toMs) return;
   const what = isAuthority(certificate) ? "a CA" : "a certificate";
   const when =
-    nowMs < fromMs ? `is valid only from ${timeText(fromMs)}` : `expired on ${timeText(toMs)}`;
+    nowMs < fromMs ? `is valid only from ${formatTime(fromMs)}` : `expired on ${formatTime(toMs)}`;
   const problem = `has ${what} that ${when}`;
   throw fileError(file, problem, "a current certificate, or correct the clock");
 }

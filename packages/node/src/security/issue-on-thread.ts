@@ -1,8 +1,8 @@
 import { Worker } from "node:worker_threads";
 import type { IssuedCertificate, NodeCertificateOptions } from "@quorate/wire/pki";
 
-export interface CertificateOrder {
-  /** The text of the file. */
+export interface CertificateRequest {
+  /** The contents of the cluster key file. */
   readonly clusterKey: string;
   readonly options: NodeCertificateOptions;
 }
@@ -11,8 +11,8 @@ export interface CertificateOrder {
  * Issues a node's certificate on a short-lived thread. Loading the X.509 library would block the
  * event loop for longer than a heartbeat, and change the globals of a program that embeds the node.
  */
-export function issueOnThread(order: CertificateOrder): Promise<IssuedCertificate> {
-  return runThread(order);
+export function issueOnThread(request: CertificateRequest): Promise<IssuedCertificate> {
+  return runThread(request);
 }
 
 /** Likewise creates a cluster key. Resolves with the text of its file. */
@@ -20,11 +20,11 @@ export function createKeyOnThread(clusterId: string): Promise<string> {
   return runThread(clusterId);
 }
 
-function runThread<Result>(order: CertificateOrder | string): Promise<Result> {
+function runThread<Result>(request: CertificateRequest | string): Promise<Result> {
   // A worker inherits its process's options, and with --input-type Node.js refuses to run a file.
   const program = `import ${JSON.stringify(import.meta.resolve("#certificate-thread"))}`;
   const entryPoint = new URL(`data:text/javascript,${encodeURIComponent(program)}`);
-  const worker = new Worker(entryPoint, { name: "certificate", workerData: order });
+  const worker = new Worker(entryPoint, { name: "certificate", workerData: request });
   return new Promise((resolve, reject) => {
     worker.once("message", resolve);
     worker.on("error", reject);

@@ -2,15 +2,21 @@ import type { NetworkStack } from "@quorate/wire/net";
 import { parseAddress, resolveHost } from "@quorate/wire/net";
 
 /** Members' host names are resolved again after this long, when a socket arrives. */
-const RESOLVED_MS = 10_000;
+const RESOLVE_INTERVAL_MS = 10_000;
 const LEARNED_MAX = 32;
 
-/** The IP addresses that members connect from. They earn a socket priority, and never trust. */
+/**
+ * The IP addresses that members connect from. Sockets from them are admitted first, but are not
+ * trusted any more than others.
+ */
 export class MemberHosts {
   readonly #stack: NetworkStack;
   /** The IP addresses of each configured host. */
   #configured = new Map<string, readonly string[]>();
-  /** Where node certificates came from, which differs behind NAT. The latest is last. */
+  /**
+   * The source addresses of connections with a node certificate, which differ from the configured
+   * ones behind NAT. Most recent last.
+   */
   readonly #learned = new Set<string>();
   #resolvedAtMs = -Infinity;
 
@@ -35,7 +41,7 @@ export class MemberHosts {
   }
 
   has(ip: string): boolean {
-    if (this.#stack.nowMs() - this.#resolvedAtMs > RESOLVED_MS) this.#resolve();
+    if (this.#stack.nowMs() - this.#resolvedAtMs > RESOLVE_INTERVAL_MS) this.#resolve();
     return this.#learned.has(ip) || [...this.#configured.values()].some((ips) => ips.includes(ip));
   }
 

@@ -42,7 +42,7 @@ export class OpenConnections {
   readonly #certified = new Set<TrackedConnection>();
   /** Those that `#trust` has yet to check. */
   #unchecked = new Set<TrackedConnection>();
-  /** Null until the node first withdraws some trust. */
+  /** Null until a CA is removed, or a revocation list changes. */
   #trust: { readonly check: TrustCheck; readonly sinceMs: number } | null = null;
   /** When a CA next becomes valid or expires. Its other certificate may be revoked. */
   #recheckAtMs = Infinity;

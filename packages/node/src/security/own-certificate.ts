@@ -2,10 +2,10 @@
 import { domainToASCII } from "node:url";
 import type { ClusterKey } from "@quorate/wire/net";
 import { ClusterKeyError, parseAddress, parseClusterKey } from "@quorate/wire/net";
-import { type EtcdConfig, etcdHostOf } from "../config/etcd-config.ts";
+import { type EtcdConfig, advertisedEtcdHost } from "../config/etcd-config.ts";
 import { isCertificateHost } from "../config/security-config.ts";
-import type { Expiring } from "./expiry.ts";
-import { timeText } from "./expiry.ts";
+import type { ExpiringCredential } from "./expiry.ts";
+import { formatTime } from "./expiry.ts";
 import { issueOnThread } from "./issue-on-thread.ts";
 import type { TlsFile } from "./tls-files.ts";
 import { fileError } from "./tls-files.ts";
@@ -16,7 +16,7 @@ const BACKDATED_MS = 3_600_000;
 const LIFETIME_MS = 30 * 86_400_000;
 
 /** The node that a certificate is for. */
-export interface Holder extends EtcdConfig {
+export interface CertificateHolder extends EtcdConfig {
   readonly nodeId: string;
   readonly clusterId: string;
   readonly advertiseAddress: string;
@@ -36,7 +36,7 @@ export function checkClusterKey(file: TlsFile, clusterId: string, nowMs: number)
     throw fileError(file, problem, `the key of cluster ${clusterId}, or correct cluster-id`);
   }
   if (key.signer.expiresAtMs <= nowMs) {
-    const problem = `expired on ${timeText(key.signer.expiresAtMs)}`;
+    const problem = `expired on ${formatTime(key.signer.expiresAtMs)}`;
     throw fileError(file, problem, "correct the clock, or run quorate key rotate");
   }
   return key;
@@ -45,7 +45,7 @@ export function checkClusterKey(file: TlsFile, clusterId: string, nowMs: number)
 /** @throws ConfigError as {@link checkClusterKey} does. */
 export async function issueOwnCertificate(
   file: TlsFile,
-  holder: Holder & { readonly names: readonly string[] },
+  holder: CertificateHolder & { readonly names: readonly string[] },
   nowMs: number,
 ): Promise<TlsIdentity> {
   const clusterKey = checkClusterKey(file, holder.clusterId, nowMs);
@@ -72,20 +72,22 @@ export async function issueOwnCertificate(
   };
 }
 
-export function expiryOfKey({ signer: { id, validFromMs, expiresAtMs } }: ClusterKey): Expiring {
+export function expiryOfKey({
+  signer: { id, validFromMs, expiresAtMs },
+}: ClusterKey): ExpiringCredential {
   const subject = `CA ${id} of the cluster key`;
   return { kind: "ca", subject, remedy: "run quorate key rotate", validFromMs, expiresAtMs };
 }
 
 /** etcd's clients verify the host name, and those on the node's machine mostly use loopback. */
-function hostsOf(holder: Holder): string[] {
-  const etcdHost = etcdHostOf(holder);
+function hostsOf(holder: CertificateHolder): string[] {
+  const etcdHost = advertisedEtcdHost(holder);
   const forEtcd = etcdHost === null ? [] : [etcdHost, "localhost", "127.0.0.1", "::1"];
-  return [parseAddress(holder.advertiseAddress)?.host ?? "", ...forEtcd].flatMap(spelled);
+  return [parseAddress(holder.advertiseAddress)?.host ?? "", ...forEtcd].flatMap(normalizeHost);
 }
 
-/** The host as a certificate spells it: in ASCII, without a final dot or an IPv6 zone. */
-function spelled(given: string): string[] {
+/** The host in the form that certificates use: in ASCII, without a final dot or an IPv6 zone. */
+function normalizeHost(given: string): string[] {
   const host = given.replace(/%.*|\.$/u, "");
   return [host, domainToASCII(host)].filter(isCertificateHost).slice(0, 1);
 }

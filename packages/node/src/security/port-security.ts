@@ -48,13 +48,14 @@ export const KEY_MISSING: HelloRefused = {
 };
 
 /**
- * The one way into and out of a node: it opens the port, dials, and closes the connections that are
- * no longer acceptable. It needs no data directory, so a node that waits for its cluster has one too.
+ * Applies the TLS policy to all of a node's connections: it opens the port, dials, and closes the
+ * connections that are no longer acceptable. It needs no data directory, so a node that waits for
+ * its cluster has one too.
  */
 export class PortSecurity implements SecurityFlags {
   /** For every outgoing connection. It presents the node's certificate. */
   readonly dialer: Dialer;
-  /** The TLS of a port. Undefined without a certificate. */
+  /** The TLS configuration for a listener. Undefined without a certificate. */
   readonly setup: ListenerSecurity | undefined;
   /** Set by whatever serves the clients of the node's own port, before it is opened. */
   clients: ClientRules | undefined;

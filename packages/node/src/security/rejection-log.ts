@@ -27,9 +27,9 @@ export class RejectionLog {
       return;
     }
     const remedy = refusal === null ? "" : `; ${refusal.remedy}`;
-    const facts = { address, code: reason, omitted: this.#omitted };
+    const fields = { address, code: reason, omitted: this.#omitted };
     this.#omitted = 0;
-    this.#log.warn(facts, `rejected a connection: ${message}${remedy}`);
+    this.#log.warn(fields, `rejected a connection: ${message}${remedy}`);
   }
 
   #mayWarn(key: string): boolean {

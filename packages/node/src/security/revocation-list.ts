@@ -14,9 +14,11 @@ const DIGESTS = ["sha256", "sha384", "sha512", "sha1", "sha224", null] as const;
  * `thisUpdate` and `nextUpdate` are the only times among the list's own fields (RFC 5280 §5.1).
  */
 export function crlPeriod(pem: string): { validFromMs: number; expiresAtMs: number } | null {
-  const [validFromMs = NaN, expiresAtMs = NaN] = elementsOf(partsOf(derOf(pem))[0]?.content)
+  const [validFromMs = NaN, expiresAtMs = NaN] = elementsOf(
+    parseSignedStructure(pemToDer(pem))[0]?.content,
+  )
     .filter(({ tag }) => tag === UTC_TIME || tag === GENERALIZED_TIME)
-    .map(timeOf);
+    .map(parseTime);
   return Number.isNaN(validFromMs + expiresAtMs) ? null : { validFromMs, expiresAtMs };
 }
 
@@ -30,14 +32,14 @@ export class RevocationList {
   readonly #isSignedBy = new Map<string, boolean>();
 
   constructor(pem: string) {
-    const [signed, , signature] = partsOf(derOf(pem));
+    const [signed, , signature] = parseSignedStructure(pemToDer(pem));
     const [, issuer, entries] = sequencesOf(signed);
     this.#signed = signed?.encoded ?? Buffer.alloc(0);
     // A bit string begins with the number of its unused bits.
     this.#signature = signature?.content.subarray(1) ?? Buffer.alloc(0);
     this.#issuer = issuer?.content;
     this.#serials = new Set(
-      elementsOf(entries?.content).map(({ content }) => integerOf(elementsOf(content)[0])),
+      elementsOf(entries?.content).map(({ content }) => parseInteger(elementsOf(content)[0])),
     );
   }
 
@@ -49,7 +51,7 @@ export class RevocationList {
 
   /** Compares bytes, so it misses a name that is spelled in another string type. */
   hasIssuerNameOf({ raw }: X509Certificate): boolean {
-    const [, issuer] = sequencesOf(partsOf(raw)[0]);
+    const [, issuer] = sequencesOf(parseSignedStructure(raw)[0]);
     return issuer !== undefined && this.#issuer?.equals(issuer.content) === true;
   }
 
@@ -76,12 +78,12 @@ export class RevocationList {
   }
 }
 
-function derOf(pem: string): Buffer {
+function pemToDer(pem: string): Buffer {
   return Buffer.from(pem.replaceAll(/-----.*-----/gu, ""), "base64");
 }
 
 /** The signed part of a list or a certificate, the algorithm and the signature. */
-function partsOf(der: Buffer): DerElement[] {
+function parseSignedStructure(der: Buffer): DerElement[] {
   return elementsOf(elementsOf(der)[0]?.content);
 }
 
@@ -91,12 +93,12 @@ function sequencesOf(signed: DerElement | undefined): DerElement[] {
 }
 
 /** In two's complement. Some CAs issue negative serial numbers, although RFC 5280 forbids it. */
-function integerOf(element: DerElement | undefined): bigint {
+function parseInteger(element: DerElement | undefined): bigint {
   const digits = element?.content.toString("hex") ?? "";
   return BigInt.asIntN(digits.length * 4, BigInt(`0x0${digits}`));
 }
 
-function timeOf({ tag, content }: DerElement): number {
+function parseTime({ tag, content }: DerElement): number {
   const text = content.toString("latin1");
   const century = tag === GENERALIZED_TIME ? "" : text < "50" ? "20" : "19";
   return Date.parse((century + text).replace(/^(\d{4})(..)(..)(..)(..)/u, "$1-$2-$3T$4:$5:"));

@@ -46,7 +46,7 @@ export async function readTlsFiles(source: TlsSource): Promise<[TlsFile, ...TlsF
 }
 
 /** A text that changes whenever one of the files is written, replaced or removed. */
-export async function stampOf(source: TlsSource): Promise<string> {
+export async function readChangeStamp(source: TlsSource): Promise<string> {
   const stamps = filesOf(source).map(({ path }) =>
     stat(path).then(
       ({ dev, ino, size, mtimeMs, ctimeMs }) => [dev, ino, size, mtimeMs, ctimeMs].join(),

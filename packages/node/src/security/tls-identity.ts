@@ -1,5 +1,5 @@
 import type { ConfigError } from "../config/config-error.ts";
-import type { Expiring } from "./expiry.ts";
+import type { ExpiringCredential } from "./expiry.ts";
 
 /** What a node presents and trusts, in PEM. They are options of `tls.createSecureContext`. */
 export interface TlsCredentials {
@@ -12,7 +12,7 @@ export interface TlsCredentials {
 }
 
 /** What a node reports about its certificate. Times are in ms since 1970. */
-export interface TlsFacts {
+export interface TlsInfo {
   /** The id of the CA that signed the node's certificate. */
   readonly signerId: string;
   /** The ids of the trusted CAs. */
@@ -27,8 +27,8 @@ export interface TlsFacts {
 /** A usable certificate. */
 export interface TlsIdentity {
   readonly credentials: TlsCredentials;
-  readonly facts: TlsFacts;
-  readonly expiring: readonly Expiring[];
+  readonly facts: TlsInfo;
+  readonly expiring: readonly ExpiringCredential[];
   /** Set if the node's own revocation lists name its certificate. */
   readonly revoked?: ConfigError;
 }

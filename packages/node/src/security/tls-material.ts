@@ -4,14 +4,14 @@ import type { Clock, Timer } from "../ports/clock.ts";
 import type { Log } from "../reports/log.ts";
 import { expiryWarnings } from "./expiry.ts";
 import { checkExternalCertificate } from "./external-certificate.ts";
-import type { Holder } from "./own-certificate.ts";
+import type { CertificateHolder } from "./own-certificate.ts";
 import { checkClusterKey, expiryOfKey, issueOwnCertificate } from "./own-certificate.ts";
 import type { TlsFile } from "./tls-files.ts";
-import { exposureWarnings, readTlsFiles, stampOf } from "./tls-files.ts";
-import type { TlsCredentials, TlsFacts, TlsIdentity } from "./tls-identity.ts";
+import { exposureWarnings, readTlsFiles, readChangeStamp } from "./tls-files.ts";
+import type { TlsCredentials, TlsInfo, TlsIdentity } from "./tls-identity.ts";
 
 /** The part of a node's configuration that its certificate depends on. */
-export interface TlsConfig extends Holder {
+export interface TlsConfig extends CertificateHolder {
   readonly security?: SecurityConfig;
 }
 
@@ -44,7 +44,8 @@ export async function openTlsMaterial(
   if (config.security === undefined) return null;
   const { source } = config.security;
   const loaded = await load({ ...config, source }, await readTlsFiles(source), wallMs());
-  // A running node takes such a list all the same, or it would go on accepting the others on it.
+  // Only at startup. A running node loads a list that revokes its own certificate, or it would keep
+  // accepting the other certificates on it.
   if (loaded.revoked !== undefined) throw loaded.revoked;
   return new TlsMaterial({ ...config, source }, { clock, log, wallMs }, loaded);
 }
@@ -68,19 +69,19 @@ export async function checkTlsMaterial(
   return [...exposureWarnings(files), ...expiryWarnings(expiring, nowMs)];
 }
 
-interface Node extends Holder {
+interface NodeTlsConfig extends CertificateHolder {
   readonly source: TlsSource;
 }
 
 type Files = readonly [TlsFile, ...TlsFile[]];
 
-interface Loaded extends TlsIdentity {
+interface LoadedTls extends TlsIdentity {
   readonly files: Files;
   /** By the wall clock. */
   readonly atMs: number;
 }
 
-async function load(node: Node, files: Files, atMs: number): Promise<Loaded> {
+async function load(node: NodeTlsConfig, files: Files, atMs: number): Promise<LoadedTls> {
   const { source } = node;
   const identity =
     source.kind === "clusterKey"
@@ -91,10 +92,10 @@ async function load(node: Node, files: Files, atMs: number): Promise<Loaded> {
 
 /** A node's certificate and the CAs that it trusts. Unusable files never replace usable ones. */
 export class TlsMaterial {
-  readonly #node: Node;
+  readonly #node: NodeTlsConfig;
   readonly #environment: Required<TlsEnvironment>;
   readonly #listeners = new Set<() => void>();
-  #loaded: Loaded;
+  #loaded: LoadedTls;
   /** The files' state at the last poll, and when they were last read. */
   #stamps = { seen: "", read: "" };
   readonly #failures = new Map<"reload" | "renew", { text: string; atMs: number }>();
@@ -105,7 +106,7 @@ export class TlsMaterial {
   #isClosed = false;
 
   /** Only {@link openTlsMaterial} calls this. */
-  constructor(node: Node, environment: Required<TlsEnvironment>, loaded: Loaded) {
+  constructor(node: NodeTlsConfig, environment: Required<TlsEnvironment>, loaded: LoadedTls) {
     this.#node = node;
     this.#environment = environment;
     this.#loaded = loaded;
@@ -123,7 +124,7 @@ export class TlsMaterial {
     return this.#node.source.kind === "external";
   }
 
-  get facts(): TlsFacts {
+  get facts(): TlsInfo {
     return this.#loaded.facts;
   }
 
@@ -136,7 +137,7 @@ export class TlsMaterial {
   get warnings(): string[] {
     return [
       ...[...this.#failures.values()].map(({ text }) => text),
-      ...(this.#loaded.revoked === undefined ? [] : [reasonOf(this.#loaded.revoked)]),
+      ...(this.#loaded.revoked === undefined ? [] : [describeError(this.#loaded.revoked)]),
       ...expiryWarnings(this.#loaded.expiring, this.#environment.wallMs()),
       ...exposureWarnings(this.#loaded.files),
     ];
@@ -178,7 +179,7 @@ export class TlsMaterial {
   }
 
   async #poll(): Promise<void> {
-    const stamp = await stampOf(this.#node.source);
+    const stamp = await readChangeStamp(this.#node.source);
     const isSettled = stamp === this.#stamps.seen;
     this.#stamps.seen = stamp;
     // A file can also become usable without changing: a certificate that was not valid yet.
@@ -222,7 +223,7 @@ export class TlsMaterial {
     } catch (error) {
       const outcome =
         task === "reload" ? "ignored the changed TLS files" : "cannot renew the certificate";
-      const text = `${outcome}: ${reasonOf(error)}`;
+      const text = `${outcome}: ${describeError(error)}`;
       this.#failures.set(task, { text, atMs: this.#environment.clock.nowMs() });
     }
     if (this.#isClosed || this.current === before.credentials) return;
@@ -255,7 +256,7 @@ export class TlsMaterial {
   }
 }
 
-function reasonOf(error: unknown): string {
+function describeError(error: unknown): string {
   if (!(error instanceof ConfigError)) return error instanceof Error ? error.message : "unknown";
   return error.faults.map(({ problem, remedy }) => `${problem} (try: ${remedy})`).join("; ");
 }

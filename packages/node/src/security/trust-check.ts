@@ -21,8 +21,8 @@ export class TrustCheck {
   readonly #lists: readonly RevocationList[];
   /** The times at which a CA becomes valid or expires. */
   readonly #changesMs: readonly number[];
-  /** The verdicts on CAs, which hold until the next of those times. */
-  #known = { untilMs: Infinity, isInForce: new Map<X509Certificate, boolean>() };
+  /** Whether each CA is trusted. Valid until the next of those times. */
+  #cache = { untilMs: Infinity, isInForce: new Map<X509Certificate, boolean>() };
 
   constructor({ ca, crl = [] }: Trust) {
     const certificates = ca.map((pem) => new crypto.X509Certificate(pem));
@@ -37,7 +37,7 @@ export class TrustCheck {
   /** `chain` is DER, from the leaf upwards. The other side chose it, so every link is verified. */
   accepts(chain: readonly Uint8Array[], nowMs: number): boolean {
     const untilMs = this.nextChangeMs(nowMs);
-    if (untilMs !== this.#known.untilMs) this.#known = { untilMs, isInForce: new Map() };
+    if (untilMs !== this.#cache.untilMs) this.#cache = { untilMs, isInForce: new Map() };
     const links = chain.map((der) => new crypto.X509Certificate(der));
     return this.#acceptsLinks(links, nowMs);
   }
@@ -50,19 +50,19 @@ export class TrustCheck {
   /** Checks from the top, so that the lists are only ever compared with trusted CAs. */
   #acceptsLinks([link, ...above]: readonly X509Certificate[], nowMs: number): boolean {
     if (link === undefined) return false;
-    const vouches = (ca: X509Certificate): boolean =>
+    const isTrustedIssuer = (ca: X509Certificate): boolean =>
       hasSigned(ca, link) && this.#trusts(ca, nowMs) && !this.#isRevoked(link, ca);
-    if (this.#authorities.some(vouches)) return true;
+    if (this.#authorities.some(isTrustedIssuer)) return true;
     const [issuer] = above;
     if (issuer?.ca !== true || !isValidAt(issuer, nowMs) || !hasSigned(issuer, link)) return false;
     return this.#acceptsLinks(above, nowMs) && !this.#isRevoked(link, issuer);
   }
 
   #trusts(authority: X509Certificate, nowMs: number): boolean {
-    const { isInForce } = this.#known;
-    const verdict = isInForce.get(authority) ?? this.#leadsToRoot(authority, nowMs, new Set());
-    isInForce.set(authority, verdict);
-    return verdict;
+    const { isInForce } = this.#cache;
+    const isTrusted = isInForce.get(authority) ?? this.#leadsToRoot(authority, nowMs, new Set());
+    isInForce.set(authority, isTrusted);
+    return isTrusted;
   }
 
   /**

@@ -8,7 +8,7 @@ import type { ExitHandlers } from "../faults/aimed-faults.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { NodeEnvironment } from "../membership/replica.ts";
 import type { RaftConfig } from "../raft/index.ts";
-import type { Sealing } from "../service/recovery-desk.ts";
+import type { SealOptions } from "../service/recovery-desk.ts";
 import type { NodeTls } from "../security/port-security.ts";
 import type { NodeTrace } from "../trace/node-trace.ts";
 import type { PeerLinkLimits } from "../transport/link-limits.ts";
@@ -48,7 +48,10 @@ export interface NodeAssemblyOptions extends NodeEnvironment {
   /** Default: a new one, for the quota on a host without a memory limit. */
   readonly budget?: MemoryBudget;
   readonly port: PortLimits;
-  /** The node's certificate. Default: none, so it speaks plaintext, and to nobody once TLS is required. */
+  /**
+   * The node's certificate. Default: none, so the node uses plaintext, and has no connections once
+   * TLS is required.
+   */
   readonly tls?: NodeTls | null;
   readonly links: PeerLinkLimits;
   /** Absent if the node has no process of its own. It then accepts no faults. */
@@ -66,8 +69,11 @@ export interface NodeAssemblyOptions extends NodeEnvironment {
    * the owner must halt it. Default: an exception.
    */
   readonly onContradicted?: (evidence: string) => void;
-  /** Absent if nobody would start the node again. It then refuses to be sealed. */
-  readonly sealing?: Sealing | undefined;
+  /**
+   * Lets `quorate recover` seal the node. Absent if nothing would restart it afterwards; it then
+   * refuses to be sealed.
+   */
+  readonly sealing?: SealOptions | undefined;
   /** The trace of the core that `createCore` returns. Absent if the node keeps none. */
   readonly trace?: NodeTrace;
   readonly stack: NetworkStack;

@@ -4,7 +4,7 @@ import type { MemoryBudget } from "../budget/memory-budget.ts";
 import { memoryLimitBytes } from "../config/memory-quota.ts";
 import type { NodeConfig } from "../config/node-config.ts";
 import { assembleWaiting } from "../founding/founding-assembly.ts";
-import type { WaitEnd } from "../founding/waiting-node.ts";
+import type { WaitOutcome } from "../founding/waiting-node.ts";
 import type { AnyApplication } from "../kv/application.ts";
 import { collectDropped } from "../kv/memory/dropped-memory.ts";
 import type { Clock } from "../ports/clock.ts";
@@ -12,7 +12,7 @@ import type { Random } from "../ports/random.ts";
 import { CopyWriter } from "../recovery/copy-writer.ts";
 import { SealedNode } from "../recovery/sealed-node.ts";
 import type { Log } from "../reports/log.ts";
-import { identityOf } from "../reports/node-status.ts";
+import { createIdentity } from "../reports/node-status.ts";
 import type { NodeTls } from "../security/port-security.ts";
 import { PortSecurity } from "../security/port-security.ts";
 import type { Seal } from "../storage/directory/seal.ts";
@@ -25,7 +25,7 @@ import {
 } from "../storage/index.ts";
 import { PORT_LIMITS } from "./assembly-options.ts";
 import { connectionsPerPort } from "./descriptor-limit.ts";
-import { portAt } from "./listen-by-name.ts";
+import { createPort } from "./listen-by-name.ts";
 import { startupAddresses } from "./open-directory.ts";
 import type { OpenEtcd } from "./open-etcd.ts";
 import type { OpenMonitor } from "./open-monitor.ts";
@@ -46,15 +46,15 @@ export interface WaitingDependencies {
 }
 
 /**
- * Returns once the data directory is a member's, or a volume covers it. Until then the node holds the
- * directory's lock and its port as a waiting node.
+ * Returns once the data directory holds a member's data, or a volume is mounted over it. Until then
+ * the node holds the directory's lock and its port as a waiting node.
  *
  * @throws StorageError, ListenError, or the reason of `signal`.
  */
 export async function awaitMembership(
   config: NodeConfig,
   dependencies: WaitingDependencies,
-): Promise<WaitEnd> {
+): Promise<WaitOutcome> {
   const { clock, random, log, application, monitor, sealed, signal, onWaiting } = dependencies;
   const { dataDirectory: path, clusterId, nodeId } = config;
   const addresses = startupAddresses(config);
@@ -68,13 +68,13 @@ export async function awaitMembership(
   // The member is about to load the state that a restore may just have written.
   resources.defer(collectDropped);
   resources.defer(() => directory.close());
-  const security = securityOf(config, dependencies);
+  const security = createPortSecurity(config, dependencies);
   resources.defer(() => security.close());
   const limitBytes = memoryLimitBytes();
   const waiting = assembleWaiting({
     ...config,
     security,
-    identity: identityOf(config, {}),
+    identity: createIdentity(config, {}),
     port: { ...PORT_LIMITS, connectionsMax: connectionsPerPort(config) },
     stack: systemStack,
     directory,
@@ -87,7 +87,7 @@ export async function awaitMembership(
     random,
     log,
   });
-  const port = portAt(config.listenAddress, config, {
+  const port = createPort(config.listenAddress, config, {
     listen: async (ip, number): Promise<Listener> => {
       const listener = await waiting.listen(ip, number);
       resources.defer(() => listener.close());
@@ -107,13 +107,13 @@ export async function awaitMembership(
   return await Promise.race([waiting.node.run(), aborted.promise]);
 }
 
-function securityOf(
+function createPortSecurity(
   { clusterId, security }: NodeConfig,
   { tls = null, log, monitor, sealed }: WaitingDependencies,
 ): PortSecurity {
   const isSecure = security?.isSecure ?? false;
-  const own = { clusterId, tls, isSecure, stack: systemStack, log, meter: monitor?.meter };
-  return new PortSecurity(sealed === undefined ? own : { ...own, flags: sealed.flags });
+  const options = { clusterId, tls, isSecure, stack: systemStack, log, meter: monitor?.meter };
+  return new PortSecurity(sealed === undefined ? options : { ...options, flags: sealed.flags });
 }
 
 /**

@@ -22,7 +22,7 @@ export function readDescriptorLimit(): number | null {
 }
 
 /** Lowers `connectionsMax` if necessary, to leave the node the descriptors that it needs. */
-export function connectionsWithin(
+export function capConnections(
   connectionsMax: number,
   limit: number | null = readDescriptorLimit(),
 ): number {
@@ -36,5 +36,5 @@ export function connectionsPerPort(
   limit: number | null = readDescriptorLimit(),
 ): number {
   const ports = etcdListen === undefined ? 1 : 2;
-  return Math.floor(connectionsWithin(ports * PORT_LIMITS.connectionsMax, limit) / ports);
+  return Math.floor(capConnections(ports * PORT_LIMITS.connectionsMax, limit) / ports);
 }

@@ -33,7 +33,7 @@ export class FailureBoundary {
   }
 
   /** Wraps the ports so that their callbacks run inside the boundary. */
-  around({ storage, transport }: DriverPorts): DriverPorts {
+  wrap({ storage, transport }: DriverPorts): DriverPorts {
     return {
       storage: {
         get recovered() {

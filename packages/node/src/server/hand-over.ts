@@ -33,7 +33,7 @@ export async function handOver(options: HandOverOptions): Promise<void> {
     const { role, configuration } = driver.view();
     if (role !== "leader" || configuration.voters.length < 2) return;
     const begunMs = clock.nowMs();
-    const attempt = begin(driver);
+    const attempt = startAttempt(driver);
     while (attempt.outcome === null) {
       if (options.isAlone?.() === true) return;
       const isLate = clock.nowMs() - begunMs >= options.electionTimeoutMs;
@@ -46,7 +46,7 @@ export async function handOver(options: HandOverOptions): Promise<void> {
   }
 }
 
-function begin(driver: HandOverOptions["driver"]): {
+function startAttempt(driver: HandOverOptions["driver"]): {
   outcome: TransferOutcome | null;
   readonly isBegun: boolean;
 } {

@@ -19,7 +19,7 @@ const WAIT_MS = 30_000;
 const RETRY_MS = 1000;
 
 /** How often a running node resolves its own name again. */
-const FOLLOW_MS = 5000;
+const REFRESH_INTERVAL_MS = 5000;
 const ADDRESSES_MAX = 16;
 const WARNINGS_MAX = 16;
 
@@ -51,7 +51,7 @@ export interface ListenByNameOptions {
  * One of a real node's ports. `setting` is `host:port`, or a port on the host of `listenAddress`.
  * `members` adds to those that the node was configured with.
  */
-export function portAt(
+export function createPort(
   setting: string,
   { nodeId, listenAddress, advertiseAddress, initialCluster }: NodeConfig,
   options: Pick<ListenByNameOptions, "listen" | "log">,
@@ -111,7 +111,7 @@ export class ListenByName {
       try {
         const listener = await listen(ip, address.port);
         this.#bound.add(ip);
-        if (!LOCALHOST.test(address.host)) this.#followAfter(0, listener);
+        if (!LOCALHOST.test(address.host)) this.#scheduleRefresh(0, listener);
         return null;
       } catch (error) {
         if (!isUnavailable(error)) throw error;
@@ -120,28 +120,30 @@ export class ListenByName {
     return `the name resolves to ${ips.join(", ")}, which is not an address of this machine`;
   }
 
-  #followAfter(delayMs: number, listener: Listener): void {
+  #scheduleRefresh(delayMs: number, listener: Listener): void {
     if (this.#isStopped || this.#bound.size >= ADDRESSES_MAX) return;
-    this.#timer = this.#options.stack.after(delayMs, () => void this.#follow(listener));
+    this.#timer = this.#options.stack.after(delayMs, () => void this.#refresh(listener));
   }
 
   /** The name may resolve to several local addresses, and gain more while the node runs. */
-  async #follow(listener: Listener): Promise<void> {
+  async #refresh(listener: Listener): Promise<void> {
     const { address, advertiseAddress, stack } = this.#options;
     const ips = await resolveHost(address.host, stack);
     for (const ip of ips instanceof Error ? [] : ips) {
       await this.#add(listener, ip, `${address.host} resolves to it`);
     }
     const isAdvertised = parseAddress(advertiseAddress)?.host === address.host;
-    if (isAdvertised && [...this.#bound].every((ip) => isLoopback(ip))) await this.#widen(listener);
-    this.#followAfter(FOLLOW_MS, listener);
+    if (isAdvertised && [...this.#bound].every((ip) => isLoopback(ip))) {
+      await this.#listenBeyondLoopback(listener);
+    }
+    this.#scheduleRefresh(REFRESH_INTERVAL_MS, listener);
   }
 
   /**
    * Also listens on the interface that leads to the other members, once one of them is known to be on another
    * machine. Not on all interfaces: some may face a network that is not trusted.
    */
-  async #widen(listener: Listener): Promise<void> {
+  async #listenBeyondLoopback(listener: Listener): Promise<void> {
     const { host } = this.#options.address;
     this.#warn(
       `${host} resolves to the loopback address ${listener.host}, which other machines cannot reach: ` +

@@ -18,7 +18,7 @@ import type { LagMonitor } from "../reports/lag-monitor.ts";
 import { roundMs } from "../reports/latency-window.ts";
 import type { StoreMonitor } from "../reports/store-monitor.ts";
 import type { BackupRequests } from "../service/backup/backup-requests.ts";
-import type { MemberParts } from "../service/member-parts.ts";
+import type { ServiceDependencies } from "../service/member-parts.ts";
 import type { WatchHub } from "../service/watch/watch-hub.ts";
 import { describeRefusal } from "../transport/copy-refusal.ts";
 import type { PeerContact } from "../transport/tcp-transport.ts";
@@ -30,7 +30,7 @@ const REFUSAL_MAX_UNITS = 512;
 /** Number of most recent log entries that a status describes. */
 const LOG_TAIL_ENTRIES = 256;
 
-interface Parts extends MemberParts {
+interface Dependencies extends ServiceDependencies {
   readonly participation: Participation;
   readonly lag: LagMonitor;
   readonly storeMonitor: StoreMonitor;
@@ -40,10 +40,10 @@ interface Parts extends MemberParts {
   readonly listener: Listener | null;
 }
 
-type Measured = Required<Pick<NodeStatus, "uptimeMs" | "residentBytes" | "applicationHash">>;
+type Measurements = Required<Pick<NodeStatus, "uptimeMs" | "residentBytes" | "applicationHash">>;
 
 /** Builds the status that a node reports about itself. */
-export function statusOf(node: Parts, measured: Measured): NodeStatus {
+export function buildStatus(node: Dependencies, measured: Measurements): NodeStatus {
   const { config, directory, store, driver, disk, hold } = node;
   const { exclusion } = node.participation;
   const view = driver.view();
@@ -108,11 +108,14 @@ export function statusOf(node: Parts, measured: Measured): NodeStatus {
   };
 }
 
-function skippedHashVersion({ store }: Parts, { applicationHash }: Measured): number | null {
+function skippedHashVersion(
+  { store }: Dependencies,
+  { applicationHash }: Measurements,
+): number | null {
   return applicationHash === null ? store.applicationHashVersion : null;
 }
 
-function memberStatuses({ roster, handshakes }: Parts, view: RaftView): MemberStatus[] {
+function memberStatuses({ roster, handshakes }: Dependencies, view: RaftView): MemberStatus[] {
   const { voters, votersOutgoing, learners } = view.configuration;
   const voting = new Set([...voters, ...votersOutgoing]);
   const isIncoming = (id: NodeId): boolean =>
@@ -140,7 +143,7 @@ function memberRole({ voters, learners, staging }: Configuration, id: NodeId): M
   return learners.includes(id) ? "learner" : "leaving";
 }
 
-function peerStatuses(node: Parts, view: RaftView, snapshots: SnapshotStatus): PeerStatus[] {
+function peerStatuses(node: Dependencies, view: RaftView, snapshots: SnapshotStatus): PeerStatus[] {
   const byId = new Map(view.peers.map((peer) => [peer.id, peer]));
   return allMembers(view.configuration)
     .filter((id) => id !== node.identity.nodeId)
@@ -193,8 +196,11 @@ const UNKNOWN_REPLICATION = {
   catchUpRounds: null,
 } as const;
 
-/** It changes with every heartbeat, so an ordinary cluster spares its subscribers. */
-function electionTimerMs({ config }: Parts, view: RaftView): number | null {
+/**
+ * Reported only in slow mode: it changes with every heartbeat, which would send every subscriber an
+ * update.
+ */
+function electionTimerMs({ config }: Dependencies, view: RaftView): number | null {
   if (config.slow !== true || view.role === "leader") return null;
   return view.electionTimeoutTicks * config.tickIntervalMs;
 }

@@ -6,7 +6,7 @@ import { NativeClients } from "../api/native/native-clients.ts";
 import { NativeConnection } from "../api/native/native-connection.ts";
 import { ReplyScheduler } from "../api/shared/reply-scheduler.ts";
 import { MemoryBudget } from "../budget/memory-budget.ts";
-import { budgetWithin } from "../config/memory-quota.ts";
+import { clientBudgetFor } from "../config/memory-quota.ts";
 import type { EffectiveConfig } from "../config/settings.ts";
 import type { DriverObserver } from "../driver/driver-outcomes.ts";
 import { RaftDriver } from "../driver/raft-driver.ts";
@@ -19,9 +19,9 @@ import { noteDropped } from "../kv/memory/dropped-memory.ts";
 import { UnfitLeaderHandOver } from "../maintenance/unfit-leader-hand-over.ts";
 import { Housekeeper } from "../maintenance/housekeeper.ts";
 import { SecureSetting } from "../maintenance/secure-setting.ts";
-import { AddressKeeper } from "../membership/address-keeper.ts";
+import { AddressUpdater } from "../membership/address-updater.ts";
 import { Handshakes } from "../membership/handshakes.ts";
-import { JoinDesk } from "../membership/join-desk.ts";
+import { JoinHandler } from "../membership/join-desk.ts";
 import { MemberProbe } from "../membership/member-probe.ts";
 import { Membership } from "../membership/membership.ts";
 import { OriginKeeper } from "../membership/origin-keeper.ts";
@@ -36,39 +36,39 @@ import type { Random } from "../ports/random.ts";
 import { ContradictionError } from "../raft/index.ts";
 import { LagMonitor } from "../reports/lag-monitor.ts";
 import type { Log } from "../reports/log.ts";
-import { elsewhereEvent } from "../reports/member-events.ts";
+import { addressMismatchEvent } from "../reports/member-events.ts";
 import type { Meter } from "../reports/meter.ts";
 import type { NodeIdentity } from "../reports/node-status.ts";
 import { combineObservers } from "../reports/observers.ts";
 import { StoreMonitor } from "../reports/store-monitor.ts";
-import { lastIndexOf, Telemetry } from "../reports/telemetry.ts";
+import { lastRecoveredIndex, Telemetry } from "../reports/telemetry.ts";
 import { DurableFlags } from "../security/durable-flags.ts";
 import { KEY_MISSING, PortSecurity } from "../security/port-security.ts";
 import { AccessControl } from "../service/access/access-control.ts";
-import { ownerOf } from "../service/access/owner-of.ts";
+import { budgetOwner } from "../service/access/budget-owner.ts";
 import { BackupRequests } from "../service/backup/backup-requests.ts";
 import { Disk } from "../service/disk/disk.ts";
 import { Forwarder } from "../service/forwarding/forwarder.ts";
 import { LabRequests } from "../service/lab-requests.ts";
 import { LeadershipWaits } from "../service/leadership-waits.ts";
-import type { MemberParts } from "../service/member-parts.ts";
+import type { ServiceDependencies } from "../service/member-parts.ts";
 import { NodeService } from "../service/node-service.ts";
 import { ProgressMonitor } from "../service/progress-monitor.ts";
-import { RecoveryDesk } from "../service/recovery-desk.ts";
+import { RecoveryHandler } from "../service/recovery-desk.ts";
 import { RequestRouter } from "../service/request-router.ts";
 import { WatchHub } from "../service/watch/watch-hub.ts";
 import { ClusterClock, newestStampMs } from "../service/writes/cluster-clock.ts";
 import { Proposer } from "../service/writes/proposer.ts";
 import { TcpTransport } from "../transport/tcp-transport.ts";
 import type { NodeAssemblyOptions } from "./assembly-options.ts";
-import { statusOf } from "./member-status.ts";
+import { buildStatus } from "./member-status.ts";
 
 /**
  * Creates the parts of one node, and passes the driver's events to them. Each part is given this
  * object, through an interface that names only the parts below it. The owner supplies the
  * environment (real or simulated), and starts and stops the node.
  */
-export class NodeAssembly implements MemberParts {
+export class NodeAssembly implements ServiceDependencies {
   readonly config: EffectiveConfig;
   readonly identity: NodeIdentity;
   readonly directory: NodeDirectory;
@@ -91,7 +91,7 @@ export class NodeAssembly implements MemberParts {
   readonly lag: LagMonitor;
   readonly probe: MemberProbe;
   readonly membership: Membership;
-  readonly joins: JoinDesk;
+  readonly joins: JoinHandler;
   readonly hold: UpgradeHold;
   readonly guard: UpgradeGuard;
   readonly participation: Participation;
@@ -105,7 +105,7 @@ export class NodeAssembly implements MemberParts {
   readonly backups: BackupRequests;
   readonly access: AccessControl;
   readonly clusterClock: ClusterClock;
-  readonly recovery: RecoveryDesk;
+  readonly recovery: RecoveryHandler;
   readonly router: RequestRouter;
   readonly proposer: Proposer;
   readonly service: NodeService;
@@ -155,7 +155,7 @@ export class NodeAssembly implements MemberParts {
       transport: this.transport,
     });
     this.membership = new Membership(this);
-    this.joins = new JoinDesk(this);
+    this.joins = new JoinHandler(this);
     this.hold = new UpgradeHold(this);
     this.guard = new UpgradeGuard(this, () => this.handshakes.recheckPeers());
     this.participation = new Participation(this);
@@ -164,13 +164,16 @@ export class NodeAssembly implements MemberParts {
     this.driver = this.#createDriver();
     this.#replay = new StartupReplay(clock, options.log, this.driver.view());
     this.handshakes = new Handshakes(this, {
-      onContradicted: (evidence) => this.#contradicted(evidence),
+      onContradicted: (evidence) => this.#onContradicted(evidence),
       onReplaced: (replacement) => options.onReplaced?.(replacement),
     });
 
     this.budget =
       options.budget ??
-      new MemoryBudget({ totalBytes: budgetWithin(Infinity, config.storeLimits.maxBytes), clock });
+      new MemoryBudget({
+        totalBytes: clientBudgetFor(Infinity, config.storeLimits.maxBytes),
+        clock,
+      });
     this.#clients = new NativeClients(this.budget, clock, options.port.connectionsMax);
     this.#replyScheduler = new ReplyScheduler(clock);
     this.#leadershipWaits = new LeadershipWaits(clock);
@@ -185,7 +188,7 @@ export class NodeAssembly implements MemberParts {
     this.access = new AccessControl(this);
     this.forwarder = new Forwarder(this);
     this.backups = new BackupRequests(this, (run) => this.#guarded(run));
-    this.recovery = new RecoveryDesk(this, options.sealing);
+    this.recovery = new RecoveryHandler(this, options.sealing);
     this.router = new RequestRouter(this);
     this.service = new NodeService(this);
     this.housekeeper = new Housekeeper(this);
@@ -207,7 +210,7 @@ export class NodeAssembly implements MemberParts {
       limits: this.#clients.limits(this.security.hasCertificate),
       admits: ({ from: name }, address, identity, isEncrypted) => {
         const caller = this.access.callerOf({ name, address, isEncrypted }, identity);
-        return this.#clients.admits(ownerOf(caller, this.access.policy), isEncrypted);
+        return this.#clients.admits(budgetOwner(caller, this.access.policy), isEncrypted);
       },
     };
     this.#listener = await this.security.listen({
@@ -246,7 +249,7 @@ export class NodeAssembly implements MemberParts {
     const { hardState } = directory.recovered;
     directory.requireStoreLevel(this.guard.level);
     this.hold.record();
-    const lastIndex = lastIndexOf(directory);
+    const lastIndex = lastRecoveredIndex(directory);
     this.telemetry.emit({
       kind: "started",
       severity: "info",
@@ -262,7 +265,7 @@ export class NodeAssembly implements MemberParts {
 
   /** An application's hash may take long to compute. */
   status({ hashesApplication = true }: { hashesApplication?: boolean } = {}): NodeStatus {
-    return statusOf(this, {
+    return buildStatus(this, {
       uptimeMs: Math.round(this.clock.nowMs() - this.#startedMs),
       residentBytes: this.#options.residentBytes(),
       applicationHash: hashesApplication ? this.#guarded(() => this.store.applicationHash()) : null,
@@ -292,7 +295,7 @@ export class NodeAssembly implements MemberParts {
     this.faults?.stop();
     this.forwarder.stop();
     await this.transport.close();
-    // Watchers are sent their last progress notifications in a turn of their own.
+    // Watchers get their last progress notifications in the next event loop iteration.
     await nextTurn();
     this.watches.stop();
     this.security.close();
@@ -310,7 +313,7 @@ export class NodeAssembly implements MemberParts {
       helloTo: (peer, bulk) => this.handshakes.hello(peer, bulk),
       judge: (hello) =>
         this.security.isKeyMissing ? KEY_MISSING : this.handshakes.validateOutbound(hello),
-      whenReady: (dial) => this.#replay.whenOver(dial),
+      whenReady: (dial) => this.#replay.whenDone(dial),
       dialer: this.security.dialer,
       limits: links,
       clock,
@@ -329,7 +332,7 @@ export class NodeAssembly implements MemberParts {
         admits: (from, message) => this.disk.loss === null && this.handshakes.admits(from, message),
         outbound: (message, to) => this.disk.outbound(to, this.participation.outbound(message)),
       },
-      onElsewhere: (...found) => this.telemetry.emit(elsewhereEvent(...found)),
+      onElsewhere: (...found) => this.telemetry.emit(addressMismatchEvent(...found)),
       stack,
     });
   }
@@ -356,7 +359,7 @@ export class NodeAssembly implements MemberParts {
       transport: this.faults?.gates.around(this.transport) ?? this.transport,
     };
     return new RaftDriver<KvResult>({
-      ...(this.#options.boundary?.around(ports) ?? ports),
+      ...(this.#options.boundary?.wrap(ports) ?? ports),
       config: this.#options.raft,
       tickIntervalMs: this.config.tickIntervalMs,
       clock: this.clock,
@@ -367,7 +370,7 @@ export class NodeAssembly implements MemberParts {
       room: this.disk.space,
       snapshotLogBytes: this.config.snapshotLogBytes,
       snapshotSendBytesPerSecond: this.config.snapshotSendBytesPerSecond,
-      onContradicted: ({ message }) => this.#contradicted(message),
+      onContradicted: ({ message }) => this.#onContradicted(message),
       coreObserver: this.telemetry.source.decisions,
       observer: combineObservers<KvResult>([
         this.#securityObserver(),
@@ -380,7 +383,7 @@ export class NodeAssembly implements MemberParts {
         this.lag,
         this.progress,
         this.joins,
-        new AddressKeeper(this),
+        new AddressUpdater(this),
         this.#servingObserver(),
         this.#createOriginKeeper(),
         this.#maintenanceObserver(),
@@ -475,7 +478,7 @@ export class NodeAssembly implements MemberParts {
   }
 
   async #replyToHello(hello: Hello): Promise<Hello | HelloRefused> {
-    if (hello.role === "peer") await new Promise<void>((done) => this.#replay.whenOver(done));
+    if (hello.role === "peer") await new Promise<void>((done) => this.#replay.whenDone(done));
     // An injected partition also drops the reply to a hello.
     if (hello.role === "peer" && this.transport.isCutOff(hello.from)) {
       await new Promise(() => undefined);
@@ -504,7 +507,7 @@ export class NodeAssembly implements MemberParts {
     this.handshakes.recheckPeers();
   }
 
-  #contradicted(evidence: string): void {
+  #onContradicted(evidence: string): void {
     const { onContradicted, clock } = this.#options;
     if (onContradicted === undefined) throw new ContradictionError(evidence);
     this.driver.halt(this.disk.isStuck);
@@ -527,7 +530,7 @@ export class NodeAssembly implements MemberParts {
       incarnation,
       random: this.random,
       outboundHelloOf: (id) => this.transport.answerOf(id),
-      mint: (origin) => this.driver.mintOrigin(origin),
+      propose: (origin) => this.driver.mintOrigin(origin),
       onKnown: () => {
         this.handshakes.recheckPeers();
         this.#updateClients();

@@ -1,14 +1,17 @@
 import { MemoryBudget } from "../budget/memory-budget.ts";
-import { budgetWithin, memoryLimitBytes } from "../config/memory-quota.ts";
+import { clientBudgetFor, memoryLimitBytes } from "../config/memory-quota.ts";
 import type { NodeConfig } from "../config/node-config.ts";
 import { STORE_LIMITS } from "../kv/state/store-limits.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Log } from "../reports/log.ts";
 
-/** A shortage lasts, and causes thousands of refusals. The metrics count them. */
+/**
+ * A memory shortage causes thousands of refusals, so warnings are rate-limited. The metrics count
+ * every refusal.
+ */
 const WARN_EVERY_MS = 10_000;
 
-/** The one budget that all ports of a node share, in every phase of its life. */
+/** Creates the memory budget that all ports of a node share, from startup to shutdown. */
 export function openBudget(
   { storeLimits = STORE_LIMITS }: NodeConfig,
   { clock, log }: { readonly clock: Clock; readonly log: Log },
@@ -20,7 +23,7 @@ export function openBudget(
     const largest = budget.largestUsers().map(({ owner, usage }) => [owner.name, usage.total]);
     log.warn({ code: "memoryBudget", largestUsers: Object.fromEntries(largest) }, text);
   };
-  const totalBytes = budgetWithin(memoryLimitBytes(), storeLimits.maxBytes);
+  const totalBytes = clientBudgetFor(memoryLimitBytes(), storeLimits.maxBytes);
   const budget: MemoryBudget = new MemoryBudget({ totalBytes, clock, onShortage });
   return budget;
 }

@@ -3,7 +3,7 @@ import type { NodeParts } from "../api/etcd/node-parts.ts";
 import type { MemoryBudget } from "../budget/memory-budget.ts";
 import { etcdClientUrl } from "../config/etcd-config.ts";
 import type { NodeConfig } from "../config/node-config.ts";
-import type { Phase } from "../monitoring/monitored-node.ts";
+import type { NodePhase } from "../monitoring/monitored-node.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Log } from "../reports/log.ts";
 import type { Meter } from "../reports/meter.ts";
@@ -11,15 +11,15 @@ import { PortSecurity } from "../security/port-security.ts";
 import type { TlsMaterial } from "../security/tls-material.ts";
 import { PORT_LIMITS } from "./assembly-options.ts";
 import { connectionsPerPort } from "./descriptor-limit.ts";
-import { portAt } from "./listen-by-name.ts";
+import { createPort } from "./listen-by-name.ts";
 
 /** The open port of `etcd-listen`. */
 export interface OpenEtcd {
   /** `host:port`. */
   readonly address: string;
-  /** Where etcd's clients are told to find this node. */
+  /** The URL that is advertised to etcd clients. */
   readonly url: string;
-  enter(phase: Phase): void;
+  enter(phase: NodePhase): void;
   serve(parts: NodeParts, security: PortSecurity): void;
   /** Sends clients elsewhere, and waits briefly for the calls in progress. */
   drain(): Promise<void>;
@@ -28,7 +28,7 @@ export interface OpenEtcd {
   close(): Promise<void>;
 }
 
-interface Means {
+interface Dependencies {
   readonly clock: Clock;
   readonly log: Log;
   readonly tls: TlsMaterial | null;
@@ -37,34 +37,42 @@ interface Means {
 }
 
 /** Null without `etcd-listen`. @throws ListenError if the address is in use. */
-export async function openEtcd(config: NodeConfig, means: Means): Promise<OpenEtcd | null> {
+export async function openEtcd(
+  config: NodeConfig,
+  dependencies: Dependencies,
+): Promise<OpenEtcd | null> {
   const { etcdListen, clusterId } = config;
   if (etcdListen === undefined) return null;
-  // Only now, so that a node without the setting never loads the front end or protobufjs.
+  // Imported lazily, so that a node without the setting never loads the front end or protobufjs.
   const { EtcdPort } = await import("../api/etcd/transport/etcd-port.ts");
   const isSecure = config.security?.isSecure ?? false;
-  const early = new PortSecurity({ ...means, clusterId, isSecure, stack: systemStack });
+  const startupSecurity = new PortSecurity({
+    ...dependencies,
+    clusterId,
+    isSecure,
+    stack: systemStack,
+  });
   const etcd = new EtcdPort({
-    ...means,
-    security: early,
+    ...dependencies,
+    security: startupSecurity,
     connectionsMax: connectionsPerPort(config),
     greetingTimeoutMs: PORT_LIMITS.helloTimeoutMs,
     electionTimeoutMs: config.electionTimeoutMs,
   });
-  const port = portAt(etcdListen, config, {
+  const port = createPort(etcdListen, config, {
     listen: (ip, number) => etcd.listener.listen(ip, number),
-    log: means.log,
+    log: dependencies.log,
   });
   const close = (): Promise<void> => {
     port.stop();
-    early.close();
+    startupSecurity.close();
     return etcd.close();
   };
   await port.open().catch(async (error: unknown) => {
     await close();
     throw error;
   });
-  const url = etcdClientUrl(config, etcd.listener, means.tls !== null);
+  const url = etcdClientUrl(config, etcd.listener, dependencies.tls !== null);
   const bound = formatAddress(etcd.listener);
   return {
     address: bound,
@@ -75,7 +83,7 @@ export async function openEtcd(config: NodeConfig, means: Means): Promise<OpenEt
     serve: (parts, security) => {
       security.noteBound(etcd.listener.host);
       etcd.serve(parts, security);
-      means.log.info({ etcdAddress: bound }, `serving etcd's API at ${url}`);
+      dependencies.log.info({ etcdAddress: bound }, `serving etcd's API at ${url}`);
     },
     drain: () => etcd.drain(),
     halt: () => etcd.halt(),

@@ -2,14 +2,14 @@ import { formatAddress } from "@quorate/wire/net";
 import type { MemoryBudget } from "../budget/memory-budget.ts";
 import type { NodeConfig } from "../config/node-config.ts";
 import { createMonitor } from "../monitoring/monitor.ts";
-import type { MonitoredNode, Phase } from "../monitoring/monitored-node.ts";
+import type { MonitoredNode, NodePhase } from "../monitoring/monitored-node.ts";
 import type { Clock } from "../ports/clock.ts";
 import { allMembers } from "../raft/index.ts";
 import type { Log } from "../reports/log.ts";
 import type { Meter } from "../reports/meter.ts";
 import type { TlsMaterial } from "../security/tls-material.ts";
 import { readDescriptorLimit } from "./descriptor-limit.ts";
-import { portAt } from "./listen-by-name.ts";
+import { createPort } from "./listen-by-name.ts";
 import type { NodeAssembly } from "./node-assembly.ts";
 
 /** The open port of `http-listen`. */
@@ -17,7 +17,7 @@ export interface OpenMonitor {
   /** `host:port`. */
   readonly address: string;
   readonly meter: Meter;
-  enter(phase: Phase): void;
+  enter(phase: NodePhase): void;
   close(): Promise<void>;
 }
 
@@ -42,7 +42,7 @@ export async function openMonitor(
     clock,
     log,
   });
-  const port = portAt(httpListen, config, {
+  const port = createPort(httpListen, config, {
     listen: (ip, number) => monitor.port.listen(ip, number),
     log,
   });
@@ -56,7 +56,7 @@ export async function openMonitor(
   });
   const bound = formatAddress(monitor.port);
   log.info({ httpAddress: bound }, `serving /metrics, /livez and /readyz at http://${bound}`);
-  const enter = (phase: Phase): void => {
+  const enter = (phase: NodePhase): void => {
     monitor.phase = phase;
   };
   return { address: bound, meter: monitor.meter, enter, close };

@@ -23,7 +23,7 @@ export const EXIT = {
  * Logs any unhandled error and exits: after a bug, the node must not acknowledge anything more.
  * Call it first. `saveTrace` returns the path of the trace file, which is included in the log line.
  */
-export function endOnUnhandled(log: Logger, saveTrace: () => string | null = () => null): void {
+export function exitOnUnhandled(log: Logger, saveTrace: () => string | null = () => null): void {
   const end = (error: unknown): void => {
     if (error instanceof ApplicationError) {
       log.fatal({ err: error, code: error.code, exitCode: EXIT.bug }, error.message);
@@ -42,14 +42,14 @@ export function endOnUnhandled(log: Logger, saveTrace: () => string | null = () 
  * dropped the dirty pages. Uses SIGABRT because on a normal exit SQLite would checkpoint unsynced
  * data from its write-ahead log into the database.
  */
-export function endOnDiskFailure(log: Logger, error: Error): void {
-  const facts = error instanceof StorageError ? { code: error.code, subject: error.subject } : {};
-  log.fatal({ err: error, ...facts }, "ended by a failed disk");
+export function abortOnDiskFailure(log: Logger, error: Error): void {
+  const fields = error instanceof StorageError ? { code: error.code, subject: error.subject } : {};
+  log.fatal({ err: error, ...fields }, "ended by a failed disk");
   process.abort();
 }
 
 /** Exits once the server has released its directory, with a code after which systemd does not restart it. */
-export async function endAsReplaced(
+export async function exitAsReplaced(
   log: Logger,
   error: Error,
   server: Promise<Pick<QuorateServer, "stop">>,
@@ -64,15 +64,15 @@ export async function endAsReplaced(
  * Signals that request a shutdown: from an operator, a container, the keyboard, a UPS or a CPU
  * limit.
  */
-const STOPPING = ["SIGTERM", "SIGINT", "SIGQUIT", "SIGPWR", "SIGXCPU"] as const;
+const STOP_SIGNALS = ["SIGTERM", "SIGINT", "SIGQUIT", "SIGPWR", "SIGXCPU"] as const;
 
 /**
  * Signals that log rotation tools send. By default they would terminate the process, or (SIGUSR1)
  * open Node's debugger to every user of this machine.
  */
-const SURVIVED = ["SIGHUP", "SIGUSR1", "SIGUSR2"] as const;
+const RELOAD_SIGNALS = ["SIGHUP", "SIGUSR1", "SIGUSR2"] as const;
 
-const FIRST_PROCESS = 1;
+const INIT_PID = 1;
 const STANDARD_STREAMS = [0, 1, 2] as const;
 
 /**
@@ -87,7 +87,7 @@ export class SignalHandler {
   #server: Pick<QuorateServer, "stop"> | null = null;
   #isStopping = false;
   /** A signal that PID 1 of a container received before the server had started. */
-  #awaited: NodeJS.Signals | null = null;
+  #pendingSignal: NodeJS.Signals | null = null;
 
   /**
    * Installs the handlers. `reopenLog` reopens a log file that was moved, and returns whether it
@@ -96,14 +96,14 @@ export class SignalHandler {
   constructor(log: Logger, reopenLog: () => boolean) {
     this.#log = log;
     this.#reopenLog = reopenLog;
-    for (const signal of STOPPING) process.on(signal, () => this.#stop(signal));
-    for (const signal of SURVIVED) process.on(signal, () => this.#survive(signal));
+    for (const signal of STOP_SIGNALS) process.on(signal, () => this.#stop(signal));
+    for (const signal of RELOAD_SIGNALS) process.on(signal, () => this.#reload(signal));
   }
 
   /** The server has started: from now on, signals stop it gracefully. */
-  serves(server: Pick<QuorateServer, "stop">): void {
+  setServer(server: Pick<QuorateServer, "stop">): void {
     this.#server = server;
-    if (this.#awaited !== null) this.#stop(this.#awaited);
+    if (this.#pendingSignal !== null) this.#stop(this.#pendingSignal);
   }
 
   /**
@@ -113,14 +113,14 @@ export class SignalHandler {
   #stop(signal: NodeJS.Signals): void {
     const server = this.#server;
     if (server === null) {
-      this.#stopStarting(signal);
+      this.#stopDuringStartup(signal);
       return;
     }
     this.#log.info(
       { signal },
       `${this.#isStopping ? "exiting immediately" : "stopping"}: ${signal}`,
     );
-    if (this.#isStopping) endBy("SIGKILL");
+    if (this.#isStopping) killSelf("SIGKILL");
     if (this.#isStopping) return;
     this.#isStopping = true;
     server.stop().then(
@@ -136,14 +136,14 @@ export class SignalHandler {
   }
 
   /** Takes the default action. PID 1 of a container has none, so it stops once it has started. */
-  #stopStarting(signal: NodeJS.Signals): void {
-    const mustWait = process.pid === FIRST_PROCESS && this.#awaited === null;
-    this.#awaited = signal;
+  #stopDuringStartup(signal: NodeJS.Signals): void {
+    const mustWait = process.pid === INIT_PID && this.#pendingSignal === null;
+    this.#pendingSignal = signal;
     this.#log.info({ signal }, `${mustWait ? "stopping after startup" : "exiting"}: ${signal}`);
-    if (!mustWait) endBy(signal);
+    if (!mustWait) killSelf(signal);
   }
 
-  #survive(signal: (typeof SURVIVED)[number]): void {
+  #reload(signal: (typeof RELOAD_SIGNALS)[number]): void {
     // A closed terminal is no longer a TTY.
     if (signal === "SIGHUP" && this.#terminals.some((stream) => !isatty(stream))) {
       this.#stop(signal);
@@ -160,9 +160,9 @@ export class SignalHandler {
 /**
  * Exits without cleanup: SQLite's cleanup would modify a directory that has not been validated yet.
  */
-function endBy(signal: NodeJS.Signals): void {
+function killSelf(signal: NodeJS.Signals): void {
   if (signal !== "SIGKILL") process.removeAllListeners(signal);
   process.kill(process.pid, signal);
   // PID 1 of a container is not terminated by its own signals.
-  if (process.pid === FIRST_PROCESS) process.abort();
+  if (process.pid === INIT_PID) process.abort();
 }

@@ -19,12 +19,12 @@ import type { RaftConfig } from "../raft/index.ts";
 import { assert, RAFT_DEFAULTS } from "../raft/index.ts";
 import { limitedLog } from "../reports/limited-log.ts";
 import { silentLogger } from "../reports/log.ts";
-import { identityOf } from "../reports/node-status.ts";
+import { createIdentity } from "../reports/node-status.ts";
 import { ResidentMemory } from "../reports/resident-memory.ts";
 import { StartProgress } from "../reports/start-progress.ts";
 import { KEY_MISSING } from "../security/port-security.ts";
 import { openTlsMaterial, type TlsMaterial } from "../security/tls-material.ts";
-import type { Sealing } from "../service/recovery-desk.ts";
+import type { SealOptions } from "../service/recovery-desk.ts";
 import type { SqliteStorage } from "../storage/index.ts";
 import {
   contradictedError,
@@ -43,7 +43,7 @@ import { awaitMembership, awaitRecovery } from "./await-membership.ts";
 import { connectionsPerPort } from "./descriptor-limit.ts";
 import { FailureBoundary } from "./failure-boundary.ts";
 import { handOver } from "./hand-over.ts";
-import { type ListenByName, portAt } from "./listen-by-name.ts";
+import { type ListenByName, createPort } from "./listen-by-name.ts";
 import { NodeAssembly } from "./node-assembly.ts";
 import { openBudget } from "./open-budget.ts";
 import { openDirectory } from "./open-directory.ts";
@@ -93,7 +93,7 @@ export interface ServerDependencies {
 }
 
 /** What {@link startServer} has opened. The server closes it. */
-type Opened = ServerDependencies & {
+type ServerResources = ServerDependencies & {
   readonly budget: MemoryBudget;
   readonly monitor: OpenMonitor | null;
   readonly etcd: OpenEtcd | null;
@@ -135,7 +135,10 @@ export async function startServer(
   }
 }
 
-async function openAndServe(given: NodeConfig, dependencies: Opened): Promise<QuorateServer> {
+async function openAndServe(
+  given: NodeConfig,
+  dependencies: ServerResources,
+): Promise<QuorateServer> {
   const onFailure = dependencies.onFailure ?? abort;
   const { application = null, clock = systemClock } = dependencies;
   const log = limitedLog(dependencies.log ?? silentLogger(), clock);
@@ -173,7 +176,7 @@ async function openAndServe(given: NodeConfig, dependencies: Opened): Promise<Qu
 }
 
 /** The core's configuration: durations are converted to ticks, and the rest are defaults. */
-function raftConfigOf(config: NodeConfig): RaftConfig {
+function toRaftConfig(config: NodeConfig): RaftConfig {
   const { nodeId, tickIntervalMs, heartbeatIntervalMs, electionTimeoutMs } = config;
   const { leaseReads, trailingEntries } = config;
   return {
@@ -194,7 +197,7 @@ function abort(): void {
 async function serve(
   config: NodeConfig,
   storage: SqliteStorage,
-  dependencies: Opened,
+  dependencies: ServerResources,
   restoredStore: () => Promise<KvStateMachine>,
 ): Promise<QuorateServer> {
   const { warning } = storage;
@@ -236,7 +239,7 @@ export class QuorateServer {
   constructor(
     config: NodeConfig,
     storage: SqliteStorage,
-    dependencies: Opened,
+    dependencies: ServerResources,
     store: KvStateMachine,
   ) {
     this.#config = config;
@@ -251,7 +254,7 @@ export class QuorateServer {
     this.#monitor = dependencies.monitor;
     this.#etcd = dependencies.etcd;
     const { nodeId, incarnation } = storage.identity;
-    const identity = identityOf(config, { nodeId, incarnation });
+    const identity = createIdentity(config, { nodeId, incarnation });
     const memory = new ResidentMemory(this.#clock);
     this.#trace = new NodeTrace({ ...identity, wallMs: () => Date.now() });
     this.#node = new NodeAssembly({
@@ -259,7 +262,7 @@ export class QuorateServer {
       directory: storage,
       store,
       isRestored: true,
-      raft: { ...raftConfigOf(config), nodeId },
+      raft: { ...toRaftConfig(config), nodeId },
       config: withDefaults(config),
       port: { ...PORT_LIMITS, connectionsMax: connectionsPerPort(config) },
       tls: this.#tls,
@@ -272,7 +275,7 @@ export class QuorateServer {
       },
       boundary: this.#boundary,
       onRefused,
-      onReplaced: (replacement) => this.#endAsReplaced(replacement, dependencies),
+      onReplaced: (replacement) => this.#haltAsReplaced(replacement, dependencies),
       onContradicted: (evidence) => {
         const error = contradictedError(config.dataDirectory, evidence);
         this.halt(error);
@@ -281,7 +284,7 @@ export class QuorateServer {
       sealing: this.#sealingFor(dependencies),
       trace: this.#trace,
       meter: this.#monitor?.meter,
-      createCore: (...given) => this.#trace.createCore(...given),
+      createCore: (...args) => this.#trace.createCore(...args),
       clock: this.#clock,
       random: dependencies.random ?? systemRandom,
       stack: systemStack,
@@ -339,7 +342,7 @@ export class QuorateServer {
       const { message: problem, remedy } = KEY_MISSING;
       throw new ConfigError([{ key: "cluster-key", problem, remedy }]);
     }
-    this.#port = portAt(
+    this.#port = createPort(
       this.#config.listenAddress,
       this.#config,
       { listen: (ip, port) => this.#node.listen(ip, port), log: this.#log },
@@ -348,17 +351,17 @@ export class QuorateServer {
     await this.#port.open();
     this.#node.begin();
     this.#etcd?.serve(this.#node.etcdParts(), this.#node.security);
-    this.#enter("serving");
+    this.#setPhase("serving");
     if (this.#config.autoJoin === true) this.#finishJoining();
   }
 
-  #enter(kind: "serving" | "stopping"): void {
+  #setPhase(kind: "serving" | "stopping"): void {
     const phase = { kind, node: monitoredNode(this.#node) };
     this.#monitor?.enter(phase);
     this.#etcd?.enter(phase);
   }
 
-  #endAsReplaced(replacement: Replacement, { onReplaced }: ServerDependencies): void {
+  #haltAsReplaced(replacement: Replacement, { onReplaced }: ServerDependencies): void {
     // The directory may already have been released, and be another lineage's by now.
     if (this.#stopped !== null) return;
     const { dataDirectory, autoJoin = false } = this.#config;
@@ -374,7 +377,7 @@ export class QuorateServer {
     onReplaced?.(error);
   }
 
-  #sealingFor({ onSealed }: ServerDependencies): Sealing | undefined {
+  #sealingFor({ onSealed }: ServerDependencies): SealOptions | undefined {
     if (onSealed === undefined) return undefined;
     const { nodeId: name, dataDirectory } = this.#config;
     // Deferred, so that the reply to the seal is sent first.
@@ -475,7 +478,7 @@ export class QuorateServer {
       text: "began shutting down",
       details: { term: currentTerm, role },
     });
-    this.#enter("stopping");
+    this.#setPhase("stopping");
     if (this.#etcd !== null) await this.#etcd.drain();
     router.beginStop();
     this.#port?.stop();

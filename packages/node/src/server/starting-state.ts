@@ -1,4 +1,4 @@
-import { contentOf } from "../driver/snapshot-restorer.ts";
+import { readSnapshotChunks } from "../driver/snapshot-restorer.ts";
 import type { SnapshotStore } from "../ports/snapshot-store.ts";
 import type { Log } from "../reports/log.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
@@ -65,7 +65,7 @@ export class StartingState {
     const reader = snapshots.open();
     if (reader === null) return;
     try {
-      const content = contentOf(reader, (bytes) => onProgress(this.#count(bytes)));
+      const content = readSnapshotChunks(reader, (bytes) => onProgress(this.#count(bytes)));
       await this.#restorer?.loadApplication?.(content, this.#clock);
       this.#restorer?.finish();
     } catch (error) {

@@ -9,13 +9,13 @@ import type {
 } from "@quorate/wire";
 import { NEWEST_LEVEL, formatOf } from "../kv/primitives/features.ts";
 import type { MemberLevels } from "../membership/roster.ts";
-import type { MemberParts } from "./member-parts.ts";
+import type { ServiceDependencies } from "./member-parts.ts";
 import type { Refusal } from "./refusal.ts";
 
 type Done = (result: ClientReply | Refusal) => void;
 
 export function setFaults(
-  node: MemberParts,
+  node: ServiceDependencies,
   { requestId, rules, ttlMs }: SetFaultsRequest,
   done: Done,
 ): void {
@@ -25,7 +25,11 @@ export function setFaults(
   else done({ type: "SetFaultsReply", requestId, rules, ttlMs: rules.length === 0 ? 0 : ttlMs });
 }
 
-export function changeMembers(node: MemberParts, request: ChangeMembersRequest, done: Done): void {
+export function changeMembers(
+  node: ServiceDependencies,
+  request: ChangeMembersRequest,
+  done: Done,
+): void {
   const refusal = node.disk.refuseWrites();
   if (refusal !== null) return done(refusal);
   node.membership.change(request, (outcome) => {
@@ -41,7 +45,7 @@ export function changeMembers(node: MemberParts, request: ChangeMembersRequest, 
 }
 
 export function moveLeader(
-  node: MemberParts,
+  node: ServiceDependencies,
   { requestId, target }: MoveLeaderRequest,
   done: Done,
 ): void {
@@ -62,14 +66,14 @@ export function moveLeader(
   begun = true;
 }
 
-function isEligible(node: MemberParts, target: MoveLeaderRequest["target"]): boolean {
+function isEligible(node: ServiceDependencies, target: MoveLeaderRequest["target"]): boolean {
   const { leaderId, configuration } = node.driver.view();
   return target === null || (target !== leaderId && configuration.voters.includes(target));
 }
 
 /** Enables the newest store level, if every member is connected and supports it. */
 export function finishUpgrade(
-  node: MemberParts,
+  node: ServiceDependencies,
   { requestId, dryRun }: FinishUpgradeRequest,
   done: Done,
 ): void {
@@ -83,7 +87,7 @@ export function finishUpgrade(
   const formats = { previousFormat: formatOf(store.level), format: formatOf(level) };
   const reply = { type: "FinishUpgradeReply", requestId, ...formats } as const;
   if (store.level === level) return done(reply);
-  const refusal = refuseMembers(levels, level) ?? node.disk.refuseWrites();
+  const refusal = checkMemberLevels(levels, level) ?? node.disk.refuseWrites();
   if (refusal !== null) return done(refusal);
   // The origin comes first, as in the housekeeper, and is about to be committed.
   if (origin === null) return done({ code: "notReady" });
@@ -94,14 +98,14 @@ export function finishUpgrade(
   });
 }
 
-function refuseMembers(levels: MemberLevels, wanted: number): Refusal | null {
-  const named = (fact: string, isSo: (level: number | null) => boolean): string[] => {
-    const ids: NodeId[] = [...levels].filter(([, level]) => isSo(level)).map(([id]) => id);
-    return ids.length === 0 ? [] : [`${fact} ${ids.join(", ")}`];
+function checkMemberLevels(levels: MemberLevels, wanted: number): Refusal | null {
+  const stepFor = (action: string, matches: (level: number | null) => boolean): string[] => {
+    const ids: NodeId[] = [...levels].filter(([, level]) => matches(level)).map(([id]) => id);
+    return ids.length === 0 ? [] : [`${action} ${ids.join(", ")}`];
   };
   const steps = [
-    ...named("upgrade", (level) => level !== null && level < wanted),
-    ...named("start, reconnect or remove", (level) => level === null),
+    ...stepFor("upgrade", (level) => level !== null && level < wanted),
+    ...stepFor("start, reconnect or remove", (level) => level === null),
   ];
   if (steps.length === 0) return null;
   const message = `every member must be up and run the new version: first ${steps.join("; ")}`;

@@ -1,7 +1,7 @@
 import type { LeaseId, LogIndex, Principal, Term } from "@quorate/wire";
 import { decodeCommand } from "../kv/commands/command-codec.ts";
 import type { DecodedCommand } from "../kv/commands/kv-command.ts";
-import type { MemberParts } from "./member-parts.ts";
+import type { ServiceDependencies } from "./member-parts.ts";
 
 /** Gets the TTLs of the leases that an entry is certain to renew. */
 type OnCertain = (ttls: ReadonlyMap<LeaseId, number>) => void;
@@ -12,9 +12,12 @@ interface Renewal {
   readonly onCertain: OnCertain;
 }
 
-/** Looking ahead decodes entries a second time, which a short backlog is not worth. */
+/**
+ * A keep-alive must have waited this long: looking ahead decodes entries a second time, which a
+ * short backlog is not worth.
+ */
 const WAIT_MS = 100;
-/** It decodes about this much in one step. */
+/** Approximate bytes of entries decoded in one step. */
 const STEP_BYTES = 64 * 1024;
 
 /**
@@ -23,17 +26,17 @@ const STEP_BYTES = 64 * 1024;
  * there. So an early reply promises exactly what the later one would, whoever leads by then.
  */
 export class EarlyRenewals {
-  readonly #node: MemberParts;
+  readonly #node: ServiceDependencies;
   /** By the index of their entry, oldest first. */
   readonly #waiting = new Map<LogIndex, Renewal>();
   #bytesLeft = 0;
-  /* What the entries up to this index will do. */
-  #readIndex = 0;
+  /* The look-ahead state: the last scanned index, and the effects of the entries up to it. */
+  #scannedIndex = 0;
   #timeMs = 0;
   #accessChangedAt = 0;
   readonly #revokedAt = new Map<LeaseId, LogIndex>();
 
-  constructor(node: MemberParts) {
+  constructor(node: ServiceDependencies) {
     this.#node = node;
   }
 
@@ -54,25 +57,25 @@ export class EarlyRenewals {
     const { lastApplied } = driver;
     if (this.#waiting.size === 0 || lastApplied >= commitIndex) return;
     for (const [id, index] of this.#revokedAt) if (index <= lastApplied) this.#revokedAt.delete(id);
-    this.#readIndex = Math.max(this.#readIndex, lastApplied);
+    this.#scannedIndex = Math.max(this.#scannedIndex, lastApplied);
     this.#bytesLeft = STEP_BYTES;
     for (const [index, renewal] of this.#waiting) {
       if (index > commitIndex || clock.nowMs() - renewal.proposedMs < WAIT_MS) return;
-      if (!this.#readUpTo(index, renewal)) return;
+      if (!this.#scanUpTo(index, renewal)) return;
       this.#waiting.delete(index);
     }
   }
 
   /** Returns false if a later step must continue. */
-  #readUpTo(index: LogIndex, { term, onCertain }: Renewal): boolean {
-    while (this.#readIndex < index) {
-      const entry = this.#node.driver.entryAt(this.#readIndex + 1);
+  #scanUpTo(index: LogIndex, { term, onCertain }: Renewal): boolean {
+    while (this.#scannedIndex < index) {
+      const entry = this.#node.driver.entryAt(this.#scannedIndex + 1);
       if (entry === null || this.#bytesLeft < 0) return false;
-      this.#readIndex = entry.index;
+      this.#scannedIndex = entry.index;
       if (entry.kind !== "command") continue;
       this.#bytesLeft -= entry.data.length;
       const command = decodeCommand(entry.data);
-      this.#note(command, entry.index);
+      this.#recordEffects(command, entry.index);
       if (entry.index === index && entry.term === term && command.kind === "leaseKeepAlive") {
         onCertain(this.#certainTtls(command.leaseIds, command.principal ?? null));
       }
@@ -80,7 +83,7 @@ export class EarlyRenewals {
     return true;
   }
 
-  #note(command: DecodedCommand, index: LogIndex): void {
+  #recordEffects(command: DecodedCommand, index: LogIndex): void {
     if (command.kind === "invalid") return;
     this.#timeMs = Math.max(this.#timeMs, command.clusterTimeMs);
     if (command.kind === "leaseRevoke") this.#revokedAt.set(command.leaseId, index);

@@ -1,10 +1,14 @@
 import type { ErrorReply, RequestId } from "@quorate/wire";
 import { LOST_FILES_REMEDY } from "@quorate/wire";
-import type { MemberParts } from "./member-parts.ts";
+import type { ServiceDependencies } from "./member-parts.ts";
 import { describeRefusal, type Refusal } from "./refusal.ts";
 
 /** Builds the reply to a failed request, and counts the failure. */
-export function errorReply(node: MemberParts, requestId: RequestId, refusal: Refusal): ErrorReply {
+export function errorReply(
+  node: ServiceDependencies,
+  requestId: RequestId,
+  refusal: Refusal,
+): ErrorReply {
   const { telemetry, transport, roster } = node;
   const { code, outcome = "notApplied", leaderId = null, message, compactRevision } = refusal;
   telemetry.noteFailure();
@@ -27,7 +31,10 @@ export function errorReply(node: MemberParts, requestId: RequestId, refusal: Ref
 }
 
 /** A node without its files follows no leader. Clients try another node, or report this. */
-function describeLoss({ identity, disk }: MemberParts, code: Refusal["code"]): string | null {
+function describeLoss(
+  { identity, disk }: ServiceDependencies,
+  code: Refusal["code"],
+): string | null {
   if (code !== "noLeader" || disk.loss === null) return null;
   return `${identity.nodeId} has lost its files: ${disk.loss}; ${LOST_FILES_REMEDY}`;
 }

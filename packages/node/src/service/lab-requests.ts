@@ -10,7 +10,7 @@ import type { DriverObserver } from "../driver/driver-outcomes.ts";
 import { describeEntry } from "../reports/entry-text.ts";
 import { LatencyWindow } from "../reports/latency-window.ts";
 import type { NodeTrace } from "../trace/node-trace.ts";
-import type { MemberParts } from "./member-parts.ts";
+import type { ServiceDependencies } from "./member-parts.ts";
 import type { Refusal } from "./refusal.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import { EntryOutcomes } from "../reports/entry-outcomes.ts";
@@ -35,12 +35,12 @@ const NOT_EXPIRED = {
 /** Serves the requests that inspect this node or inject a fault into it. */
 export class LabRequests implements DriverObserver<KvResult> {
   readonly #outcomes = new EntryOutcomes();
-  readonly #node: MemberParts;
+  readonly #node: ServiceDependencies;
   readonly #trace: NodeTrace | null;
   /** Sync latencies: one window for each measurement in progress. */
   readonly #syncs = new Set<LatencyWindow>();
 
-  constructor(node: MemberParts, trace: NodeTrace | null) {
+  constructor(node: ServiceDependencies, trace: NodeTrace | null) {
     this.#trace = trace;
     this.#node = node;
   }

@@ -10,7 +10,7 @@ import { hasFeature } from "../kv/primitives/features.ts";
 import type { ProposalOutcome } from "../driver/driver-outcomes.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import { EarlyRenewals } from "./early-renewals.ts";
-import type { MemberParts } from "./member-parts.ts";
+import type { ServiceDependencies } from "./member-parts.ts";
 import type { ReadRequests, WhenWritable } from "./reads/read-requests.ts";
 import type { Refusal } from "./refusal.ts";
 
@@ -34,12 +34,12 @@ const PAGE_BYTES: number = 4 * 1024 * 1024;
 /** Serves lease keep-alives and queries on the leader. */
 export class LeaseRequests {
   readonly earlyRenewals: EarlyRenewals;
-  readonly #node: MemberParts;
+  readonly #node: ServiceDependencies;
   readonly #reads: ReadRequests;
   #waiting: KeepAlive[] = [];
   #isScheduled = false;
 
-  constructor(node: MemberParts, reads: ReadRequests) {
+  constructor(node: ServiceDependencies, reads: ReadRequests) {
     this.#node = node;
     this.#reads = reads;
     this.earlyRenewals = new EarlyRenewals(node);
@@ -47,7 +47,7 @@ export class LeaseRequests {
 
   /** Resets a lease to its full TTL. Concurrent keep-alives of one principal share a log entry. */
   keepAlive(request: LeaseKeepAliveRequest, done: Done, principal: Principal | null): void {
-    const refusal = this.#refuse() ?? this.#node.disk.refuseWrites();
+    const refusal = this.#checkCanServe() ?? this.#node.disk.refuseWrites();
     if (refusal !== null) {
       done(refusal);
       return;
@@ -77,7 +77,7 @@ export class LeaseRequests {
         revision,
         ttlMs: lease === null ? null : Math.max(0, leftMs),
         grantedTtlMs: lease?.ttlMs ?? 0,
-        keys: copied(keys.slice(0, count)),
+        keys: copyKeys(keys.slice(0, count)),
         ...(hasMoreKeys ? { hasMoreKeys } : {}),
       });
     });
@@ -93,12 +93,12 @@ export class LeaseRequests {
   }
 
   #whenFresh(done: Done, whenWritable: WhenWritable | undefined, read: () => void): void {
-    const refusal = this.#refuse();
+    const refusal = this.#checkCanServe();
     if (refusal === null) this.#reads.whenFresh(done, read, whenWritable);
     else done(refusal);
   }
 
-  #refuse(): Refusal | null {
+  #checkCanServe(): Refusal | null {
     const { driver, store } = this.#node;
     const { role, leaderId } = driver.view();
     if (role !== "leader") return { code: leaderId === null ? "noLeader" : "notLeader", leaderId };
@@ -162,7 +162,7 @@ function countWithin(keys: readonly Uint8Array[], maxBytes: number): number {
 }
 
 /** The copies share one buffer, because allocating one for each key takes several times longer. */
-function copied(keys: readonly Uint8Array[]): Uint8Array[] {
+function copyKeys(keys: readonly Uint8Array[]): Uint8Array[] {
   const all = new Uint8Array(keys.reduce((sum, { length }) => sum + length, 0));
   let end = 0;
   return keys.map((key) => {

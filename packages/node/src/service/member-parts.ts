@@ -3,7 +3,7 @@ import type { MemoryBudget } from "../budget/memory-budget.ts";
 import type { ReadFreshness } from "../driver/read-freshness.ts";
 import type { AimedFaults } from "../faults/aimed-faults.ts";
 import type { Handshakes } from "../membership/handshakes.ts";
-import type { JoinDesk } from "../membership/join-desk.ts";
+import type { JoinHandler } from "../membership/join-desk.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { Replica } from "../membership/replica.ts";
 import type { Roster } from "../membership/roster.ts";
@@ -13,11 +13,11 @@ import type { ProgressMonitor } from "./progress-monitor.ts";
 import type { ClusterClock } from "./writes/cluster-clock.ts";
 import type { Proposer } from "./writes/proposer.ts";
 
-/** The parts of a node that its service is built on. */
-export interface MemberParts extends Replica {
+/** The components of a node that the service layer depends on. */
+export interface ServiceDependencies extends Replica {
   readonly roster: Roster;
   readonly membership: Membership;
-  readonly joins: JoinDesk;
+  readonly joins: JoinHandler;
   readonly handshakes: Handshakes;
   readonly hold: UpgradeHold;
   readonly freshness: ReadFreshness;

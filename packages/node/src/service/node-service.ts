@@ -15,17 +15,17 @@ import { reducedStatus } from "./access/reduced-status.ts";
 import type { BackupRequests } from "./backup/backup-requests.ts";
 import { errorReply } from "./error-reply.ts";
 import type { Forwarder } from "./forwarding/forwarder.ts";
-import type { MemberParts } from "./member-parts.ts";
+import type { ServiceDependencies } from "./member-parts.ts";
 import type { ProgressMonitor } from "./progress-monitor.ts";
 import type { Refusal } from "./refusal.ts";
-import { ReplyRoom } from "./reply-room.ts";
+import { ReplyMemory } from "./reply-memory.ts";
 import type { Caller, RequestContext } from "./request-context.ts";
 import type { UnaryRequest, RequestRouter } from "./request-router.ts";
 import { traitsOf } from "./request-traits.ts";
 import type { WatchSink, WatchHub } from "./watch/watch-hub.ts";
 import { type OpenWatch, WatchRequests } from "./watch/watch-requests.ts";
 
-interface Parts extends MemberParts {
+interface Dependencies extends ServiceDependencies {
   readonly access: AccessControl;
   readonly budget: MemoryBudget;
   readonly router: RequestRouter;
@@ -54,22 +54,25 @@ export class NodeService {
   readonly progress: ProgressMonitor;
   /** This node's setting. The leader's applies to every write, and etcd's API checks this one first. */
   readonly maxTxnOps: number;
-  readonly #node: Parts;
-  readonly #replyRoom: ReplyRoom;
+  readonly #node: Dependencies;
+  readonly #replyMemory: ReplyMemory;
   readonly #watches: WatchRequests;
   readonly #status: SharedStatus;
 
-  constructor(node: Parts) {
+  constructor(node: Dependencies) {
     this.#node = node;
     this.access = node.access;
     this.progress = node.progress;
-    this.#replyRoom = new ReplyRoom(node);
+    this.#replyMemory = new ReplyMemory(node);
     this.#watches = new WatchRequests(node.watches, node.store);
     this.#status = shareStatus(() => node.status(), node.clock);
     this.maxTxnOps = node.config.storeLimits.maxTxnOps ?? LIMITS.transactionOperations.value;
   }
 
-  /** Tells this node's refusals with `stopping` from those of a leader, which are worth retrying. */
+  /**
+   * Distinguishes this node's `stopping` errors from those forwarded from a leader, which are worth
+   * retrying.
+   */
   get isStopping(): boolean {
     return this.#node.router.isStopping;
   }
@@ -79,30 +82,31 @@ export class NodeService {
     const { caller } = context;
     const refusal = this.#authorize(request, caller);
     if (refusal !== null) reply(this.refuse(request.requestId, refusal));
-    else if (this.#needsRoom(request, context)) this.#handleWithRoom(request, context, reply);
-    else this.#route(request, context, reply);
+    else if (this.#needsReservation(request, context)) {
+      this.#handleWithReservation(request, context, reply);
+    } else this.#route(request, context, reply);
   }
 
   /** The memory that the records of the reply to `request` would take, if it were built now. */
   estimateReply(request: ClientRequest): number {
-    return this.#replyRoom.estimate(request);
+    return this.#replyMemory.estimate(request);
   }
 
   /** Whether the reply may be large, and cannot wait for `whenWritable`. */
-  #needsRoom({ type }: UnaryRequest, { allowsForwarding }: RequestContext): boolean {
+  #needsReservation({ type }: UnaryRequest, { allowsForwarding }: RequestContext): boolean {
     const { router } = this.#node;
     const { reservesReply } = traitsOf(type);
     if (reservesReply === "always") return allowsForwarding || router.servesHere(type);
     return reservesReply === "ifForwarded" && allowsForwarding && !router.servesHere(type);
   }
 
-  #handleWithRoom(request: UnaryRequest, context: RequestContext, reply: Reply): void {
+  #handleWithReservation(request: UnaryRequest, context: RequestContext, reply: Reply): void {
     const serve = (checked: Reply): void => this.#route(request, context, checked);
-    this.#replyRoom.admit(request, context, serve, this.#doneOf(request.requestId, reply));
+    this.#replyMemory.admit(request, context, serve, this.#createDone(request.requestId, reply));
   }
 
   /** Separate, so that the closure does not retain the request. */
-  #doneOf(requestId: RequestId, reply: Reply): (result: ClientReply | Refusal) => void {
+  #createDone(requestId: RequestId, reply: Reply): (result: ClientReply | Refusal) => void {
     return (result) => reply("type" in result ? result : this.refuse(requestId, result));
   }
 

@@ -12,7 +12,7 @@ import type { Disk } from "./disk/disk.ts";
 const LIMIT_MIN_MS = 3000;
 const LIMIT_ELECTIONS = 5;
 
-interface Parts extends Replica {
+interface Dependencies extends Replica {
   readonly disk: Disk;
   readonly handshakes: Handshakes;
   readonly participation: Participation;
@@ -28,7 +28,7 @@ type FailedRead = Extract<ReadOutcome, { kind: "failed" }>;
  * A member that only lacks a leader is not stuck, because there may be no better one.
  */
 export class ProgressMonitor implements DriverObserver {
-  readonly #node: Parts;
+  readonly #node: Dependencies;
   readonly #limitMs: number;
   readonly #listeners = new Set<() => void>();
   readonly #reads = new Set<(outcome: ReadOutcome) => void>();
@@ -41,7 +41,7 @@ export class ProgressMonitor implements DriverObserver {
   #lastStepMs: number | null = null;
   #fragmentAtMs = 0;
 
-  constructor(node: Parts) {
+  constructor(node: Dependencies) {
     this.#node = node;
     this.#limitMs = Math.max(
       pacedMs(LIMIT_MIN_MS, node.config.slow),
@@ -91,7 +91,10 @@ export class ProgressMonitor implements DriverObserver {
     if (index >= this.#awaitedIndex) this.#reset();
   }
 
-  /** Every member needs the time of a large entry, so it does not count. Nor does it end the wait. */
+  /**
+   * Time spent applying a large entry does not count, because every member needs it. Nor does it
+   * end the wait.
+   */
   onAppliedPart(): void {
     if (this.#lastStepMs !== null) this.#lastStepMs = this.#node.clock.nowMs();
   }

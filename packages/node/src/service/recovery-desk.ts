@@ -8,18 +8,18 @@ import type {
   SurvivorState,
 } from "@quorate/wire";
 import { LOST_FILES_REMEDY, TEXT_MAX_UNITS } from "@quorate/wire";
-import type { MemberParts } from "./member-parts.ts";
+import type { ServiceDependencies } from "./member-parts.ts";
 import type { Refusal } from "./refusal.ts";
 import type { Caller } from "./request-context.ts";
 import { StorageError } from "../storage/index.ts";
 import type { Seal, SealStore } from "../storage/directory/seal.ts";
-import { applyCommand, refusePlan } from "../storage/directory/seal.ts";
+import { formatApplyCommand, checkSurvivor } from "../storage/directory/seal.ts";
 
 /** Only the terms above the commit index matter, and a node rarely has more than two of those. */
 const TERM_RUNS_MAX = 64;
 
-/** What the owner of a member supplies, so that the member can be sealed. */
-export interface Sealing {
+/** What a member needs in order to be sealed: durably stopped, with its log frozen for a recovery. */
+export interface SealOptions {
   /** The node's configured name. */
   readonly name: NodeId;
   readonly store: SealStore;
@@ -27,13 +27,16 @@ export interface Sealing {
   readonly onSealed: () => void;
 }
 
-/** A member's side of `quorate recover`: it reports its log, and leaves its lineage if told to. */
-export class RecoveryDesk {
-  readonly #node: MemberParts;
-  readonly #sealing: Sealing | undefined;
+/**
+ * A member's side of `quorate recover`: it reports its log, and on request seals itself, which
+ * takes it out of its cluster.
+ */
+export class RecoveryHandler {
+  readonly #node: ServiceDependencies;
+  readonly #sealing: SealOptions | undefined;
   #seal: Seal | null = null;
 
-  constructor(node: MemberParts, sealing: Sealing | undefined) {
+  constructor(node: ServiceDependencies, sealing: SealOptions | undefined) {
     this.#sealing = sealing;
     this.#node = node;
   }
@@ -52,14 +55,14 @@ export class RecoveryDesk {
     const status = this.#node.status();
     return {
       phase: status.retired ? "retired" : status.leaderId === status.nodeId ? "leader" : "member",
-      log: this.#logOf(status),
+      log: this.#describeLog(status),
       connected: status.peers.filter(({ connected }) => connected).map(({ id }) => id),
       plan: this.#sealing?.store.recoveredBy() ?? null,
       ...(typeof status.exclusion === "string" ? { isExcluded: true } : {}),
     };
   }
 
-  #logOf({ nodeId, incarnation, address, members, revision }: NodeStatus): SurvivorLog {
+  #describeLog({ nodeId, incarnation, address, members, revision }: NodeStatus): SurvivorLog {
     const { driver } = this.#node;
     const { configuration, commitIndex, lastLogIndex, lastLogTerm, voteFloor } = driver.view();
     return {
@@ -69,7 +72,8 @@ export class RecoveryDesk {
       lastLogTerm,
       name: this.#sealing?.name ?? nodeId,
       address,
-      // Even if it is uncommitted here, the lost members may have told it to their clients.
+      // Even if the origin is uncommitted here, the lost members may have reported it to their
+      // clients.
       origin: configuration.origin?.id ?? null,
       replaces: configuration.origin?.replaces ?? [],
       commitIndex,
@@ -95,8 +99,8 @@ export class RecoveryDesk {
     // A racing call has already finished this plan.
     if (state.plan?.id === plan.id) return null;
     if (sealing === undefined) return conflict(`${log.id} was started without a way to restart`);
-    const obstacle = refusePlan(log, plan) ?? this.#refuseNow(state, plan);
-    if (obstacle !== null) return conflict(obstacle);
+    const problem = checkSurvivor(log, plan) ?? this.#checkCanSeal(state, plan);
+    if (problem !== null) return conflict(problem);
     const flags = { isTlsRequired, isAuthEnabled };
     const { clusterId } = this.#node.status();
     const seal = { clusterId, plan, log, folder: plan.id, flags, hold: this.#node.hold.rows };
@@ -110,13 +114,13 @@ export class RecoveryDesk {
     driver.halt(() => true);
     this.#node.log.warn(
       { plan: plan.id, lost: plan.lost, by: caller.address },
-      `left its lineage at index ${log.lastLogIndex}: sealed by ${applyCommand(plan)}`,
+      `left its lineage at index ${log.lastLogIndex}: sealed by ${formatApplyCommand(plan)}`,
     );
     sealing.onSealed();
     return null;
   }
 
-  #refuseNow({ phase, log, connected }: SurvivorState, plan: RecoveryPlan): string | null {
+  #checkCanSeal({ phase, log, connected }: SurvivorState, plan: RecoveryPlan): string | null {
     if (phase === "leader") return `${log.id} leads, so the cluster has a quorum`;
     const alive = plan.lost.find((id) => connected.includes(id));
     if (alive !== undefined) return `${alive} is not lost: ${log.id} is connected to it`;

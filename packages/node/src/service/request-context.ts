@@ -8,9 +8,9 @@ export interface Caller {
   /** `host:port` of its connection. */
   readonly address: string;
   readonly isEncrypted: boolean;
-  /** Whom it has proved to be. Whether that is still valid is checked for every request. */
+  /** The authenticated identity. Whether that is still valid is checked for every request. */
   readonly principal: Principal | null;
-  /** The name in its certificate, if it is a node that asks for itself. */
+  /** The name in its certificate, if the caller is a node acting on its own behalf. */
   readonly node: string | null;
   /** The name of the member that vouches for `principal` and `address`, if the request is forwarded. */
   readonly via: string | null;
@@ -27,8 +27,9 @@ export interface RequestContext {
   /** Whether a follower forwards its requests to the leader, instead of replying `notLeader`. */
   readonly allowsForwarding: boolean;
   /**
-   * Where the service reserves room for the reply to a write. The front end must charge that reply as
-   * soon as it gets it. Default: an account of the caller's user, until promise callbacks run.
+   * Where the service reserves memory for the reply to a write. The front end must charge that
+   * reply as soon as it gets it. Default: an account of the caller's user, until promise callbacks
+   * run.
    */
   readonly memory?: CallerMemory;
   /**

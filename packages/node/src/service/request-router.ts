@@ -13,13 +13,13 @@ import { changeMembers, finishUpgrade, moveLeader, setFaults } from "./admin-req
 import type { BackupRequests } from "./backup/backup-requests.ts";
 import { errorReply } from "./error-reply.ts";
 import type { Forwarder } from "./forwarding/forwarder.ts";
-import type { MemberParts } from "./member-parts.ts";
+import type { ServiceDependencies } from "./member-parts.ts";
 import type { Caller, RequestContext } from "./request-context.ts";
 import { addedBytes } from "./request-traits.ts";
 import type { Gates } from "../faults/gates.ts";
 import type { LabRequests } from "./lab-requests.ts";
 import { LeaseRequests } from "./lease-requests.ts";
-import { conflict, type RecoveryDesk } from "./recovery-desk.ts";
+import { conflict, type RecoveryHandler } from "./recovery-desk.ts";
 import { QueryRequests } from "./reads/query-requests.ts";
 import { ReadPacer } from "./reads/read-pacer.ts";
 import { ReadRequests } from "./reads/read-requests.ts";
@@ -34,12 +34,12 @@ import { WriteWindow } from "./writes/write-window.ts";
 /** A request that has exactly one reply, as opposed to a stream. */
 export type UnaryRequest = RequestAnsweredBy<"anyNode" | "anyMember" | "leader">;
 
-interface Parts extends MemberParts {
+interface Dependencies extends ServiceDependencies {
   readonly access: AccessControl;
   readonly forwarder: Forwarder;
   readonly backups: BackupRequests;
   readonly lab: LabRequests;
-  readonly recovery: RecoveryDesk;
+  readonly recovery: RecoveryHandler;
 }
 
 type Reply = (reply: ClientReply) => void;
@@ -50,7 +50,7 @@ type Handler<Request> = (request: Request, done: Done, context: RequestContext) 
 
 /** Dispatches authorized requests that have one reply: reads to the store, writes to the log. */
 export class RequestRouter {
-  readonly #node: Parts;
+  readonly #node: Dependencies;
   readonly #reads: ReadRequests;
   readonly #queries: QueryRequests;
   readonly #pacer: ReadPacer;
@@ -69,11 +69,12 @@ export class RequestRouter {
     MoveLeader: (request, done) => moveLeader(this.#node, request, done),
     ChangeMembers: (request, done) => changeMembers(this.#node, request, done),
     FinishUpgrade: (request, done) => finishUpgrade(this.#node, request, done),
-    Found: (_request, done) => done(this.#notBlank()),
-    Upload: (_request, done) => done(this.#notBlank()),
+    Found: (_request, done) => done(this.#alreadyInitialized()),
+    Upload: (_request, done) => done(this.#alreadyInitialized()),
     Join: (request, reply) => void this.#node.joins.join(request).then(reply),
     Recover: (request, done, { caller }) => done(this.#node.recovery.handle(request, caller)),
-    // A racing recovery may just have made it a member. The caller looks again.
+    // A concurrent recovery may just have made this node a member, so the caller checks its state
+    // again.
     ReadCopy: (_request, done) =>
       done({ code: "stopping", message: `${this.#node.identity.nodeId} is not sealed` }),
     SetFaults: (request, done) => setFaults(this.#node, request, done),
@@ -139,7 +140,7 @@ export class RequestRouter {
   };
   #stopping = false;
 
-  constructor(node: Parts) {
+  constructor(node: Dependencies) {
     const { config, clock, store } = node;
     this.#node = node;
     this.#quota = new StoreQuota(store, config.storeLimits, node.backups);
@@ -203,12 +204,12 @@ export class RequestRouter {
 
   #route(request: UnaryRequest, reply: Reply, context: RequestContext): void {
     const { requestId, type } = request;
-    const refusal = this.#refuseByState(type);
+    const refusal = this.#checkState(type);
     const leaderId = context.allowsForwarding ? this.#leaderToForwardTo(type) : null;
     if (refusal !== null) {
       reply(errorReply(this.#node, requestId, refusal));
     } else if (leaderId !== null) {
-      this.#node.forwarder.forward(leaderId, request, context, this.#doneOf(requestId, reply));
+      this.#node.forwarder.forward(leaderId, request, context, this.#createDone(requestId, reply));
     } else if (request.type === "Put" || request.type === "Delete") {
       this.#write(request, reply, context);
     } else {
@@ -221,28 +222,28 @@ export class RequestRouter {
     return this.servesHere(type) ? null : this.#node.driver.view().leaderId;
   }
 
-  #doneOf(requestId: RequestId, reply: Reply): Done {
+  #createDone(requestId: RequestId, reply: Reply): Done {
     return (result) => reply("type" in result ? result : errorReply(this.#node, requestId, result));
   }
 
   #callHandler(request: HandledRequest, reply: Reply, context: RequestContext): void {
     // TypeScript cannot infer that the handler matches the request's type.
     const handler = this.#handlers[request.type] as Handler<HandledRequest>;
-    handler(request, this.#doneOf(request.requestId, reply), context);
+    handler(request, this.#createDone(request.requestId, reply), context);
   }
 
-  #notBlank(): Refusal {
+  #alreadyInitialized(): Refusal {
     return conflict(`${this.#node.identity.nodeId} already has a data directory`);
   }
 
-  #refuseByRoom(request: WriteRequest): Refusal | null {
+  #checkDiskSpace(request: WriteRequest): Refusal | null {
     const { driver, disk } = this.#node;
     const bytes = driver.live.role === "leader" ? addedBytes(request) : 0;
     return bytes === 0 ? null : disk.refuseGrowth(bytes);
   }
 
   /** Rejects requests that a removed or stopping node must not serve. */
-  #refuseByState(type: UnaryRequest["type"]): Refusal | null {
+  #checkState(type: UnaryRequest["type"]): Refusal | null {
     const { handshakes, driver } = this.#node;
     if (!this.#stopping && !handshakes.isRetired) return null;
     const { answeredBy } = CLIENT_REQUESTS[type];
@@ -259,7 +260,10 @@ export class RequestRouter {
     this.#reads.read(request, counted, this.#whenReadable(request, done, context));
   }
 
-  /** Adds to the backpressure of a read: it is judged again, by the very state that it reads. */
+  /**
+   * Applies backpressure to a read, then authorizes it again against the state that it is about to
+   * read.
+   */
   #whenReadable(request: UnaryRequest, done: Done, context: RequestContext): WhenWritable {
     const { caller } = context;
     return (build) =>
@@ -274,7 +278,7 @@ export class RequestRouter {
     const { caller } = context;
     // It will be refused, so estimating, copying and queueing it would be wasted.
     const isTooLong = request.type === "Txn" && this.#writes.lengthRefusal(request) !== null;
-    const work = isTooLong ? null : this.#workWindow.weigh(request, caller);
+    const work = isTooLong ? null : this.#workWindow.estimateWork(request, caller);
     if (work !== null) this.#writeThroughWorkWindow(request, reply, work, context);
     else if (this.#window.tryPass(request, caller)) this.#propose(request, reply, context, caller);
     else this.#writeThroughWindow(request, reply, context, caller);
@@ -292,7 +296,7 @@ export class RequestRouter {
     this.#workWindow.add({ request, reply, propose }, work, context);
   }
 
-  /** `caller`: the context's when the request arrived. */
+  /** `caller` is the context's caller at the time the request arrived. */
   #writeThroughWindow(
     request: WriteRequest,
     reply: Reply,
@@ -300,15 +304,15 @@ export class RequestRouter {
     caller: Caller,
   ): void {
     const propose = (admitted: WriteRequest, counted: Reply): void => {
-      const refusal = this.#refuseByState(admitted.type);
+      const refusal = this.#checkState(admitted.type);
       if (refusal === null) this.#propose(admitted, counted, context, caller);
       else counted(errorReply(this.#node, admitted.requestId, refusal));
     };
     this.#window.add({ request, reply, propose, context }, caller);
   }
 
-  #refuseByMemory(request: WriteRequest): Refusal | null {
-    return this.#node.driver.live.role === "leader" ? this.#quota.refuse(request) : null;
+  #checkQuota(request: WriteRequest): Refusal | null {
+    return this.#node.driver.live.role === "leader" ? this.#quota.check(request) : null;
   }
 
   #propose(
@@ -318,9 +322,7 @@ export class RequestRouter {
     { principal }: Caller,
   ): void {
     const refusal =
-      this.#node.disk.refuseWrites() ??
-      this.#refuseByMemory(request) ??
-      this.#refuseByRoom(request);
+      this.#node.disk.refuseWrites() ?? this.#checkQuota(request) ?? this.#checkDiskSpace(request);
     if (refusal === null) this.#writes.write(request, reply, sharesEntries, principal);
     else reply(errorReply(this.#node, request.requestId, refusal));
   }

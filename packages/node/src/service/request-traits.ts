@@ -43,7 +43,10 @@ interface Traits<Request, Copy = Request> {
   readonly withOwnKeys: ((request: Request) => Copy) | null;
   /** The memory that the records of its reply would take, if that were built now. */
   readonly replyBytes: (request: Request, store: Store) => number;
-  /** When its reply may be large and cannot wait for the client, so that room is reserved beforehand. */
+  /**
+   * When its reply may be large and cannot wait for the client, so that memory is reserved
+   * beforehand.
+   */
   readonly reservesReply: "never" | "ifForwarded" | "always";
 
   /** It changes nothing, so a reply that cannot be sent leaves no doubt about the outcome. */

@@ -6,9 +6,9 @@ import { TURN_WORK } from "../ports/work.ts";
 const JOBS_PER_TURN_MAX = 512;
 
 /**
- * Spreads work over event loop iterations. Callers charge what they do. Once a turn's work is spent,
- * they queue their jobs, and the owners of queued jobs take turns. It schedules nothing before then,
- * so light work pays only for an addition.
+ * Spreads work over event loop iterations (turns). Callers report their work with `charge`. Once a
+ * turn's budget is spent, they queue their jobs, which run round-robin by owner. Nothing is
+ * scheduled before then, so light work costs only an addition.
  */
 export class TurnQueue {
   readonly #jobs: FairQueue<() => void>;
@@ -19,16 +19,16 @@ export class TurnQueue {
   }
 
   /**
-   * Whether more work may be done now. A job that has waited gets a second turn's worth, because it
-   * may pass through a connection's queue, and would otherwise always find the work spent.
+   * Whether more work may be done now. A job that has waited gets twice the budget, because it may
+   * pass through a connection's queue, and would otherwise always find the budget spent.
    */
-  hasRoom(hasWaited = false): boolean {
+  hasBudget(hasWaited = false): boolean {
     return this.#work < (hasWaited ? 2 * TURN_WORK : TURN_WORK);
   }
 
   charge(work: number): void {
     this.#work += work;
-    if (!this.hasRoom()) this.#jobs.schedule();
+    if (!this.hasBudget()) this.#jobs.schedule();
   }
 
   /** Calls `job` in a later iteration, after the earlier jobs of `owner`. */
@@ -42,7 +42,7 @@ export class TurnQueue {
     let left = JOBS_PER_TURN_MAX;
     for (const job of this.#jobs.take()) {
       job();
-      if (--left === 0 || !this.hasRoom()) break;
+      if (--left === 0 || !this.hasBudget()) break;
     }
     if (this.#jobs.size > 0) this.#jobs.schedule();
   }

@@ -62,8 +62,8 @@ export async function openStorage(options: OpenStorageOptions): Promise<SqliteSt
       return await openOnce(directory, options);
     } catch (error) {
       if (!(error instanceof StorageError && error.code === "locked")) throw error;
-      // Two simultaneous openings can each hold the read lock that keeps the other out. Both lose,
-      // and then neither announces itself.
+      // Two concurrent opens can each hold the read lock that blocks the other. Both fail, and then
+      // neither creates the lock socket.
       const isLast = attempt === LOCK_ATTEMPTS || (await readLock(directory)).kind !== "free";
       if (isLast) throw await lockedError(directory);
       await sleep(randomInt(LOCK_RETRY_MAX_MS));

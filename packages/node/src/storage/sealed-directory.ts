@@ -17,7 +17,7 @@ import { writeBackupFile } from "@quorate/wire/backup";
 import { makeDurableFolder, syncFolder } from "@quorate/wire/files";
 
 import type { RecoveredState, SnapshotPoint } from "../raft/index.ts";
-import type { KeptData, Seal, SealStore } from "./directory/seal.ts";
+import type { SealedData, Seal, SealStore } from "./directory/seal.ts";
 import type { DirectoryListener } from "./contracts/directory-listener.ts";
 import { rowChecksum } from "./log/checksum.ts";
 import { DATABASE_FILE, RECOVERY_FOLDER, SNAPSHOTS_FOLDER } from "./contracts/schema.ts";
@@ -29,9 +29,9 @@ import { isBootstrapped } from "./directory/check-directory.ts";
 import { DirectoryGuard } from "./failures/directory-guard.ts";
 import { lockedError, readLock } from "./directory/directory-lock.ts";
 
-type Stage = "sealing" | "sealed" | "unsealing" | "recovered";
+type SealState = "sealing" | "sealed" | "unsealing" | "recovered";
 
-const UNFINISHED: readonly Stage[] = ["sealing", "sealed", "unsealing"];
+const UNFINISHED: readonly SealState[] = ["sealing", "sealed", "unsealing"];
 const COPY_FILE = "copy.backup";
 
 /** The seal of a recovery that has not finished in `directory`, or null. Changes nothing. */
@@ -39,7 +39,10 @@ export function readSeal(directory: string): Seal | null {
   return UNFINISHED.reduce<Seal | null>((seal, stage) => seal ?? read(directory, stage), null);
 }
 
-/** Whether the member's files are between their two places. Changes nothing. */
+/**
+ * Whether the member's files are partway through a move into or out of the recovery folder. Changes
+ * nothing.
+ */
 export function isMovingData(directory: string): boolean {
   return read(directory, "sealing") !== null || read(directory, "unsealing") !== null;
 }
@@ -71,8 +74,11 @@ export function sealStoreOf(
   };
 }
 
-/** The directory of a survivor, between its two lineages. */
-export class SealedDirectory implements KeptData {
+/**
+ * The data directory of a surviving member during a recovery: it has left the old lineage, and has
+ * not joined the new one.
+ */
+export class SealedDirectory implements SealedData {
   readonly #directory: string;
   readonly #guard: DirectoryGuard;
   readonly #folder: string;
@@ -194,9 +200,9 @@ function finishUnsealing(directory: string): void {
 }
 
 function moveMemberFiles(from: string, to: string): void {
-  const isMembers = (name: string): boolean =>
+  const isMemberFile = (name: string): boolean =>
     name.startsWith(DATABASE_FILE) || name === SNAPSHOTS_FOLDER || name === "learner";
-  for (const name of fs.readdirSync(from).filter(isMembers)) {
+  for (const name of fs.readdirSync(from).filter(isMemberFile)) {
     fs.renameSync(join(from, name), join(to, name));
   }
   syncFolder(to);
@@ -215,16 +221,16 @@ export function keptFolder(directory: string, { folder }: Seal): string {
   return join(directory, RECOVERY_FOLDER, folder);
 }
 
-function pathOf(directory: string, stage: Stage): string {
+function pathOf(directory: string, stage: SealState): string {
   return join(directory, RECOVERY_FOLDER, `${stage}.json`);
 }
 
-function advance(directory: string, from: Stage, to: Stage): void {
+function advance(directory: string, from: SealState, to: SealState): void {
   fs.renameSync(pathOf(directory, from), pathOf(directory, to));
   syncFolder(join(directory, RECOVERY_FOLDER));
 }
 
-function write(directory: string, stage: Stage, seal: Seal): void {
+function write(directory: string, stage: SealState, seal: Seal): void {
   const path = pathOf(directory, stage);
   const text = JSON.stringify({ seal, checksum: rowChecksum(JSON.stringify(seal)) }, null, 2);
   try {
@@ -237,7 +243,7 @@ function write(directory: string, stage: Stage, seal: Seal): void {
   }
 }
 
-function read(directory: string, stage: Stage): Seal | null {
+function read(directory: string, stage: SealState): Seal | null {
   const path = pathOf(directory, stage);
   if (!fs.existsSync(path)) return null;
   try {

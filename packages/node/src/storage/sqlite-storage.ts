@@ -110,7 +110,7 @@ export class SqliteStorage implements Storage {
         this.#snapshotLoss = loss;
         this.#onSnapshotLoss?.(loss);
       },
-      onUnrepairable: (loss) => this.#lose(loss),
+      onUnrepairable: (loss) => this.#markLost(loss),
     });
     worker.on("message", (report: StorageReport | number) =>
       this.#onReport(typeof report === "number" ? { kind: "durable", ticket: report } : report),
@@ -141,12 +141,12 @@ export class SqliteStorage implements Storage {
     assert(point === undefined || this.snapshots.holds(point), "the snapshot's file is not there");
     this.#order.check(batch);
     if (this.#loss !== null) return;
-    const isAlone = this.#state === "open" && this.#pending.length === 0;
+    const isIdle = this.#state === "open" && this.#pending.length === 0;
     const ticket = this.#nextTicket(() => {
       if (point !== undefined) this.snapshots.switched(point);
       done();
     });
-    this.#requests.sendBatch(batch, ticket, isAlone);
+    this.#requests.sendBatch(batch, ticket, isIdle);
   }
 
   /**
@@ -282,7 +282,7 @@ export class SqliteStorage implements Storage {
         this.#isFull = false;
         return;
       case "lost":
-        this.#lose(report.what);
+        this.#markLost(report.what);
         return;
       case "failed":
         this.#fail(fromErrorRecord(report.error));
@@ -312,10 +312,10 @@ export class SqliteStorage implements Storage {
   async #onSnapshotFailure(error: Error): Promise<void> {
     const loss = this.guard.findLoss() ?? (await this.snapshots.findLoss());
     if (loss === null) this.#fail(error);
-    else this.#lose(loss);
+    else this.#markLost(loss);
   }
 
-  #lose(loss: string): void {
+  #markLost(loss: string): void {
     if (this.#loss !== null) return;
     this.#loss = loss;
     this.#monitor.stop();

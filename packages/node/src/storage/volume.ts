@@ -7,12 +7,18 @@ import type { SnapshotDisk } from "./snapshot/snapshot-disk.ts";
 import type { FileSnapshotStore } from "./snapshot/snapshot-store.ts";
 import { isOutOfSpace } from "./failures/storage-error.ts";
 
-/** Enough to restart, to log a delete, and to write a small snapshot. */
+/**
+ * Size of the file that reserves disk space: enough to restart, to log a delete, and to write a
+ * small snapshot.
+ */
 export const RESERVE_BYTES: number = 16 * 1024 * 1024;
 const RESERVE_STEP_BYTES = 256 * 1024;
 /** For a log on another file system than the snapshots. Each start deletes files with this prefix. */
 const LOG_RESERVE_FILE = `${DATABASE_FILE}${UNFINISHED_SUFFIX}${RESERVE_FILE}`;
-/** The log's reserve must not itself make the disk short. */
+/**
+ * The log gets a reserve only with this much free space, so that the reserve does not itself cause
+ * a shortage.
+ */
 const LOG_RESERVE_FROM_BYTES = 3 * RESERVE_BYTES;
 const BTRFS_TYPE = 0x9123683e;
 

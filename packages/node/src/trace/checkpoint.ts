@@ -65,7 +65,7 @@ export class Checkpoint {
 }
 
 /** The log of a checkpoint, with zero bytes in place of its commands. */
-export function entriesOf(saved: SavedCheckpoint): LogEntry[] {
+export function decodeCheckpointLog(saved: SavedCheckpoint): LogEntry[] {
   const maxOutputLength = saved.terms.reduce((bytes, { count }) => bytes + 4 * count, 1);
   const contents = inflateSync(Buffer.from(saved.contents, "base64"), { maxOutputLength });
   const configurations = new Map(saved.configurations);

@@ -75,8 +75,8 @@ export class NodeTrace implements TraceSink {
   }
 
   /** Creates the core that this trace records. Call it once. */
-  createCore(...given: ConstructorParameters<typeof RaftCore>): RaftCore {
-    const core = new TracedCore(this, ...given);
+  createCore(...args: ConstructorParameters<typeof RaftCore>): RaftCore {
+    const core = new TracedCore(this, ...args);
     core.recordState();
     this.#beginSegment(core);
     this.beforeInput();

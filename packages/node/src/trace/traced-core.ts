@@ -15,7 +15,10 @@ import type {
 } from "../raft/index.ts";
 import { RaftCore } from "../raft/index.ts";
 
-/** Where a core's rows go. */
+/**
+ * Receives a core's trace. Rows are appended to one flat array of cells, each row terminated by
+ * `END`.
+ */
 export interface TraceSink {
   readonly cells: Cells;
   /** The core has no pending output, so a replay could start here. */
@@ -104,7 +107,7 @@ export class TracedCore extends RaftCore {
   override expireTimer(): ExpiryResult {
     this.#sink.beforeInput?.();
     this.#sink.cells.push("expireTimer", END);
-    return this.#result(super.expireTimer());
+    return this.#recordResult(super.expireTimer());
   }
 
   override withdraw(): void {
@@ -116,25 +119,25 @@ export class TracedCore extends RaftCore {
   override changeMembers(target: ConfigurationTarget, options: ChangeOptions): ChangeResult {
     this.#sink.beforeInput?.();
     this.#sink.cells.push("changeMembers", JSON.stringify([target, options]), END);
-    return this.#result(super.changeMembers(target, options));
+    return this.#recordResult(super.changeMembers(target, options));
   }
 
   override mintOrigin(origin: Origin): ChangeResult {
     this.#sink.beforeInput?.();
     this.#sink.cells.push("mintOrigin", JSON.stringify(origin), END);
-    return this.#result(super.mintOrigin(origin));
+    return this.#recordResult(super.mintOrigin(origin));
   }
 
   override transferLeadership(target: NodeId | null): TransferResult {
     this.#sink.beforeInput?.();
     this.#sink.cells.push("transferLeadership", target, END);
-    return this.#result(super.transferLeadership(target));
+    return this.#recordResult(super.transferLeadership(target));
   }
 
   override snapshotTaken(index: LogIndex, keepsTrailing = true): SnapshotPoint | null {
     this.#sink.beforeInput?.();
     this.#sink.cells.push("snapshotTaken", index, ...(keepsTrailing ? [] : [false]), END);
-    return this.#result(super.snapshotTaken(index, keepsTrailing));
+    return this.#recordResult(super.snapshotTaken(index, keepsTrailing));
   }
 
   override snapshotChunkStored(chunk: SnapshotChunk, nextOffset: number): void {
@@ -148,7 +151,7 @@ export class TracedCore extends RaftCore {
     this.#sink.beforeInput?.();
     this.#sink.cells.push("snapshotReceived", chunk.from);
     writeMessage(this.#sink.cells, chunk.message);
-    return this.#result(super.snapshotReceived(chunk));
+    return this.#recordResult(super.snapshotReceived(chunk));
   }
 
   override pauseApplying(isPaused: boolean): void {
@@ -160,7 +163,7 @@ export class TracedCore extends RaftCore {
   override hasOutput(): boolean {
     this.#sink.cells.push("hasOutput", END);
     const has = super.hasOutput();
-    if (!has) this.#rest();
+    if (!has) this.#onOutputDrained();
     return has;
   }
 
@@ -168,7 +171,7 @@ export class TracedCore extends RaftCore {
     this.#sink.cells.push("takeOutput", END);
     const output = super.takeOutput();
     writeOutput(this.#sink.cells, output);
-    this.#rest();
+    this.#onOutputDrained();
     return output;
   }
 
@@ -189,12 +192,12 @@ export class TracedCore extends RaftCore {
     this.#sink.cells.push("state", role, currentTerm, END);
   }
 
-  #rest(): void {
+  #onOutputDrained(): void {
     this.recordState();
     this.#sink.atRest(this);
   }
 
-  #result<Result>(result: Result): Result {
+  #recordResult<Result>(result: Result): Result {
     this.#sink.cells.push("result", JSON.stringify(result), END);
     return result;
   }

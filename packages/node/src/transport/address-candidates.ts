@@ -31,7 +31,7 @@ export class AddressCandidates {
   }
 
   /** The address at which the peer should be reachable; null if none is known. */
-  get wanted(): string | null {
+  get preferred(): string | null {
     return this.#known.configured ?? this.#advertised ?? this.#known.startup;
   }
 
@@ -43,7 +43,7 @@ export class AddressCandidates {
 
   /** Whether a closed port at `address` means that the peer's process has exited. */
   isPrimary(address: string): boolean {
-    return address === (this.#reached ?? this.wanted);
+    return address === (this.#reached ?? this.preferred);
   }
 
   /** Returns whether the address in the configuration has changed. */

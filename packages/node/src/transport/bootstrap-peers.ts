@@ -1,7 +1,7 @@
 import type { Founder, Hello, HelloRefused, Incarnation, NodeId } from "@quorate/wire";
 
 /** This many fit in a Hello, even with ids of the maximum length. */
-const ACQUAINTANCES_MAX = 24;
+const KNOWN_PEERS_MAX = 24;
 
 /**
  * The data directory (incarnation) behind each node id, while a cluster is bootstrapping.
@@ -34,23 +34,24 @@ export class BootstrapPeers {
   /**
    * Rejects a sender that belongs to another new cluster; otherwise returns null.
    *
-   * @param isInPlace it has dialed this node, and has its member's address, so both addresses are right.
+   * @param isAtMemberAddress it has dialed this node, and has its member's address, so both
+   * addresses are right.
    */
-  refuse(hello: Hello, isInPlace = false): HelloRefused | null {
+  check(hello: Hello, isAtMemberAddress = false): HelloRefused | null {
     const { from, acquaintances = [] } = hello;
-    const other = acquaintances.find(({ id, incarnation }) => this.#isAnother(id, incarnation));
+    const other = acquaintances.find(({ id, incarnation }) => this.#conflicts(id, incarnation));
     if (other === undefined) return null;
     const correction = `correct the addresses in --initial-cluster, here and on ${from}: they mix nodes of two clusters`;
     // If the conflict is about one of these two nodes, that node may instead have been wiped.
-    const next = isInPlace
+    const next = isAtMemberAddress
       ? `quorate member replace ${other.id}`
       : "see docs/guides/troubleshooting.md";
-    const isWiped = `if they are correct, ${other.id} has lost its data: ${next}`;
+    const wipedHint = `if they are correct, ${other.id} has lost its data: ${next}`;
     return {
       type: "HelloRefused",
       code: "otherHistory",
       message: `${from} belongs to another cluster: it knows a different node named ${other.id}`,
-      remedy: [from, this.#self].includes(other.id) ? `${correction}; ${isWiped}` : correction,
+      remedy: [from, this.#self].includes(other.id) ? `${correction}; ${wipedHint}` : correction,
     };
   }
 
@@ -58,13 +59,13 @@ export class BootstrapPeers {
   learn({ acquaintances = [] }: Hello): void {
     const before = this.#known.size;
     for (const { id, incarnation } of acquaintances) {
-      if (this.#known.size === ACQUAINTANCES_MAX) break;
+      if (this.#known.size === KNOWN_PEERS_MAX) break;
       if (!this.#known.has(id)) this.#known.set(id, incarnation);
     }
     if (this.#known.size > before) this.#onNew();
   }
 
-  #isAnother(id: NodeId, incarnation: Incarnation): boolean {
+  #conflicts(id: NodeId, incarnation: Incarnation): boolean {
     const known = this.#known.get(id);
     return known !== undefined && known !== incarnation;
   }

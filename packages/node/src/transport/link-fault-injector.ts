@@ -5,7 +5,7 @@ import type { Random } from "../ports/random.ts";
 type Direction = LinkFault["direction"];
 
 /** Resolution of the random numbers for drop rates and jitter. */
-const GRAIN = 1_000_000;
+const RESOLUTION = 1_000_000;
 
 /** The delayed messages of one link, in the order in which they were sent. */
 interface Queue {
@@ -72,9 +72,10 @@ export class LinkFaultInjector {
   apply(peer: NodeId, direction: Direction, pass: () => void): void {
     const link = keyOf(peer, direction);
     const { dropRate = 0, delayMs = this.#delayMs, jitterMs = 0 } = this.#byLink.get(link) ?? {};
-    if (dropRate > 0 && this.#random.below(GRAIN) < dropRate * GRAIN) return;
+    if (dropRate > 0 && this.#random.below(RESOLUTION) < dropRate * RESOLUTION) return;
     const queue = this.#queues.get(link);
-    const offMs = jitterMs === 0 ? 0 : jitterMs * ((2 * this.#random.below(GRAIN)) / GRAIN - 1);
+    const offMs =
+      jitterMs === 0 ? 0 : jitterMs * ((2 * this.#random.below(RESOLUTION)) / RESOLUTION - 1);
     if (queue === undefined && delayMs === 0) pass();
     else this.#enqueue(link, queue, { dueMs: this.#clock.nowMs() + delayMs + offMs, pass });
   }

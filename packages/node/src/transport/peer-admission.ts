@@ -2,10 +2,10 @@ import type { ClusterId, Hello, HelloRefused, LogIndex, NodeId, OriginId } from 
 import { nameOfMember, PROTOCOL_VERSION } from "@quorate/wire";
 import type { BootstrapPeers } from "./bootstrap-peers.ts";
 import type { OwnLog } from "./same-lineage.ts";
-import { refuseLineage } from "./same-lineage.ts";
+import { checkLineage } from "./same-lineage.ts";
 import { describeCopy } from "./copy-refusal.ts";
 import type { OwnLineage } from "./succession.ts";
-import { refuseSuccession } from "./succession.ts";
+import { checkSuccession } from "./succession.ts";
 
 /** Identifies the data directory and process start with which a peer was last admitted. */
 export interface PeerStart {
@@ -34,7 +34,7 @@ export interface AdmissionRules {
   bootstrapPeers(): BootstrapPeers | null;
   /** Resolves once the record is durable. The peer must not get a reply before that. */
   rememberPeer(id: NodeId, start: PeerStart): Promise<void>;
-  /** Decides about a known data directory with another start than the one on record. */
+  /** Checks a peer that has a known data directory, but not the recorded boot number and boot id. */
   checkRestart(hello: Hello): Promise<HelloRefused | null>;
 }
 
@@ -70,7 +70,10 @@ export class Admission {
     return this.lastStartOf(this.#rules.nodeId)?.incarnation ?? null;
   }
 
-  /** An origin that is not known to be committed counts here: a successor that names it proves it. */
+  /**
+   * An origin that is not known to be committed counts here: if a successor lineage names it, that
+   * proves it was committed.
+   */
   get lineage(): OwnLineage {
     const { origin, configuration } = this.#rules.members();
     const id = origin?.id ?? this.joined ?? configuration.origin?.id ?? null;
@@ -88,7 +91,7 @@ export class Admission {
    * but an older version would accept it without the check.
    */
   checkOutbound(hello: Hello): HelloRefused | null {
-    const refusal = refuseSuccession(this.lineage, hello) ?? this.#checkLineage(hello);
+    const refusal = checkSuccession(this.lineage, hello) ?? this.#checkLineage(hello);
     if (refusal === null) this.#rules.bootstrapPeers()?.learn(hello);
     return refusal;
   }
@@ -110,7 +113,7 @@ export class Admission {
       );
     }
     // Before the name is compared: a successor may have another id at a former member's address.
-    const succession = hello.role === "peer" ? refuseSuccession(this.lineage, hello) : null;
+    const succession = hello.role === "peer" ? checkSuccession(this.lineage, hello) : null;
     if (succession !== null) return succession;
     if (hello.to !== nodeId && (hello.to !== null || hello.role === "peer")) {
       if (hello.to !== null && nameOfMember(hello.to) === nameOfMember(nodeId)) {
@@ -138,14 +141,14 @@ export class Admission {
     return this.#checkLineage({ ...hello, isEmpty: false });
   }
 
-  #checkLineage(hello: Hello, isInPlace = false): HelloRefused | null {
+  #checkLineage(hello: Hello, isAtMemberAddress = false): HelloRefused | null {
     const { clusterId, nodeId } = this.#rules;
     const before = this.#rules.peerStart(hello.from);
     const wasAdmitted = before !== null && before.incarnation === hello.incarnation;
     const own = { clusterId, nodeId, joined: this.joined, ...this.#rules.members() };
     return (
-      this.#rules.bootstrapPeers()?.refuse(hello, isInPlace) ??
-      refuseLineage(own, hello, wasAdmitted)
+      this.#rules.bootstrapPeers()?.check(hello, isAtMemberAddress) ??
+      checkLineage(own, hello, wasAdmitted)
     );
   }
 
@@ -184,8 +187,8 @@ export class Admission {
       hello.advertiseAddress === this.#rules.addressOf(from),
     );
     // Prefer this rejection for a peer that shows another lineage: adding it would not help.
-    const isShown = hello.origin !== undefined || hello.acquaintances !== undefined;
-    if (otherHistory !== null && isShown) return otherHistory;
+    const showsLineage = hello.origin !== undefined || hello.acquaintances !== undefined;
+    if (otherHistory !== null && showsLineage) return otherHistory;
     return this.#checkKnown(hello) ?? otherHistory;
   }
 

@@ -31,14 +31,14 @@ export interface PeerLinkEvents {
 }
 
 /** The directions of a link that an injected fault has cut. */
-export interface LostDirections {
+export interface CutDirections {
   readonly sending: boolean;
   readonly receiving: boolean;
 }
 
 export interface PeerLinkOptions {
   /** The directions of this link that are currently cut. */
-  readonly lost: () => LostDirections;
+  readonly lost: () => CutDirections;
   readonly peer: NodeId;
   /** Shared by all links to the peer. */
   readonly candidates: AddressCandidates;
@@ -81,7 +81,7 @@ export class PeerLink {
   /** The link is reconnecting only to repeat its handshake, so no events are emitted for it. */
   #isRepeatingHandshake = false;
   /** The connection was lost, and no dial has succeeded or found the port closed since. */
-  #lossOpen = false;
+  #isLossUnresolved = false;
   /** The latest handshake rejection, until a connection succeeds. */
   #refusal: HelloRefused | null = null;
   /** The latest rejection that came from this node. */
@@ -181,7 +181,7 @@ export class PeerLink {
   }
 
   /** Like {@link send}, but without a connection the newest messages are held until it is up. */
-  sendFirst(message: RaftMessage): void {
+  sendWhenConnected(message: RaftMessage): void {
     if (this.#connection === null) this.#held = [...this.#held, message].slice(-HELD_MAX);
     else this.send(message);
   }
@@ -198,7 +198,7 @@ export class PeerLink {
     this.#connection?.flush();
   }
 
-  lose(lost: LostDirections): void {
+  setCut(lost: CutDirections): void {
     this.#connection?.lose(lost);
   }
 
@@ -231,7 +231,7 @@ export class PeerLink {
   #dial(): void {
     if (!this.#isOpen) return;
     const { hello, limits, dialer, candidates } = this.#options;
-    const address = this.#connection === null ? candidates.next : candidates.wanted;
+    const address = this.#connection === null ? candidates.next : candidates.preferred;
     if (address === null || address === this.address) return;
     if (this.#isCut()) {
       this.#isTried = true;
@@ -252,7 +252,7 @@ export class PeerLink {
         onMessage: () => undefined,
         onBatchEnd: () => undefined,
         onClose: () => {
-          if (own !== null && own === this.#connection) this.#lost();
+          if (own !== null && own === this.#connection) this.#onConnectionLost();
         },
       },
     });
@@ -302,18 +302,18 @@ export class PeerLink {
     connection.lose(lost());
     candidates.markReached(connection.remoteAddress);
     this.#rounds.restart();
-    this.#lossOpen = false;
+    this.#isLossUnresolved = false;
     this.#refusal = null;
     this.#reported.clear();
     if (!this.#isRepeatingHandshake) events.onConnected(connection);
     this.#isRepeatingHandshake = false;
     for (const message of this.#held.splice(0)) this.send(message);
-    if (candidates.wanted !== this.address) this.#redialAfter(limits.refusedPauseMs);
+    if (candidates.preferred !== this.address) this.#redialAfter(limits.refusedPauseMs);
   }
 
-  #lost(): void {
+  #onConnectionLost(): void {
     this.#connection = null;
-    this.#lossOpen = true;
+    this.#isLossUnresolved = true;
     this.#quickRedials = 0;
     this.#options.events.onDown(false);
     this.dialNow();
@@ -324,18 +324,18 @@ export class PeerLink {
     this.#attempt = null;
     if (this.#isRepeatingHandshake) {
       this.#isRepeatingHandshake = false;
-      this.#lossOpen = true;
+      this.#isLossUnresolved = true;
       events.onDown(false);
     }
     if (this.#connection !== null) {
       this.#redialAfter(limits.refusedPauseMs);
       return;
     }
-    if (error.kind === "refused" && this.#lossOpen && candidates.isPrimary(address)) {
-      this.#lossOpen = false;
+    if (error.kind === "refused" && this.#isLossUnresolved && candidates.isPrimary(address)) {
+      this.#isLossUnresolved = false;
       events.onDown(true);
     }
-    const isDying = this.#lossOpen && (error.kind === "reset" || error.kind === "closed");
+    const isDying = this.#isLossUnresolved && (error.kind === "reset" || error.kind === "closed");
     if (isDying && this.#quickRedials < QUICK_REDIALS) {
       this.#quickRedials += 1;
       this.#redialAfter(1);

@@ -50,8 +50,8 @@ export class Peer {
   }
 
   /** The address at which the peer should be reachable; null if none is known. */
-  get wanted(): string | null {
-    return this.#candidates.wanted;
+  get preferredAddress(): string | null {
+    return this.#candidates.preferred;
   }
 
   /** Updates the peer's addresses, and redials if the configured one has changed. */
@@ -76,7 +76,7 @@ export class Peer {
       this.links.push(this.#bulk);
       this.#bulk.start();
     }
-    this.#bulk.sendFirst(message);
+    this.#bulk.sendWhenConnected(message);
   }
 
   close(): void {

@@ -47,22 +47,18 @@ export interface OwnLog {
  *
  * `wasAdmitted`: this node has admitted the sender's data directory before.
  */
-export function refuseLineage(
-  own: OwnLog,
-  hello: Hello,
-  wasAdmitted: boolean,
-): HelloRefused | null {
-  const shown = own.origin?.id ?? own.joined;
-  if (shown !== null && hello.origin !== undefined) {
-    return hello.origin === shown ? refuseVersion(own, hello) : otherHistory(own, hello);
+export function checkLineage(own: OwnLog, hello: Hello, wasAdmitted: boolean): HelloRefused | null {
+  const ownOrigin = own.origin?.id ?? own.joined;
+  if (ownOrigin !== null && hello.origin !== undefined) {
+    return hello.origin === ownOrigin ? checkVersion(own, hello) : otherHistory(own, hello);
   }
   return own.isEmpty
     ? null
-    : (refuseWithoutOrigin(own, hello, wasAdmitted) ?? refuseVersion(own, hello));
+    : (checkWithoutOrigin(own, hello, wasAdmitted) ?? checkVersion(own, hello));
 }
 
 /** A version that lacks the store's feature level would skip commands in the log, and diverge. */
-function refuseVersion(
+function checkVersion(
   { nodeId, level = 1 }: Pick<OwnLog, "nodeId" | "level">,
   hello: Hello,
 ): HelloRefused | null {
@@ -86,40 +82,40 @@ function neededCapability(level: number): string | null {
   return hasFeature({ level }, "epochs") ? HISTORY_CAPABILITY : null;
 }
 
-/** The case of {@link refuseLineage} in which one of the two nodes has no origin. */
-function refuseWithoutOrigin(own: OwnLog, hello: Hello, wasAdmitted: boolean): HelloRefused | null {
+/** The case of {@link checkLineage} in which one of the two nodes has no origin. */
+function checkWithoutOrigin(own: OwnLog, hello: Hello, wasAdmitted: boolean): HelloRefused | null {
   const { origin } = own;
   const canRead = hello.capabilities.includes(ORIGIN_CAPABILITY);
   const { retired } = own.configuration;
   // A removed server is still dialed until it has learned of its removal.
   const isKnown = [...membersIn(own.configuration), ...retired].includes(hello.from);
   if (origin !== null && isKnown && !canRead) return tooOld(own, hello);
-  const isOfThis =
+  const isSameLineage =
     origin === null
-      ? hello.isEmpty === true || !knowsAllEver(own) || isKnown
+      ? hello.isEmpty === true || !isSoleMember(own) || isKnown
       : canRead && (hello.isEmpty === true || (isKnown && isBehind(origin, hello, wasAdmitted)));
-  return isOfThis ? null : otherHistory(own, hello);
+  return isSameLineage ? null : otherHistory(own, hello);
 }
 
 /**
  * Why the server that replied with `hello` cannot be added to this cluster, or null if it can. The
  * reason completes a sentence that starts with the server's address. Stricter than
- * {@link refuseLineage}: the server must have this cluster's origin, or no data.
+ * {@link checkLineage}: the server must have this cluster's origin, or no data.
  */
-export function refuseNewcomer(own: Omit<OwnLog, "joined">, hello: Hello): string | null {
+export function checkNewMember(own: Omit<OwnLog, "joined">, hello: Hello): string | null {
   const { clusterId, configuration, origin } = own;
   const { from, softwareVersion } = hello;
   // An existing member that only changes its address is validated by its data directory.
   if (membersIn(configuration).includes(from)) return null;
-  const isOfLineage = origin !== null && hello.origin === origin.id;
-  if (!isOfLineage && (hello.isEmpty !== true || hello.origin !== undefined)) {
+  const isSameLineage = origin !== null && hello.origin === origin.id;
+  if (!isSameLineage && (hello.isEmpty !== true || hello.origin !== undefined)) {
     return (
       `is ${from} with data of its own: it was bootstrapped separately, also as ${clusterId}, and its ` +
       "data cannot be merged; start it with --join and a new, empty data directory, then add it"
     );
   }
   const canReadOrigin = origin === null || hello.capabilities.includes(ORIGIN_CAPABILITY);
-  if (canReadOrigin && refuseVersion(own, hello) === null) return null;
+  if (canReadOrigin && checkVersion(own, hello) === null) return null;
   return (
     `is ${from} running version ${softwareVersion}, which is too old for this cluster; upgrade it ` +
     "to the version of the members, then add it"
@@ -130,7 +126,7 @@ export function refuseNewcomer(own: Omit<OwnLog, "joined">, hello: Hello): strin
  * Whether this node knows every past and future member: it is the only member, so the membership
  * cannot change without it.
  */
-function knowsAllEver({ nodeId, configuration, isCommitted, isWhole }: OwnLog): boolean {
+function isSoleMember({ nodeId, configuration, isCommitted, isWhole }: OwnLog): boolean {
   const [only, ...others] = membersIn(configuration);
   return isWhole && isCommitted && only === nodeId && others.length === 0;
 }

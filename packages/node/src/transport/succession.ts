@@ -4,7 +4,10 @@ import type { Hello, HelloRefused, NodeId, OriginId } from "@quorate/wire";
 export interface Replacement {
   /** The node's own lineage. */
   readonly origin: OriginId;
-  /** The member of the successor that said so, or the member at whose address it answered. */
+  /**
+   * The member of the new lineage that reported the replacement, or the member at whose address it
+   * replied.
+   */
   readonly witness: NodeId;
 }
 
@@ -19,15 +22,15 @@ export interface OwnLineage {
  * Rejects a peer of this node's cluster id if one of their lineages has replaced the other;
  * otherwise returns null (docs/internals/decisions/0033-a-successor-ends-its-predecessor.md).
  */
-export function refuseSuccession(own: OwnLineage, hello: Hello): HelloRefused | null {
+export function checkSuccession(own: OwnLineage, hello: Hello): HelloRefused | null {
   if (hello.origin !== undefined && own.replaces.includes(hello.origin)) {
-    return replaced(hello.from, own.nodeId);
+    return replacedRefusal(hello.from, own.nodeId);
   }
   const isReplaced = own.origin !== null && hello.replaces?.includes(own.origin) === true;
-  return isReplaced ? replaced(own.nodeId, hello.from) : null;
+  return isReplaced ? replacedRefusal(own.nodeId, hello.from) : null;
 }
 
-function replaced(former: NodeId, successor: NodeId): HelloRefused {
+function replacedRefusal(former: NodeId, successor: NodeId): HelloRefused {
   return {
     type: "HelloRefused",
     code: "otherHistory",

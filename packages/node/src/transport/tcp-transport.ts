@@ -19,7 +19,7 @@ import { describeRefusal, isFromCopy } from "./copy-refusal.ts";
 import { Inbound } from "./inbound.ts";
 import { LinkFaultInjector } from "./link-fault-injector.ts";
 import type { PeerLinkLimits } from "./link-limits.ts";
-import type { LostDirections, PeerLink } from "./peer-link.ts";
+import type { CutDirections, PeerLink } from "./peer-link.ts";
 import { Peer } from "./peer.ts";
 import type { PeerAddresses } from "./address-candidates.ts";
 
@@ -116,7 +116,7 @@ export class TcpTransport implements Transport {
   readonly #inbound = new Inbound();
   readonly #faults: LinkFaultInjector;
   /** Holds messages for `messageDelayMs`, whatever faults are set or healed. Null: no delay. */
-  readonly #travel: LinkFaultInjector | null;
+  readonly #latency: LinkFaultInjector | null;
   readonly #lastContactMs = new Map<NodeId, number>();
   /** The members from the last {@link setPeers}. */
   #members: ReadonlySet<NodeId>;
@@ -130,7 +130,8 @@ export class TcpTransport implements Transport {
     const { clock, random, limits } = options;
     const { messageDelayMs = 0 } = limits;
     this.#faults = new LinkFaultInjector(clock, random);
-    this.#travel = messageDelayMs > 0 ? new LinkFaultInjector(clock, random, messageDelayMs) : null;
+    this.#latency =
+      messageDelayMs > 0 ? new LinkFaultInjector(clock, random, messageDelayMs) : null;
     this.#members = new Set(options.peers.map(({ id }) => id));
     for (const peer of options.peers) this.#addPeer(peer.id, addressesOf(peer));
   }
@@ -181,30 +182,30 @@ export class TcpTransport implements Transport {
     for (const [id, peer] of this.#peers) {
       const isHealed = cut.has(id) && !this.isCutOff(id);
       for (const link of peer.links) {
-        link.lose(this.#lostWith(id));
+        link.setCut(this.#cutDirections(id));
         if (isHealed) link.wake();
       }
     }
-    for (const connection of this.#inbound.connections) this.#loseOn(connection);
+    for (const connection of this.#inbound.connections) this.#applyCuts(connection);
     this.#faults.release();
   }
 
   /** Whether an injected fault prevents connections to and from `peer`. */
   isCutOff(peer: NodeId): boolean {
-    const { sending, receiving } = this.#lostWith(peer);
+    const { sending, receiving } = this.#cutDirections(peer);
     return sending || receiving;
   }
 
-  send(to: NodeId, given: RaftMessage): void {
-    const message = this.#filtered(given, to);
+  send(to: NodeId, original: RaftMessage): void {
+    const message = this.#filtered(original, to);
     if (message === null) return;
     if (this.#faults.isEmpty) this.#peers.get(to)?.link.send(message);
     else this.#faults.apply(to, "to", () => this.#peers.get(to)?.link.send(message));
   }
 
   /** Uses a separate bounded queue, and drops the message if that is full. */
-  sendBulk(to: NodeId, given: RaftMessage): void {
-    const message = this.#filtered(given, to);
+  sendBulk(to: NodeId, original: RaftMessage): void {
+    const message = this.#filtered(original, to);
     if (message === null) return;
     if (this.#faults.isEmpty) this.#peers.get(to)?.sendBulk(message);
     else this.#faults.apply(to, "to", () => this.#peers.get(to)?.sendBulk(message));
@@ -233,7 +234,7 @@ export class TcpTransport implements Transport {
   close(): Promise<void> {
     this.#closed = true;
     this.#faults.stop();
-    this.#travel?.stop();
+    this.#latency?.stop();
     for (const peer of this.#peers.values()) peer.close();
     this.#inbound.close();
     return Promise.resolve();
@@ -249,7 +250,7 @@ export class TcpTransport implements Transport {
     const id = remoteHello.from;
     this.#inbound.add(connection);
     if (this.answerOf(id)?.bootId === remoteHello.bootId) this.#inbound.noteReached(id);
-    this.#loseOn(connection);
+    this.#applyCuts(connection);
     if (!this.#closed) {
       (this.#peers.get(id) ?? this.#startPeer(id, NO_ADDRESSES)).onAdmitted(remoteHello);
     }
@@ -328,13 +329,13 @@ export class TcpTransport implements Transport {
     return [...this.#peers.values()].flatMap(({ links }) => links);
   }
 
-  #lostWith(peer: NodeId): LostDirections {
+  #cutDirections(peer: NodeId): CutDirections {
     const receiving = this.#faults.isCut(peer, "from");
     return { sending: this.#faults.isCut(peer, "to"), receiving };
   }
 
-  #loseOn(connection: Connection): void {
-    connection.lose(this.#lostWith(connection.remoteHello.from));
+  #applyCuts(connection: Connection): void {
+    connection.lose(this.#cutDirections(connection.remoteHello.from));
   }
 
   #startPeer(id: NodeId, addresses: PeerAddresses): Peer {
@@ -347,7 +348,7 @@ export class TcpTransport implements Transport {
     const { helloTo, limits, clock, random, onRefused, onElsewhere } = this.#options;
     const { judge: validate = (): null => null } = this.#options;
     const peer = new Peer({
-      lost: () => this.#lostWith(id),
+      lost: () => this.#cutDirections(id),
       id,
       addresses,
       helloTo,
@@ -359,13 +360,17 @@ export class TcpTransport implements Transport {
         onConnected: ({ remoteAddress }) => {
           this.#inbound.noteReached(id);
           this.#handlers?.onPeerConnected(id);
-          const { wanted } = peer;
-          if (wanted !== null && wanted !== remoteAddress) onElsewhere?.(id, remoteAddress, wanted);
+          const { preferredAddress } = peer;
+          if (preferredAddress !== null && preferredAddress !== remoteAddress) {
+            onElsewhere?.(id, remoteAddress, preferredAddress);
+          }
         },
         onDown: (refused) => this.#handlers?.onPeerDown(id, refused),
         onMissed: () => {
-          const { wanted } = peer;
-          if (wanted !== null && this.#inbound.noteMissed(id)) onElsewhere?.(id, null, wanted);
+          const { preferredAddress } = peer;
+          if (preferredAddress !== null && this.#inbound.noteMissed(id)) {
+            onElsewhere?.(id, null, preferredAddress);
+          }
         },
         onUnreachable: (error) => this.#options.onUnreachable?.(id, error),
         onRefused: (refusal, byPeer) => onRefused(id, refusal, byPeer),
@@ -402,8 +407,8 @@ export class TcpTransport implements Transport {
       );
       return;
     }
-    if (this.#travel === null) this.#arrive(id, message, handlers);
-    else this.#travel.apply(id, "from", () => this.#arrive(id, message, handlers));
+    if (this.#latency === null) this.#arrive(id, message, handlers);
+    else this.#latency.apply(id, "from", () => this.#arrive(id, message, handlers));
   }
 
   #arrive(id: NodeId, message: RaftMessage, handlers: TransportHandlers): void {

@@ -36,7 +36,7 @@ class TrackingStack extends SimStack {
   }
 }
 
-/** A program that uses everything that lasts. */
+/** A program that uses every kind of long-lived resource. */
 async function busyProgram(scene: Scene, endpoints: readonly string[]) {
   const process = new SimProcess(scene.scheduler, 1, () => undefined);
   const stack = new TrackingStack(scene.streams, "busy", process);

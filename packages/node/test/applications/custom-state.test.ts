@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "./scene.ts";
-import { standingOf } from "../../../client/src/backup/majority-state.ts";
+import { classifyState } from "../../../client/src/backup/majority-state.ts";
 
 const STATELESS = { save: () => new Uint8Array(1), load: () => undefined };
 
@@ -12,7 +12,7 @@ test("apply: no reply is lost when a burst of replies exceeds the node's memory 
     applicationOf: () => ({ ...STATELESS, apply: () => reply }),
   });
   const { client } = scene.program("user", { endpoints, timeoutMs: 60_000 });
-  // The first burst surprises the node, and for the second it reserves memory.
+  // The node does not expect the first burst's reply size. For the second, it reserves memory.
   for (let burst = 0; burst < 2; burst++) {
     const sizes = Array.from({ length: 200 }, async () => (await client.apply("take")).length);
     assert.deepEqual(
@@ -55,7 +55,7 @@ test("backup: is never taken from an outvoted diverged member, and is marked dis
     revision: at,
   }));
   assert.deepEqual(
-    busy.map((one) => standingOf(one, busy)),
+    busy.map((one) => classifyState(one, busy)),
     ["outvoted", "disputed", "disputed"],
   );
   cluster.servers[2]?.crash();

@@ -6,7 +6,7 @@ import type { KeyRange, KeyRecord, Operation, Transaction, WatchEvent } from "@q
 import { ApplicationFaults } from "../../../sim/src/applications/application-faults.ts";
 import type { Deployment } from "../../../sim/src/applications/deployment.ts";
 import { drawPlan } from "../../../sim/src/campaign/draw-plan.ts";
-import { settled, type SimProgram } from "../../../sim/src/clients/sim-program.ts";
+import { resultOrError, type SimProgram } from "../../../sim/src/clients/sim-program.ts";
 import { RequestGenerator } from "../../../sim/src/requests/request-generator.ts";
 import { type Scene, test } from "./scene.ts";
 
@@ -51,7 +51,7 @@ function branchesOf({ compare, success, failure }: Transaction) {
   return { compare, success: success.flatMap(stepsOf), failure: failure.flatMap(stepsOf) };
 }
 
-class Run {
+class RevertRun {
   readonly operator: SimProgram;
   readonly writer: SimProgram;
   readonly #events: WatchEvent[] = [];
@@ -94,14 +94,16 @@ class Run {
     for (let from = 0; from < KEYS; from += 125) {
       const keys = Array.from({ length: 125 }, (_, at) => `key-${from + at}`);
       const success = keys.map((key) => op.put(key, `v${random.below(4)}`));
-      if (random.chance(0.7)) await settled(client.txn({ success }));
+      if (random.chance(0.7)) await resultOrError(client.txn({ success }));
     }
     // These keys differ only in their lease, which outlives the run. Range deletes often remove them.
-    await settled(client.grantLease(3_600_000, { leaseId: "aa", keepAlive: false }));
+    await resultOrError(client.grantLease(3_600_000, { leaseId: "aa", keepAlive: false }));
     const flagOf = (at: number) => op.put(`key-1-${at}`, "", { lease: random.pick(["aa", null]) });
     for (let count = 1; count <= 40; count++) {
-      await settled(this.#request());
-      if (count % 5 === 0) await settled(client.txn({ success: [0, 1, 2, 3, 4, 5].map(flagOf) }));
+      await resultOrError(this.#request());
+      if (count % 5 === 0) {
+        await resultOrError(client.txn({ success: [0, 1, 2, 3, 4, 5].map(flagOf) }));
+      }
     }
   }
 
@@ -113,13 +115,13 @@ class Run {
     if (request.type === "Txn") return await client.txn(branchesOf(request.transaction));
     const { leaseId: lease } = request;
     if (request.type === "LeaseRevoke") return await client.revokeLease(lease);
-    await settled(
+    await resultOrError(
       client.grantLease(request.ttlMs * random.pick([1, 100]), {
         leaseId: lease,
         keepAlive: false,
       }),
     );
-    await settled(client.put(`key-${random.below(KEYS)}`, "", { lease, ignoreValue: true }));
+    await resultOrError(client.put(`key-${random.below(KEYS)}`, "", { lease, ignoreValue: true }));
     return await client.put(`key-1/${random.pick(namesOf(lease))}`, "", { lease });
   }
 
@@ -139,7 +141,7 @@ class Run {
     };
     let previewRevision = Infinity;
     let deleted: string[] = [];
-    const result = await settled(
+    const result = await resultOrError(
       space.revert(isWithin ? ALL_KEYS : { prefix }, {
         toRevision,
         signal: abort.signal,
@@ -150,12 +152,12 @@ class Run {
           interfere();
           if (!random.chance(0.15)) return true;
           this.#oldest = previewRevision;
-          await settled(this.writer.client.compact(previewRevision));
+          await resultOrError(this.writer.client.compact(previewRevision));
           return true;
         },
       }),
     );
-    await Promise.all(late.map(settled));
+    await Promise.all(late.map(resultOrError));
     const previewed = this.#stateAt(previewRevision);
     for (const key of deleted) {
       assert.equal(previewed.get(isWithin ? prefix + key : key)?.lease, null, `${key} is leased`);
@@ -229,7 +231,7 @@ class Run {
 for (let seed = 1; seed <= SEEDS; seed++) {
   test(`revert: restores the target revision's keys and values under random writes and faults (seed ${seed})`, async (scene) => {
     const cluster = await scene.cluster();
-    const run = new Run(scene, cluster);
+    const run = new RevertRun(scene, cluster);
     const targets = { cluster, deployments: [], programs: [run.operator, run.writer] };
     // The run's requests take little time, so slow links give the faults time to strike.
     scene.streams.faults = { ...scene.streams.faults, latencyMinUs: 5000, latencyMeanUs: 10_000 };

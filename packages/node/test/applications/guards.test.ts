@@ -7,8 +7,10 @@ const TTL = { ttlMs: 3000 };
 
 type Holding = { readonly signal: AbortSignal };
 
-/** What a function is given, while it is still running. */
-function given(run: (work: (holding: Holding) => Promise<void>) => unknown): Promise<Holding> {
+/** Resolves with the argument that `run` passes to its callback. The callback never returns. */
+function captureHolding(
+  run: (work: (holding: Holding) => Promise<void>) => unknown,
+): Promise<Holding> {
   return new Promise((resolve) => void run((holding) => new Promise(() => resolve(holding))));
 }
 
@@ -16,8 +18,8 @@ const HOLDERS: Record<string, (client: QuorateClient, name: string) => Promise<H
   grantLease: (client) => client.grantLease(TTL.ttlMs),
   lock: (client, name) => client.lock(name, TTL),
   campaign: (client, name) => client.campaign(name, "", TTL),
-  withLock: (client, name) => given((work) => client.withLock(name, work, TTL)),
-  lead: (client, name) => given((work) => client.lead(name, "", work, TTL)),
+  withLock: (client, name) => captureHolding((work) => client.withLock(name, work, TTL)),
+  lead: (client, name) => captureHolding((work) => client.lead(name, "", work, TTL)),
 };
 
 for (const [kind, hold] of Object.entries(HOLDERS)) {

@@ -8,7 +8,7 @@ import { type Scene, test } from "./scene.ts";
 const KEYS = 30_000;
 const FOLDER = { prefix: "dir/" };
 
-async function filled(scene: Scene, maxBytes = STORE_LIMITS.maxBytes) {
+async function filledCluster(scene: Scene, maxBytes = STORE_LIMITS.maxBytes) {
   const stores: KvStateMachine[] = [];
   const processes: ServingNode["process"][] = [];
   const onServing = ({ assembly, process }: ServingNode): void => {
@@ -30,7 +30,7 @@ async function filled(scene: Scene, maxBytes = STORE_LIMITS.maxBytes) {
 }
 
 test("a large range delete is applied once and atomically, even if every node crashes midway", async (scene) => {
-  const { cluster, stores, client, clientOf } = await filled(scene);
+  const { cluster, stores, client, clientOf } = await filledCluster(scene);
   const { revision } = await scene.until(client.put("mark", ""));
   const watch = clientOf("watcher").watch(FOLDER, { startRevision: revision + 1 });
   const change = watch[Symbol.asyncIterator]().next();
@@ -54,7 +54,7 @@ test("a large range delete is applied once and atomically, even if every node cr
 });
 
 test("large transactions: a lease is renewed while a delete is being applied", async (scene) => {
-  const { stores, processes, client, clientOf } = await filled(scene);
+  const { stores, processes, client, clientOf } = await filledCluster(scene);
   const holder = clientOf("holder");
   const lease = await scene.until(holder.grantLease(60_000));
   const { revision } = await scene.until(client.put("mark", ""));
@@ -71,7 +71,7 @@ test("large transactions: a lease is renewed while a delete is being applied", a
 });
 
 test("large transactions: one range delete empties a full store, which then accepts puts again", async (scene) => {
-  const { client } = await filled(scene, 350_000);
+  const { client } = await filledCluster(scene, 350_000);
   await assert.rejects(scene.until(client.put("more", "", { timeoutMs: 1000 })), {
     code: "storageFull",
   });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { type Scene, test } from "./scene.ts";
 
 /** A client that has just released a lock, so that its next turn counts as part of a loop. */
-async function looping(scene: Scene) {
+async function setUpLoop(scene: Scene) {
   const cluster = await scene.cluster({ hosts: ["n1"] });
   const connect = (name: string) => scene.program(name, { endpoints: cluster.endpoints }).client;
   const [client, other] = [connect("looper"), connect("other")];
@@ -13,7 +13,7 @@ async function looping(scene: Scene) {
 }
 
 test("lock: repeated acquisitions reuse one lease, each with a new token and signal", async (scene) => {
-  const { client, other, holderLease } = await looping(scene);
+  const { client, other, holderLease } = await setUpLoop(scene);
   const leases = new Set();
   let token = 0;
   for (let turn = 0; turn < 5; turn += 1) {
@@ -33,7 +33,7 @@ test("lock: repeated acquisitions reuse one lease, each with a new token and sig
 });
 
 test("lock: releasing an old acquisition again does not release the current acquisition", async (scene) => {
-  const { client, holderLease } = await looping(scene);
+  const { client, holderLease } = await setUpLoop(scene);
   const first = await scene.until(client.lock("m"));
   await scene.until(first.release());
   const second = await scene.until(client.lock("m"));
@@ -44,7 +44,7 @@ test("lock: releasing an old acquisition again does not release the current acqu
 });
 
 test("lock: a lock key that the application has read is never reused", async (scene) => {
-  const { client, other } = await looping(scene);
+  const { client, other } = await setUpLoop(scene);
   const keys = new Set();
   for (let turn = 0; turn < 2; turn += 1) {
     const lock = await scene.until(client.lock("m"));
@@ -57,14 +57,14 @@ test("lock: a lock key that the application has read is never reused", async (sc
 });
 
 test("lock: if a release fails on a reused lease, the lock is freed after its TTL", async (scene) => {
-  const { client, other } = await looping(scene);
+  const { client, other } = await setUpLoop(scene);
   const lock = await scene.until(client.lock("m", { ttlMs: 3000 }));
   await assert.rejects(scene.until(lock.release({ signal: AbortSignal.abort() })));
   await scene.until(other.lock("m"), 5000);
 });
 
 test("lock: can be acquired again after another client revoked the reused lease", async (scene) => {
-  const { client, other, holderLease } = await looping(scene);
+  const { client, other, holderLease } = await setUpLoop(scene);
   const lock = await scene.until(client.lock("m"));
   await scene.until(other.revokeLease(String(await holderLease())));
   await scene.until(lock.release());

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { RequestError } from "@quorate/client/lib";
-import { requireHonestAge } from "../../../sim/src/applications/mirror-age-check.ts";
+import { checkMirrorAge } from "../../../sim/src/applications/mirror-age-check.ts";
 import { checkSlowMember } from "../../../sim/src/applications/slow-member.ts";
 import { type Scene, test } from "./scene.ts";
 
@@ -40,7 +40,7 @@ test("mirror: reports tooStale while a slow validator lags, and becomes current 
   for (let count = 1; count <= 10; count++) await scene.until(writer.put("k", String(count)));
   await scene.runFor(8000);
   assert.deepEqual(states, ["disconnected tooStale"]);
-  requireHonestAge(app, mirror, [cluster.lineage]);
+  checkMirrorAge(app, mirror, [cluster.lineage]);
   await scene.runFor(4000);
   assert.deepEqual([states, mirror.get("k")], [["disconnected tooStale", "current -"], 10]);
 });

@@ -6,7 +6,7 @@ import { ALL_KEYS, op } from "@quorate/client/lib";
 import { KEY_MAX_BYTES, VALUE_MAX_BYTES } from "@quorate/wire";
 import { STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
 import type { DeploymentOptions } from "../../../sim/src/applications/deployment.ts";
-import { settled } from "../../../sim/src/clients/sim-program.ts";
+import { resultOrError } from "../../../sim/src/clients/sim-program.ts";
 import { simCertificate } from "../../../sim/src/network/sim-tls.ts";
 import { type Scene, test } from "./scene.ts";
 
@@ -39,8 +39,8 @@ function linesOf(preview: RevertPreview): string[] {
     .map(({ action, key, reason }) => `${reason ?? action} ${Buffer.from(key).toString()}`);
 }
 
-/** A test whose body is one program. */
-function play(
+/** A test whose body runs as one simulated program. */
+function revertTest(
   title: string,
   options: Partial<DeploymentOptions>,
   body: (setting: Awaited<ReturnType<typeof setUp>>, scene: Scene) => Promise<void>,
@@ -50,7 +50,7 @@ function play(
   });
 }
 
-play(
+revertTest(
   "a small revert takes a single revision, and can itself be reverted",
   {},
   async ({ client }) => {
@@ -84,7 +84,7 @@ play(
   },
 );
 
-play("keys that change after the preview are kept and reported", {}, async ({ client }) => {
+revertTest("keys that change after the preview are kept and reported", {}, async ({ client }) => {
   await client.txn({ success: ["a", "b", "c", "d"].map((key) => op.put(key, "old")) });
   await client.txn({
     success: [op.deleteRange("a"), ...["b", "c", "d", "e"].map((key) => op.put(key, "bad"))],
@@ -104,14 +104,15 @@ play("keys that change after the preview are kept and reported", {}, async ({ cl
   ]);
 });
 
-play(
+revertTest(
   "skips lock keys and keys of ended leases, and restores keys with live leases",
   {},
   async ({ client }) => {
     const grant = (leaseId: string) => client.grantLease(60_000, { leaseId });
     const [live, ended, ending] = [await grant("a1"), await grant("a2"), await grant("a3")];
-    for (const lease of [live, ended, ending])
+    for (const lease of [live, ended, ending]) {
       await client.put(`app/of-${lease.id}`, "", { lease });
+    }
     await client.put("app/lock/a1", "", { lease: live });
     const { revision: toRevision } = await client.put("app/plain", "");
     // The holder keeps its lease, so only the key's name shows that it must not come back.
@@ -145,37 +146,45 @@ play(
   },
 );
 
-play("skips keys that are now attached to a different lease", ONE_NODE, async ({ client }) => {
-  const grant = (leaseId: string) => client.grantLease(60_000, { leaseId });
-  const [a, b, negative] = [await grant("a1"), await grant("b1"), await grant("fffffffffffffff0")];
-  for (const key of ["leader", "member", "unleased", "election/161"]) {
-    await client.put(`app/${key}`, "old", { lease: a });
-  }
-  await client.put("app/election/-16", "old", { lease: negative });
-  const { revision: toRevision } = await client.put("app/permanent", "old");
-  await client.deleteRange({ prefix: "app/election/" });
-  for (const key of ["leader", "job"]) await client.put(`app/${key}`, "new", { lease: b });
-  await client.put("app/member", "new", { lease: a });
-  await client.put("app/permanent", "new", { ttlMs: 60_000 });
-  await client.put("app/unleased", "new");
-  const confirm = (preview: RevertPreview): boolean => {
-    assert.deepEqual(linesOf(preview), [
-      "change app/member",
-      "change app/unleased",
-      "lock app/election/-16",
-      "lock app/election/161",
-      "leased app/job",
-      "leased app/leader",
-      "leased app/permanent",
-    ]);
-    return [...preview.steps("change")].every(({ lease }) => lease === "a1");
-  };
-  await client.revert(APP, { toRevision, confirm });
-  const expected = ["job=new", "leader=new", "member=old", "permanent=new", "unleased=old"];
-  assert.deepEqual(await contentOf(client.namespace("app/")), expected);
-});
+revertTest(
+  "skips keys that are now attached to a different lease",
+  ONE_NODE,
+  async ({ client }) => {
+    const grant = (leaseId: string) => client.grantLease(60_000, { leaseId });
+    const [a, b, negative] = [
+      await grant("a1"),
+      await grant("b1"),
+      await grant("fffffffffffffff0"),
+    ];
+    for (const key of ["leader", "member", "unleased", "election/161"]) {
+      await client.put(`app/${key}`, "old", { lease: a });
+    }
+    await client.put("app/election/-16", "old", { lease: negative });
+    const { revision: toRevision } = await client.put("app/permanent", "old");
+    await client.deleteRange({ prefix: "app/election/" });
+    for (const key of ["leader", "job"]) await client.put(`app/${key}`, "new", { lease: b });
+    await client.put("app/member", "new", { lease: a });
+    await client.put("app/permanent", "new", { ttlMs: 60_000 });
+    await client.put("app/unleased", "new");
+    const confirm = (preview: RevertPreview): boolean => {
+      assert.deepEqual(linesOf(preview), [
+        "change app/member",
+        "change app/unleased",
+        "lock app/election/-16",
+        "lock app/election/161",
+        "leased app/job",
+        "leased app/leader",
+        "leased app/permanent",
+      ]);
+      return [...preview.steps("change")].every(({ lease }) => lease === "a1");
+    };
+    await client.revert(APP, { toRevision, confirm });
+    const expected = ["job=new", "leader=new", "member=old", "permanent=new", "unleased=old"];
+    assert.deepEqual(await contentOf(client.namespace("app/")), expected);
+  },
+);
 
-play(
+revertTest(
   "handles maximum-size keys and values by spilling to an unlinked temporary file",
   ONE_NODE,
   async ({ client }) => {
@@ -205,7 +214,7 @@ play(
 
 const SMALL = { ...ONE_NODE, storeLimits: { ...STORE_LIMITS, maxBytes: 1_000_000 } };
 
-play(
+revertTest(
   "finishes even if its own writes cause the target revision to be compacted",
   SMALL,
   async ({ client }, scene) => {
@@ -214,13 +223,14 @@ play(
     // A slow link gives the leader time to compact.
     scene.streams.faults = { ...scene.streams.faults, latencyMinUs: 150_000 };
     const reads: Promise<unknown>[] = [];
-    const onProgress = () => reads.push(settled(client.list("app/0", { revision: toRevision })));
+    const onProgress = () =>
+      reads.push(resultOrError(client.list("app/0", { revision: toRevision })));
     assert.equal((await client.revert(APP, { toRevision, onProgress })).created, 1500);
     assert.match(String(await reads.at(-2)), /compacted/u);
   },
 );
 
-play(
+revertTest(
   "succeeds in a full store when deleting the unwanted keys frees enough space",
   SMALL,
   async ({ client }) => {
@@ -234,7 +244,7 @@ play(
   },
 );
 
-play(
+revertTest(
   "an interrupted run is reported as incomplete, and a second run finishes the work",
   {},
   async ({ client }) => {
@@ -301,7 +311,7 @@ test("revert: requires read and write permissions, and reports keys whose lease 
   await scene.until(body(), 60_000);
 });
 
-play(
+revertTest(
   "with a target time, keeps the changes made up to that time",
   {},
   async ({ client }, scene) => {
@@ -320,7 +330,7 @@ play(
   },
 );
 
-play("rejects ambiguous options and a future revision", ONE_NODE, async ({ client }) => {
+revertTest("rejects ambiguous options and a future revision", ONE_NODE, async ({ client }) => {
   await client.put("app/a", "1");
   for (const options of [
     [undefined, {}, { toRevision: 0 }, { revision: 1 }, { to: 1 }, { to: new Date(Number.NaN) }],

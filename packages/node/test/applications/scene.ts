@@ -4,12 +4,12 @@ import type { QuorateClientOptions } from "@quorate/client/lib";
 import { SeededRandom } from "@quorate/wire/random";
 import type { DeploymentOptions } from "../../../sim/src/applications/deployment.ts";
 import { Deployment } from "../../../sim/src/applications/deployment.ts";
-import { Stage } from "../../../sim/src/machine/stage.ts";
-import { alone } from "../../../sim/src/campaign/guarded-run.ts";
+import { Testbed } from "../../../sim/src/machine/testbed.ts";
+import { runExclusively } from "../../../sim/src/campaign/guarded-run.ts";
 import { SimProgram } from "../../../sim/src/clients/sim-program.ts";
 
 /** Real nodes and real clients in simulated time, steered by a test. */
-export class Scene extends Stage {
+export class Scene extends Testbed {
   /** A running cluster that has begun its first epoch. */
   async cluster(options: Partial<DeploymentOptions> = {}): Promise<Deployment> {
     const cluster = new Deployment(this, { name: "main", hosts: ["n1", "n2", "n3"], ...options });
@@ -37,10 +37,10 @@ export class Scene extends Stage {
   }
 }
 
-/** A test that plays in a simulated scene, seeded by its title. */
+/** A test that runs in a simulation. Its title is the random seed. */
 export function test(title: string, play: (scene: Scene) => Promise<void>): void {
   nodeTest(title, async () => {
     const scene = new Scene(new SeededRandom(title));
-    await alone(scene.promises, () => play(scene));
+    await runExclusively(scene.promises, () => play(scene));
   });
 }

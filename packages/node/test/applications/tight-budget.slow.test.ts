@@ -13,7 +13,7 @@ function budgetsOf({ servers }: Deployment): MemoryBudget[] {
   return servers.map(({ serving }) => serving?.budget ?? assert.fail("a node is down"));
 }
 
-/** Fills every node's budget with requests of the hosts that are not going to settle. */
+/** Fills every node's budget with pending requests of `host`. Returns a function that frees them. */
 function fill(cluster: Deployment, host: string): () => void {
   const accounts = budgetsOf(cluster).map((budget) => {
     const account = budget.open({ kind: "user", name: `host ${host}` }, () => undefined);

@@ -7,7 +7,7 @@ import { AnswerError, RequestError, type RequestOptions } from "@quorate/client/
 import type { Deployment } from "../../../sim/src/applications/deployment.ts";
 import { OUTAGES } from "./outage-kinds.ts";
 import { type Scene, test } from "./scene.ts";
-import { LONG_TTL, type Row, WAITING_METHODS, WAKE_KEY } from "./waiting-methods.ts";
+import { LONG_TTL, type MethodCase, WAITING_METHODS, WAKE_KEY } from "./waiting-methods.ts";
 
 const DEFAULT_TIMEOUT_MS = 5000;
 /** Later than the default timeout, and than the default TTL of a lock. */
@@ -36,19 +36,19 @@ const LIMITS: Readonly<Record<string, Limit>> = {
 };
 
 /** How a call ended. `afterMs` counts from the start of the outage. */
-interface Ending {
+interface CallResult {
   readonly afterMs: number;
   /** Null: it resolved. */
   readonly error: unknown;
 }
 
-function timeoutOf({ kind }: Row, { timeoutMs }: Limit): number {
+function timeoutOf({ kind }: MethodCase, { timeoutMs }: Limit): number {
   if (kind === "untimed") return Infinity;
   return timeoutMs ?? (kind === "patient" ? Infinity : DEFAULT_TIMEOUT_MS);
 }
 
-/** The manual's rule. */
-function isAsPromised(row: Row, limit: Limit, { afterMs, error }: Ending): boolean {
+/** Whether the call ended as the manual says. */
+function isAsDocumented(row: MethodCase, limit: Limit, { afterMs, error }: CallResult): boolean {
   if (error !== null && !(error instanceof RequestError)) return false;
   const isAt = (dueMs: number, lateMs = LATE_MAX_MS): boolean =>
     afterMs >= dueMs - LATE_MAX_MS && afterMs <= dueMs + lateMs;
@@ -90,7 +90,7 @@ async function prepareCalls(
   const endpoint = endpoints[servers.findIndex(({ isLeader }) => !isLeader)] ?? "";
   const abort = new AbortController();
   const outage = { startMs: 0, revision: 0 };
-  const endings = new Map<string, Ending>();
+  const endings = new Map<string, CallResult>();
   const holders: AsyncDisposable[] = [];
   const prepared = Object.entries(WAITING_METHODS).map(async ([method, row], at) => {
     const name = `${id}-${at}`;
@@ -161,7 +161,7 @@ for (const [state, takeAway] of Object.entries(OUTAGES)) {
       Object.entries(WAITING_METHODS).flatMap(([method, row]) => {
         const ending = endings.get(method);
         if (ending === undefined) return [`${method} with ${title} never ended`];
-        if (isAsPromised(row, limit, ending)) return [];
+        if (isAsDocumented(row, limit, ending)) return [];
         const how = ending.error instanceof Error ? ending.error.message : "resolved";
         return [`${method} with ${title} ended after ${Math.round(ending.afterMs)} ms: ${how}`];
       }),

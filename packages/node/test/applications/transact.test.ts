@@ -26,8 +26,8 @@ test("transact: concurrent increments are all applied, each once", async (scene)
   assert.deepEqual(await contents(), ["n=40"]);
 });
 
-type Meddle = (other: KeySpace) => Promise<unknown>;
-const RACES: readonly (readonly [string, number, Meddle])[] = [
+type ConcurrentWrite = (other: KeySpace) => Promise<unknown>;
+const RACES: readonly (readonly [string, number, ConcurrentWrite])[] = [
   ["a key in the read set changes", 2, (other) => other.put("a", "2")],
   ["a key in the read set is deleted", 2, (other) => other.delete("a")],
   ["a key that was read as absent is created", 2, (other) => other.put("absent", "")],
@@ -51,7 +51,7 @@ for (const [what, attempts, meddle] of RACES) {
   });
 }
 
-const LIMITED_RACES: readonly (readonly [string, number, Meddle])[] = [
+const LIMITED_RACES: readonly (readonly [string, number, ConcurrentWrite])[] = [
   ["a key is added before the last returned key", 2, (other) => other.put("r/35", "")],
   ["the last returned key changes", 2, (other) => other.put("r/4", "new")],
   ["the last returned key is deleted", 2, (other) => other.delete("r/4")],

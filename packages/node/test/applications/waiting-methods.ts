@@ -8,7 +8,7 @@ export const LONG_TTL = { ttlMs: 600_000 } as const;
 /** Written when the cluster is back. */
 export const WAKE_KEY = "wake";
 
-export interface Setting {
+export interface CallFixture {
   /** Makes the call. In one of the outages it has never been connected. */
   readonly client: QuorateClient;
   /** Creates the objects whose methods are called, before the outage. */
@@ -23,9 +23,9 @@ export interface Setting {
 
 type Call = (options: RequestOptions) => Promise<unknown>;
 
-export interface Row {
+export interface MethodCase {
   /** Runs before the outage. */
-  readonly prepare: (setting: Setting) => Call | Promise<Call>;
+  readonly prepare: (setting: CallFixture) => Call | Promise<Call>;
   /**
    * - `request`: waits until its timeout, which by default is the client's.
    * - `unrepeatable`: the same, but fails once its outcome is unknown.
@@ -41,39 +41,46 @@ export interface Row {
   readonly isNoOp?: true;
   /** Its timeout starts when it notices that it has lost its node. */
   readonly isWatch?: true;
-  /** The ways of stopping that resolve it, instead of rejecting it. */
+  /** The ways of stopping the call that resolve its promise instead of rejecting it. */
   readonly resolvesOn?: readonly ("canceled" | "closed")[];
-  /** It begins before the outage, behind a holder of the setting's name who leaves afterwards. */
+  /**
+   * The call starts before the outage, queued behind a holder of the same name that releases
+   * afterwards.
+   */
   readonly isQueued?: true;
 }
 
-type Direct = (
+type ClientCall = (
   client: QuorateClient,
   options: RequestOptions,
-  setting: Setting,
+  setting: CallFixture,
 ) => Promise<unknown>;
 
-function direct(kind: Row["kind"], call: Direct, more: Partial<Row> = {}): Row {
+function direct(
+  kind: MethodCase["kind"],
+  call: ClientCall,
+  more: Partial<MethodCase> = {},
+): MethodCase {
   return { kind, prepare: (s) => (options) => call(s.client, options, s), ...more };
 }
 
 /** A method of the object that `create` returns. */
-function on<Subject>(
-  kind: Row["kind"],
+function objectMethod<Subject>(
+  kind: MethodCase["kind"],
   create: (owner: QuorateClient, name: string) => Promise<Subject>,
-  call: (subject: Subject, options: RequestOptions, setting: Setting) => Promise<unknown>,
-  more: Partial<Row> = {},
-): Row {
-  const prepare = async (setting: Setting): Promise<Call> => {
+  call: (subject: Subject, options: RequestOptions, setting: CallFixture) => Promise<unknown>,
+  more: Partial<MethodCase> = {},
+): MethodCase {
+  const prepare = async (setting: CallFixture): Promise<Call> => {
     const subject = await create(setting.owner, setting.name);
     return (options) => call(subject, options, setting);
   };
   return { kind, prepare, ...more };
 }
 
-const request = (call: Direct, more?: Partial<Row>) => direct("request", call, more);
-const admin = (call: Direct) => direct("unrepeatable", call, { isRefused: true });
-const oneNode = (call: Direct) => direct("oneNode", call);
+const request = (call: ClientCall, more?: Partial<MethodCase>) => direct("request", call, more);
+const admin = (call: ClientCall) => direct("unrepeatable", call, { isRefused: true });
+const oneNode = (call: ClientCall) => direct("oneNode", call);
 const lease = (c: QuorateClient) => c.grantLease(LONG_TTL.ttlMs);
 const leadership = (c: QuorateClient, name: string) => c.campaign(name, "", LONG_TTL);
 const registration = (c: QuorateClient, name: string) => c.register(name, "", LONG_TTL);
@@ -81,7 +88,9 @@ const mirror = (c: QuorateClient) => c.mirror(WAKE_KEY);
 const discovery = (c: QuorateClient, name: string) => c.discover(name);
 
 /** What a call returns after an outage must not have expired during it. */
-async function live(held: Promise<{ readonly signal: AbortSignal } | null>): Promise<void> {
+async function assertUnexpired(
+  held: Promise<{ readonly signal: AbortSignal } | null>,
+): Promise<void> {
   assert.equal((await held)?.signal.aborted, false);
 }
 
@@ -91,18 +100,20 @@ async function first(stream: AsyncIterator<unknown>): Promise<void> {
 }
 
 /** Stops the candidate once it leads. */
-function leadOnce(client: QuorateClient, { signal }: RequestOptions, { name }: Setting) {
+function leadOnce(client: QuorateClient, { signal }: RequestOptions, { name }: CallFixture) {
   const done = new AbortController();
   const either = signal === undefined ? done.signal : AbortSignal.any([signal, done.signal]);
   return client.lead(name, "", () => done.abort(), { signal: either });
 }
 
-const CONTENDERS: Readonly<Record<string, Row>> = {
-  "KeySpace.lock": direct("patient", (c, o, s) => live(c.lock(s.name, o))),
+const CONTENDERS: Readonly<Record<string, MethodCase>> = {
+  "KeySpace.lock": direct("patient", (c, o, s) => assertUnexpired(c.lock(s.name, o))),
   "KeySpace.withLock": direct("patient", (c, o, s) => c.withLock(s.name, () => 1, o)),
-  "KeySpace.campaign": direct("patient", (c, o, s) => live(c.campaign(s.name, "", o))),
+  "KeySpace.campaign": direct("patient", (c, o, s) => assertUnexpired(c.campaign(s.name, "", o))),
   "KeySpace.lead": direct("untimed", leadOnce, { resolvesOn: ["canceled", "closed"] }),
-  "Semaphore.acquire": direct("patient", (c, o, s) => live(c.semaphore(s.name, 1).acquire(o))),
+  "Semaphore.acquire": direct("patient", (c, o, s) =>
+    assertUnexpired(c.semaphore(s.name, 1).acquire(o)),
+  ),
   "Semaphore.withPermit": direct("patient", (c, o, s) =>
     c.semaphore(s.name, 1).withPermit(() => 1, o),
   ),
@@ -116,12 +127,12 @@ const wakeWatch = direct(
 );
 const rangeRead = request((c, o, s) => first(c.range(s.name, o)));
 const historyRead = request((c, o, s) => first(c.history(s.name, o)));
-const mirrorChange = on("untimed", mirror, (m, o) => first(m.changes(o)), {
+const mirrorChange = objectMethod("untimed", mirror, (m, o) => first(m.changes(o)), {
   resolvesOn: ["closed"],
 });
 
 /** By `Type.method`, as in the API reference. A remark may follow a space. */
-export const WAITING_METHODS: Readonly<Record<string, Row>> = {
+export const WAITING_METHODS: Readonly<Record<string, MethodCase>> = {
   ...CONTENDERS,
   ...Object.fromEntries(
     Object.entries(CONTENDERS).map(([name, row]) => [`${name} queued`, { ...row, isQueued: true }]),
@@ -129,17 +140,19 @@ export const WAITING_METHODS: Readonly<Record<string, Row>> = {
   "KeySpace.history": historyRead,
   "HistoryStream.next": historyRead,
   "KeySpace.revisionAt": request((c, o) => c.revisionAt(new Date(2 ** 42), o)),
-  "KeySpace.tryLock": request((c, o, s) => live(c.tryLock(s.name, o))),
-  "Semaphore.tryAcquire": request((c, o, s) => live(c.semaphore(s.name, 1).tryAcquire(o))),
+  "KeySpace.tryLock": request((c, o, s) => assertUnexpired(c.tryLock(s.name, o))),
+  "Semaphore.tryAcquire": request((c, o, s) =>
+    assertUnexpired(c.semaphore(s.name, 1).tryAcquire(o)),
+  ),
   "KeySpace.leader": request((c, o, s) => c.leader(s.name, o)),
   "KeySpace.observe": direct("untimed", (c, o) => first(c.observe(WAKE_KEY, o))),
-  "Lock.release": on(
+  "Lock.release": objectMethod(
     "request",
     (c, name) => c.lock(name, LONG_TTL),
     (l, o) => l.release(o),
   ),
-  "Leadership.proclaim": on("request", leadership, (l, o) => l.proclaim("new", o)),
-  "Leadership.resign": on("request", leadership, (l, o) => l.resign(o)),
+  "Leadership.proclaim": objectMethod("request", leadership, (l, o) => l.proclaim("new", o)),
+  "Leadership.resign": objectMethod("request", leadership, (l, o) => l.resign(o)),
 
   "KeySpace.get": request((c, o, s) => c.get(s.name, o)),
   "KeySpace.list": request((c, o, s) => c.list(s.name, o)),
@@ -164,12 +177,12 @@ export const WAITING_METHODS: Readonly<Record<string, Row>> = {
   "JsonValues.put": request((c, o, s) => c.json().put(s.name, 1, o)),
   "JsonValues.update": request((c, o, s) => c.json().update(s.name, () => 1, o)),
 
-  "KeySpace.grantLease": request((c, o) => live(c.grantLease(5000, o))),
+  "KeySpace.grantLease": request((c, o) => assertUnexpired(c.grantLease(5000, o))),
   "KeySpace.revokeLease": request((c, o) => c.revokeLease("1", o)),
   "KeySpace.keepLeaseAlive": request((c, o) => c.keepLeaseAlive("1", o)),
   "KeySpace.timeToLive": request((c, o) => c.timeToLive("1", o)),
-  "Lease.revoke": on("request", lease, (l, o) => l.revoke(o)),
-  "Lease.timeToLive": on("request", lease, (l, o) => l.timeToLive(o)),
+  "Lease.revoke": objectMethod("request", lease, (l, o) => l.revoke(o)),
+  "Lease.timeToLive": objectMethod("request", lease, (l, o) => l.timeToLive(o)),
 
   "KeySpace.watch": wakeWatch,
   "Watch.next": wakeWatch,
@@ -182,15 +195,17 @@ export const WAITING_METHODS: Readonly<Record<string, Row>> = {
   "KeySpace.mirror": request(async (c, o, s) => (await c.mirror(s.name, o)).close()),
   "Mirror.changes": mirrorChange,
   "MirrorChangeStream.next": mirrorChange,
-  "MirrorChangeStream.return": on("local", mirror, (m) => m.changes().return()),
-  "Mirror.waitFor": on("request", mirror, (m, o, s) => m.waitFor(s.revision() + 1, o)),
-  "Mirror.close": on("local", mirror, (m) => m.close()),
+  "MirrorChangeStream.return": objectMethod("local", mirror, (m) => m.changes().return()),
+  "Mirror.waitFor": objectMethod("request", mirror, (m, o, s) => m.waitFor(s.revision() + 1, o)),
+  "Mirror.close": objectMethod("local", mirror, (m) => m.close()),
   "KeySpace.discover": request(async (c, o, s) => (await c.discover(s.name, o)).close()),
-  "Discovery.waitFor": on("request", discovery, (d, o, s) => d.waitFor(s.revision() + 1, o)),
-  "Discovery.close": on("local", discovery, (d) => d.close()),
+  "Discovery.waitFor": objectMethod("request", discovery, (d, o, s) =>
+    d.waitFor(s.revision() + 1, o),
+  ),
+  "Discovery.close": objectMethod("local", discovery, (d) => d.close()),
   "KeySpace.register": request(async (c, o, s) => (await c.register(s.name, "", o)).deregister()),
-  "Registration.update": on("request", registration, (r, o) => r.update("new", o)),
-  "Registration.deregister": on("request", registration, (r, o) => r.deregister(o)),
+  "Registration.update": objectMethod("request", registration, (r, o) => r.update("new", o)),
+  "Registration.deregister": objectMethod("request", registration, (r, o) => r.deregister(o)),
 
   "QuorateClient.apply": admin((c, o) => c.apply("command", o)),
   "QuorateClient.query": request((c, o) => c.query("query", o), { isRefused: true }),

@@ -12,7 +12,7 @@ const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";
 const SEEDS = IS_LONG ? 12 : 1;
 const RUN = { requests: 120, level: NEWEST_LEVEL };
 
-interface Harm {
+interface DamageContext {
   readonly objects: Map<string, Uint8Array>;
   readonly name: string;
   readonly bytes: Uint8Array;
@@ -21,7 +21,7 @@ interface Harm {
   readonly foreign: Uint8Array;
 }
 
-const HARMS: Readonly<Record<string, (harm: Harm) => void>> = {
+const DAMAGE_KINDS: Readonly<Record<string, (harm: DamageContext) => void>> = {
   missing: ({ objects, name }) => objects.delete(name),
   truncated: ({ objects, name, bytes, random }) =>
     objects.set(
@@ -90,7 +90,7 @@ test("archive: after damage to any object, a restore is either exact or names th
       random,
     );
     for (const [name, bytes] of intact.objects) {
-      for (const [kind, harm] of Object.entries(HARMS)) {
+      for (const [kind, harm] of Object.entries(DAMAGE_KINDS)) {
         if (name.endsWith(".seg") && !IS_LONG && random.chance(0.6)) continue;
         const objects = new Map(intact.objects);
         const [, foreign] = random.pick(
@@ -110,5 +110,5 @@ test("archive: after damage to any object, a restore is either exact or names th
       }
     }
   }
-  assert.equal(outcomes.size, 2 * Object.keys(HARMS).length);
+  assert.equal(outcomes.size, 2 * Object.keys(DAMAGE_KINDS).length);
 });

@@ -57,7 +57,7 @@ export class MemoryArchive implements ArchiveSource {
     yield* await Promise.resolve(sorted);
   }
 
-  /** Archives a recording as writers would that restart and take over from each other. */
+  /** Archives a recording as if its writers restarted and took over from each other. */
   write(recording: Recording, random: SeededRandom, options: WriteOptions = {}): this {
     const { origin, replaces } = recording.identity;
     const { lineage = origin, gap = [Infinity, Infinity], segmentEntries } = options;

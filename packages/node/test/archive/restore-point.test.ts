@@ -17,7 +17,7 @@ import { readLog } from "../../src/archive/archive-parts.ts";
 const NO_ENVELOPE = { clusterTimeMs: 0, session: null };
 
 /** A store that is driven by hand. Its first entry is the upgrade, and has a full backup. */
-class Live {
+class LiveStore {
   readonly recording: Recording;
   readonly store;
 
@@ -59,15 +59,15 @@ function put(key: string) {
   return { kind: "put", key: Buffer.from(key), value: Buffer.from("value") } as const;
 }
 
-async function refusal(archive: MemoryArchive, goal = {}) {
+async function failedRestore(archive: MemoryArchive, goal = {}) {
   const result = await restoreArchive(archive, goal);
   return result.kind === "restored" ? assert.fail("it was restored") : result;
 }
 
 test("archive: a restore can stop at a revision between two writes of the same log entry", async () => {
   const changes = ["a", "b", "c"].map((key) => Object.assign(put(key), NO_ENVELOPE));
-  const archive = new Live().apply({ kind: "changes", changes }).archive();
-  const shorter = new Live().apply({ kind: "changes", changes: changes.slice(0, 2) });
+  const archive = new LiveStore().apply({ kind: "changes", changes }).archive();
+  const shorter = new LiveStore().apply({ kind: "changes", changes: changes.slice(0, 2) });
   assert.equal(
     (await archive.restore({ revision: 2 })).store.stateHash(),
     shorter.store.stateHash(),
@@ -75,7 +75,7 @@ test("archive: a restore can stop at a revision between two writes of the same l
 });
 
 test("archive: a restore or a full backup can fall between two lease expiries of the same log entry", async () => {
-  const live = new Live();
+  const live = new LiveStore();
   for (const leaseId of ["1", "2", "3"]) {
     live.apply({ kind: "leaseGrant", leaseId, ttlMs: 5000 });
     const options = { lease: leaseId, ignoreValue: false, ignoreLease: false, prevKv: false };
@@ -97,7 +97,7 @@ test("archive: a restore or a full backup can fall between two lease expiries of
 });
 
 test("archive: a restore by time includes all entries proposed by that time, however late they were archived", async () => {
-  const live = new Live();
+  const live = new LiveStore();
   for (const index of [2, 3, 4, 5]) live.apply(put("key"), { proposedAtMs: timeAt(index) });
   const archive = live.archive({ segmentEntries: 5 });
   for (const [timeMs, revision] of [
@@ -111,17 +111,17 @@ test("archive: a restore by time includes all entries proposed by that time, how
 });
 
 test("archive: without entry timestamps, a restore by time uses segment timestamps and is marked approximate", async () => {
-  const archive = new Live(7).puts(5).archive();
+  const archive = new LiveStore(7).puts(5).archive();
   const { header, isApproximate } = await archive.restore({ timeMs: timeAt(5) });
   assert.deepEqual([header.index, isApproximate], [4, true]);
   assert.equal((await archive.restore({ timeMs: timeAt(6) })).header.revision, 5);
   for (const goal of [{ timeMs: timeAt(6) + 1 }, { timeMs: timeAt(1) - 1 }, { revision: 6 }]) {
-    assert.equal((await refusal(archive, goal)).kind, "outside");
+    assert.equal((await failedRestore(archive, goal)).kind, "outside");
   }
 });
 
 test("archive: a restore has the users as of the restore point, and records the time of their last change", async () => {
-  const live = new Live().puts(1);
+  const live = new LiveStore().puts(1);
   live
     .apply({
       kind: "changeAccess",
@@ -148,7 +148,7 @@ test("archive: a restore has the users as of the restore point, and records the 
 });
 
 test("archive: restoring the same revision gives identical bytes after the archive has grown", async () => {
-  const live = new Live().puts(6);
+  const live = new LiveStore().puts(6);
   const archive = live.archive();
   const goals = [{ revision: 3 }, { revision: 6 }];
   const before = await Promise.all(goals.map((goal) => archive.restore(goal)));
@@ -160,10 +160,13 @@ test("archive: restoring the same revision gives identical bytes after the archi
 });
 
 test("archive: a log gap splits the restorable range, and does not count as damage once a full backup follows", async () => {
-  const live = new Live().puts(8);
+  const live = new LiveStore().puts(8);
   const gap = [5, 8] as const;
   const open = live.archive({ gap });
-  assert.match(JSON.stringify(await refusal(open)), /entries 5 to 8 were never.*"revision":3/u);
+  assert.match(
+    JSON.stringify(await failedRestore(open)),
+    /entries 5 to 8 were never.*"revision":3/u,
+  );
   assert.equal((await checkArchive(open))[0]?.problems[0]?.isGap, false);
 
   live.full();
@@ -181,16 +184,16 @@ test("archive: a log gap splits the restorable range, and does not count as dama
     problems.map(({ isGap }) => isGap),
     [true],
   );
-  const { afterGap } = { afterGap: undefined, ...(await refusal(archive, { revision: 5 })) };
+  const { afterGap } = { afterGap: undefined, ...(await failedRestore(archive, { revision: 5 })) };
   assert.deepEqual(afterGap, { revision: 8, timeMs: timeAt(9) });
   assert.equal((await archive.restore({ timeMs: timeAt(9) })).header.revision, 8);
   for (const revision of [3, 8, 10]) await archive.checkRevision(live.recording, revision);
   archive.objects.set(archive.names(/snap$/u)[1] ?? "", Buffer.from("cut"));
-  assert.ok(!("afterGap" in (await refusal(archive, { revision: 5 }))));
+  assert.ok(!("afterGap" in (await failedRestore(archive, { revision: 5 }))));
 });
 
 test("archive: a check reads the backup that replaced a damaged one at the same index", async () => {
-  const archive = new Live().puts(3).archive();
+  const archive = new LiveStore().puts(3).archive();
   const cut = fullName("prod/first", { index: 1, revision: 0, timeMs: timeAt(1) - 1 });
   archive.objects.set(cut, Buffer.from("cut"));
   const [{ spans, problems } = assert.fail()] = await checkArchive(archive);
@@ -201,7 +204,7 @@ test("archive: a check reads the backup that replaced a damaged one at the same 
 });
 
 test("archive: a restore whose state hash differs from the leader's fails and names the last verified revision", async () => {
-  const live = new Live();
+  const live = new LiveStore();
   for (let round = 0; round < 4; round++) {
     live.puts(1).apply({ kind: "maintain", compactRevision: 0, check: live.store.lastCheck });
   }
@@ -214,13 +217,16 @@ test("archive: a restore whose state hash differs from the leader's fails and na
     Object.assign(entry, { data: encodeCommand(put("other")) }),
   );
   archive.objects.set(name, encodeSegment(header, forged));
-  assert.match(JSON.stringify(await refusal(archive)), /index 7 is not the one.*"revision":2/u);
+  assert.match(
+    JSON.stringify(await failedRestore(archive)),
+    /index 7 is not the one.*"revision":2/u,
+  );
 });
 
 test("archive: a restore and a check go on while the archiver writes and deletes", async () => {
   for (const job of ["restore", "check"]) {
     for (let reads = 1, isHit = true; isHit; reads++) {
-      const live = new Live().puts(9);
+      const live = new LiveStore().puts(9);
       const archive = live.archive();
       let left = reads;
       archive.onRead = () => {
@@ -243,7 +249,7 @@ test("archive: a restore and a check go on while the archiver writes and deletes
 });
 
 test("archive: stale segments from a paused and resumed archiver do not affect a restore", async () => {
-  const live = new Live().puts(9).full().puts(6);
+  const live = new LiveStore().puts(9).full().puts(6);
   const archive = live.archive();
   const [first = "", , third = "", , , , seventh = ""] = archive.names(/seg$/u);
   const folder = "prod/first";
@@ -262,7 +268,7 @@ test("archive: stale segments from a paused and resumed archiver do not affect a
 });
 
 test("archive: a restore reads only the segments between the full backup and the target revision", async () => {
-  const live = new Live().puts(100).full().puts(100);
+  const live = new LiveStore().puts(100).full().puts(100);
   const archive = live.archive({ segmentEntries: 1 });
   let reads = 0;
   archive.onRead = () => (reads += 1);
@@ -271,50 +277,52 @@ test("archive: a restore reads only the segments between the full backup and the
 });
 
 test("archive: a restore follows a cluster to its successor lineage, and fails if the lineage is ambiguous", async () => {
-  const archive = new Live().puts(3).archive();
-  const second = new Live(NEWEST_LEVEL, { origin: "second", replaces: ["first"] }).puts(10);
+  const archive = new LiveStore().puts(3).archive();
+  const second = new LiveStore(NEWEST_LEVEL, { origin: "second", replaces: ["first"] }).puts(10);
   second.recording.fulls.clear();
   second.full().puts(2).archive({}, archive);
   assert.equal((await archive.restore()).header.revision, 12);
   const later = { revision: 12, timeMs: timeAt(13), origins: ["second"] };
   assert.deepEqual((await archive.restore({ revision: 2 })).later, later);
   assert.deepEqual((await new MemoryArchive(archive.objects, "prod/first").restore()).later, later);
-  assert.equal((await refusal(archive, { revision: 7 })).kind, "outside");
+  assert.equal((await failedRestore(archive, { revision: 7 })).kind, "outside");
 
   const withoutFull = new MemoryArchive(new Map(archive.objects));
   for (const name of archive.names(/second\/full/u)) withoutFull.objects.delete(name);
   assert.match(
-    JSON.stringify(await refusal(withoutFull)),
+    JSON.stringify(await failedRestore(withoutFull)),
     /no full backup.*"prod\/first","revision":3/u,
   );
 
-  const outlived = new Live().puts(20).archive({}, new MemoryArchive(new Map(archive.objects)));
-  assert.equal((await refusal(outlived)).kind, "ambiguous");
+  const outlived = new LiveStore()
+    .puts(20)
+    .archive({}, new MemoryArchive(new Map(archive.objects)));
+  assert.equal((await failedRestore(outlived)).kind, "ambiguous");
 
   second.archive({ lineage: "second.1" }, archive);
   assert.equal((await archive.restore()).folder, "prod/second.1");
-  assert.equal((await refusal(archive, { revision: 11 })).kind, "ambiguous");
+  assert.equal((await failedRestore(archive, { revision: 11 })).kind, "ambiguous");
 
-  new Live(NEWEST_LEVEL, { origin: "unrelated", replaces: [] }).archive({}, archive);
+  new LiveStore(NEWEST_LEVEL, { origin: "unrelated", replaces: [] }).archive({}, archive);
   for (const goal of [{}, { revision: 2 }]) {
-    assert.equal((await refusal(archive, goal)).kind, "ambiguous");
+    assert.equal((await failedRestore(archive, goal)).kind, "ambiguous");
   }
 });
 
 /** Revision 1, 2, … is stamped with the time of each of these indexes, and has its own segment. */
-function stamped(...indexes: number[]): MemoryArchive {
-  const live = new Live();
+function archiveWithTimes(...indexes: number[]): MemoryArchive {
+  const live = new LiveStore();
   for (const index of indexes) live.apply(put("key"), { proposedAtMs: timeAt(index) });
   return live.archive({ segmentEntries: 1 });
 }
 
-function lose(archive: MemoryArchive, pattern: RegExp): MemoryArchive {
+function deleteObjects(archive: MemoryArchive, pattern: RegExp): MemoryArchive {
   for (const name of archive.names(pattern)) archive.objects.delete(name);
   return archive;
 }
 
 test("archive: unrelated objects are ignored at every folder depth", async () => {
-  const archive = stamped(2, 3);
+  const archive = archiveWithTimes(2, 3);
   const expected = await checkArchive(archive);
   const copies = archive.names(/\.(?:snap|seg)$/u).map((name) => `${name}.bak`);
   for (const name of ["notes", "lost+found/head", "other/log/today", ...copies]) {
@@ -324,38 +332,43 @@ test("archive: unrelated objects are ignored at every folder depth", async () =>
 });
 
 test("archive: a segment with a valid checksum is rejected if it has a newer format or lacks entries", async () => {
-  const archive = stamped(2, 3);
+  const archive = archiveWithTimes(2, 3);
   const name = archive.names(/seg$/u)[2] ?? "";
   const bytes = Buffer.from(archive.objects.get(name) ?? []);
   archive.objects.set(name, encodeSegment(decodeSegment(bytes).header));
   assert.match(
-    JSON.stringify(await refusal(archive)),
+    JSON.stringify(await failedRestore(archive)),
     /other entries than its name.*"revision":1/u,
   );
   bytes.writeUInt32BE(2, 8);
   bytes.set(hash("sha256", bytes.subarray(0, -32), "buffer"), bytes.length - 32);
   archive.objects.set(name, bytes);
-  assert.match(JSON.stringify(await refusal(archive)), /a newer version.*"revision":1/u);
+  assert.match(JSON.stringify(await failedRestore(archive)), /a newer version.*"revision":1/u);
 });
 
 test("archive: an outage of the archive storage is not reported as corruption", async () => {
-  for (const archive of [stamped(2), lose(stamped(2), /head$/u)]) {
+  for (const archive of [archiveWithTimes(2), deleteObjects(archiveWithTimes(2), /head$/u)]) {
     archive.onRead = (name) => assert.ok(!name.endsWith(".snap"), "outage");
     await assert.rejects(checkArchive(archive), /outage/u);
   }
 });
 
 test("archive: a check reports a missing full backup, unless retention is deleting that lineage", async () => {
-  const bare = lose(stamped(2), /snap$/u);
+  const bare = deleteObjects(archiveWithTimes(2), /snap$/u);
   assert.match(JSON.stringify(await checkArchive(bare)), /"spans":\[\].*no full backup/u);
-  assert.match(JSON.stringify(await refusal(bare, { revision: 1 })), /"outside".*"span":null/u);
-  const expiring = stamped(2);
-  expiring.onRead = (name) => void (name.endsWith(".snap") && lose(expiring, /./u));
+  assert.match(
+    JSON.stringify(await failedRestore(bare, { revision: 1 })),
+    /"outside".*"span":null/u,
+  );
+  const expiring = archiveWithTimes(2);
+  expiring.onRead = (name) => void (name.endsWith(".snap") && deleteObjects(expiring, /./u));
   assert.deepEqual(await checkArchive(expiring), []);
 });
 
 test("archive: a restore by time warns if the archive's head object is missing", async () => {
-  const { header, bypassed } = await lose(stamped(2, 3), /head$/u).restore({ timeMs: timeAt(2) });
+  const { header, bypassed } = await deleteObjects(archiveWithTimes(2, 3), /head$/u).restore({
+    timeMs: timeAt(2),
+  });
   assert.equal(header.revision, 1);
   assert.match(bypassed[0]?.what ?? "", /it is missing.*may lack changes/u);
 });
@@ -366,20 +379,22 @@ test("archive: if the clock went backwards, a restore by time fails and suggests
     [/\/0+4-.*seg$/u, [1]],
     [/snap$/u, []],
   ] as const) {
-    const result = await refusal(lose(stamped(2, 9, 9, 3), lost), { timeMs: timeAt(4) });
+    const result = await failedRestore(deleteObjects(archiveWithTimes(2, 9, 9, 3), lost), {
+      timeMs: timeAt(4),
+    });
     assert.deepEqual(result, { kind: "clockWentBack", folder: "prod/first", revisions });
   }
 });
 
 test("archive: entries stored twice by two archivers are not mistaken for a clock that went backwards", async () => {
-  const live = new Live();
+  const live = new LiveStore();
   for (const index of [2, 3, 4, 5]) live.apply(put("key"), { proposedAtMs: timeAt(index) });
   const archive = live.archive({ segmentEntries: 1 }, live.archive({ segmentEntries: 5 }));
   assert.equal((await archive.restore({ timeMs: timeAt(3) })).header.revision, 2);
 });
 
 test("archive: reading the log stops at a damaged segment", async () => {
-  const archive = stamped(2, 3);
+  const archive = archiveWithTimes(2, 3);
   const names = archive.names(/seg$/u);
   archive.objects.set(names[1] ?? "", Buffer.from("cut"));
   const [lineage = assert.fail()] = await findLineages(archive);
@@ -389,7 +404,7 @@ test("archive: reading the log stops at a damaged segment", async () => {
 });
 
 test("archive: a store in the first release's format, without key history, can be restored by time", async () => {
-  const { header, isApproximate } = await new Live(1)
+  const { header, isApproximate } = await new LiveStore(1)
     .puts(5)
     .archive()
     .restore({ timeMs: timeAt(5) });
@@ -397,11 +412,11 @@ test("archive: a store in the first release's format, without key history, can b
 });
 
 test("archive: a restore stops at an upgrade to a format that this version does not know", async () => {
-  const archive = new Live()
+  const archive = new LiveStore()
     .puts(2)
     .apply({ kind: "upgrade", level: NEWEST_LEVEL + 1 })
     .puts(2)
     .archive();
-  assert.match(JSON.stringify(await refusal(archive)), /needs a newer version of Quorate/u);
+  assert.match(JSON.stringify(await failedRestore(archive)), /needs a newer version of Quorate/u);
   assert.equal((await restoreArchive(archive, { revision: 2 })).kind, "restored");
 });

@@ -4,7 +4,7 @@ import { SeededRandom } from "@quorate/wire/random";
 import type { Account, Reservation, Shortfall } from "../../src/budget/account.ts";
 import { MemoryBudget } from "../../src/budget/memory-budget.ts";
 import { WAIT_MAX_MS } from "../../src/budget/pool.ts";
-import type { Owner, Use } from "../../src/budget/shares.ts";
+import type { Owner, MemoryUse } from "../../src/budget/shares.ts";
 import { USES } from "../../src/budget/shares.ts";
 import { SimClock } from "../server/sim-clock.ts";
 
@@ -18,7 +18,7 @@ function setUp() {
   const open = (name: string, kind: Owner["kind"] = "user") =>
     budget.open({ kind, name }, () => evicted.push(name));
   /** Takes all that `name` can get without disconnecting anyone, on any number of connections. */
-  const fill = (name: string, use: Use, kind: Owner["kind"] = "user") => {
+  const fill = (name: string, use: MemoryUse, kind: Owner["kind"] = "user") => {
     const accounts = [];
     for (
       let account = open(name, kind);
@@ -33,7 +33,7 @@ function setUp() {
   return { clock, budget, evicted, open, fill };
 }
 
-function wait(account: Account, use: Use, bytes: number) {
+function wait(account: Account, use: MemoryUse, bytes: number) {
   const result: { outcome?: Shortfall | null; reservation: Reservation } = {
     reservation: account.reserve(use, bytes, (outcome) => (result.outcome = outcome)),
   };

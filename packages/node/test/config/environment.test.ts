@@ -6,7 +6,7 @@ import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { readCommandLine } from "../../src/config/command-line.ts";
 import { ConfigError, formatConfigError } from "../../src/config/config-error.ts";
 import type { Environment } from "../../src/config/environment.ts";
-import { readEnvironment, variableOf } from "../../src/config/environment.ts";
+import { readEnvironment, variableName } from "../../src/config/environment.ts";
 import type { NodeConfig } from "../../src/config/node-config.ts";
 import { SETTINGS } from "../../src/config/settings.ts";
 
@@ -36,7 +36,7 @@ function errorOf(environment: Environment, ...args: string[]): ConfigError {
 test("environment: every setting has an environment variable", () => {
   const keys = [...Object.keys(SETTINGS), "config"];
   const { settings, faults } = readEnvironment(
-    Object.fromEntries(keys.map((key) => [variableOf(key), "x"])),
+    Object.fromEntries(keys.map((key) => [variableName(key), "x"])),
   );
   assert.deepEqual([Object.keys(settings), faults], [keys, []]);
 });

@@ -19,7 +19,7 @@ const VALID = {
   "initial-cluster": "n2=127.0.0.1:7002,n1=127.0.0.1:7001",
 };
 
-function faultsOf(parse: () => unknown): ConfigError {
+function catchConfigError(parse: () => unknown): ConfigError {
   try {
     parse();
   } catch (error) {
@@ -72,7 +72,7 @@ test("NodeConfig: reports all invalid settings together, each with a suggested f
     "log-level": "loud",
     turbo: "yes",
   };
-  const error = faultsOf(() => parseNodeConfig(flags, {}));
+  const error = catchConfigError(() => parseNodeConfig(flags, {}));
   assert.deepEqual(error.faults.map((fault) => fault.key).toSorted(), [
     "cluster-id",
     "data-dir",
@@ -92,7 +92,7 @@ test("NodeConfig: reports all invalid settings together, each with a suggested f
 
 test("NodeConfig: an election timeout below three heartbeats is refused (Raft §5.6)", () => {
   const flags = { ...VALID, "heartbeat-ms": "50", "election-timeout-ms": "140" };
-  const error = faultsOf(() => parseNodeConfig(flags, {}));
+  const error = catchConfigError(() => parseNodeConfig(flags, {}));
   assert.deepEqual(
     error.faults.map((fault) => fault.key),
     ["election-timeout-ms"],
@@ -102,17 +102,19 @@ test("NodeConfig: an election timeout below three heartbeats is refused (Raft §
 });
 
 test("NodeConfig: an interval that is not a multiple of tick-ms is rejected", () => {
-  const error = faultsOf(() => parseNodeConfig({ ...VALID, "tick-ms": "20" }, {}));
+  const error = catchConfigError(() => parseNodeConfig({ ...VALID, "tick-ms": "20" }, {}));
   assert.match(error.faults[0]?.problem ?? "", /50 ms is not a multiple of tick-ms \(20 ms\)/u);
 });
 
 test("NodeConfig: initial-cluster must include this node", () => {
-  const error = faultsOf(() => parseNodeConfig({ ...VALID, name: "n9" }, {}));
+  const error = catchConfigError(() => parseNodeConfig({ ...VALID, name: "n9" }, {}));
   assert.match(error.faults[0]?.remedy ?? "", /n9=host:port.*n1, n2/u);
 });
 
 test("NodeConfig: bootstrap and join are mutually exclusive", () => {
-  const error = faultsOf(() => parseNodeConfig({ ...VALID, bootstrap: true, join: true }, {}));
+  const error = catchConfigError(() =>
+    parseNodeConfig({ ...VALID, bootstrap: true, join: true }, {}),
+  );
   assert.deepEqual(
     error.faults.map((fault) => fault.key),
     ["join"],
@@ -141,7 +143,9 @@ test("command line: flags win over the file, and both are checked together", () 
     assert.equal(parsed.config.logLevel, "warn");
     assert.equal(parsed.config.bootstrap, true);
 
-    const faulty = faultsOf(() => readCommandLine(["--config", path, "--tick-ms", "x", "stray"]));
+    const faulty = catchConfigError(() =>
+      readCommandLine(["--config", path, "--tick-ms", "x", "stray"]),
+    );
     assert.deepEqual(
       faulty.faults.map((fault) => fault.key),
       ["stray", "tick-ms"],
@@ -153,7 +157,7 @@ test("command line: flags win over the file, and both are checked together", () 
 
 test("command line: an unreadable config file is reported together with the other errors", () => {
   const args = ["--config", "/nonexistent/n1.json", "--listen", "7001", "stray"];
-  const error = faultsOf(() => readCommandLine(args));
+  const error = catchConfigError(() => readCommandLine(args));
   assert.deepEqual(
     error.faults.map(({ key }) => key),
     ["stray", "config", "listen"],
@@ -162,7 +166,7 @@ test("command line: an unreadable config file is reported together with the othe
 });
 
 test("command line: a flag without a value is an error and does not consume the next flag", () => {
-  const error = faultsOf(() => readCommandLine(["--name", "--data-dir", "/tmp/x"]));
+  const error = catchConfigError(() => readCommandLine(["--name", "--data-dir", "/tmp/x"]));
   assert.ok(error.faults.some((fault) => fault.key === "name"));
 });
 
@@ -195,7 +199,7 @@ test("NodeConfig: a config file may use a BOM, UTF-16, CRLF or a trailing comma"
     ['{"problem": "x"}', /not a known setting/u],
   ] as const) {
     writeFileSync(path, content);
-    assert.match(faultsOf(() => readCommandLine(["--config", path])).message, why);
+    assert.match(catchConfigError(() => readCommandLine(["--config", path])).message, why);
   }
 });
 
@@ -225,24 +229,27 @@ test("NodeConfig: every field of a config built in code is validated before the 
   checkNodeConfig(config);
   const wrong = Object.keys(config).map((key) => [key, { ...config, [key]: () => 1 }] as const);
   for (const [key, given] of wrong) {
-    const { faults } = faultsOf(() => checkNodeConfig(given as never));
+    const { faults } = catchConfigError(() => checkNodeConfig(given as never));
     assert.deepEqual(
       faults.map((fault) => fault.key),
       [key],
     );
   }
-  // Programs that were written before it came do not have it.
+  // Programs that were written before these fields existed do not set them.
   const { logMaxBytes: _later, storeLimits: _limits, ...first } = config;
   checkNodeConfig({ ...first, snapshotLogBytes: 0.5, snapshotSendBytesPerSecond: Infinity });
   const { bootstrap: _b, join: _j, leaseReads: _l, logLevel: _v, logFile: _f, ...least } = first;
   checkNodeConfig(least as never);
   assert.deepEqual(
-    faultsOf(() => checkNodeConfig({} as never)).faults.map((fault) => fault.key),
+    catchConfigError(() => checkNodeConfig({} as never)).faults.map((fault) => fault.key),
     Object.keys(least),
   );
   await assert.rejects(startServer({ ...config, dataDirectory: "" }), ConfigError);
   for (const settings of [null, "n1", 5n]) {
-    assert.match(faultsOf(() => parseNodeConfig(settings as never)).message, /is not an object/u);
+    assert.match(
+      catchConfigError(() => parseNodeConfig(settings as never)).message,
+      /is not an object/u,
+    );
   }
 });
 
@@ -258,7 +265,7 @@ test("NodeConfig: ~ expands to the home directory, unless an earlier release cre
   assert.equal(config.dataDirectory, join(homedir(), "data"));
   assert.equal(config.logFile, join(homedir(), "n2.log"));
   for (const path of ["~ann/data", "$STATE/data"]) {
-    const { message } = faultsOf(() => parseNodeConfig({ ...VALID, "data-dir": path }));
+    const { message } = catchConfigError(() => parseNodeConfig({ ...VALID, "data-dir": path }));
     assert.match(message, /^data-dir: .* only a shell expands$/u);
   }
   mkdirSync("./~/data", { recursive: true });
@@ -267,7 +274,7 @@ test("NodeConfig: ~ expands to the home directory, unless an earlier release cre
 });
 
 test("NodeConfig: a misnamed setting is rejected, and the error suggests the correct name", () => {
-  const { message } = faultsOf(() => parseNodeConfig({ ...VALID, heartbeatInterval: 50 }));
+  const { message } = catchConfigError(() => parseNodeConfig({ ...VALID, heartbeatInterval: 50 }));
   assert.equal(message, "heartbeatInterval: is not a known setting; write heartbeat-ms");
 });
 

@@ -1,7 +1,7 @@
 import { test } from "node:test";
 
-/** Returns a function that registers a test, which runs in a new place and disposes of it. */
-export function claimsOf<Place extends { dispose(): void }>(
+/** Returns a function that registers a test, which gets a new fixture and disposes of it. */
+export function testWithFixture<Place extends { dispose(): void }>(
   name: string,
   makePlace: () => Place,
 ): (title: string, body: (place: Place) => Promise<void>) => void {

@@ -7,7 +7,7 @@ import type {
   SnapshotReceiver,
   SnapshotStore,
 } from "../../src/ports/snapshot-store.ts";
-import { claimsOf } from "./claims.ts";
+import { testWithFixture } from "./claims.ts";
 
 /** An open snapshot store, with the storage that switches to its files. */
 export interface OpenSnapshotStore {
@@ -18,7 +18,7 @@ export interface OpenSnapshotStore {
 }
 
 /** A location for the files of a {@link SnapshotStore}. */
-export interface SnapshotPlace {
+export interface SnapshotFixture {
   /** Opens the store, which initially has no snapshot. The previous one must be closed. */
   open(): Promise<OpenSnapshotStore>;
   /** Removes the location, including anything still open. */
@@ -30,27 +30,27 @@ export interface SnapshotPlace {
  *
  * @param makePlace makes a new, empty place for each test.
  */
-export function snapshotStoreContract(name: string, makePlace: () => SnapshotPlace): void {
-  const claim = claimsOf(name, makePlace);
+export function snapshotStoreContract(name: string, makePlace: () => SnapshotFixture): void {
+  const claim = testWithFixture(name, makePlace);
   void describe(`${name} satisfies the SnapshotStore contract (Raft §7)`, () => {
     claim("has no snapshot at first", hasNone);
     claim(
       "a written snapshot becomes current only when the storage switches to it, and survives reopening",
-      countsFromSwitch,
+      becomesCurrentOnSwitch,
     );
     claim("reopening discards snapshots that never became current", forgetsUnswitched);
     claim("keeps a replaced snapshot readable until it is closed", keepsReadable);
     claim("receives a snapshot from another store in chunks", receives);
     claim("resumes a partial transfer of the same snapshot, even after a restart", resumes);
-    claim("discards a partial transfer when a different snapshot arrives", startsAnew);
-    claim("rejects a received snapshot that is corrupt or truncated", findsUnsound);
+    claim("discards a partial transfer when a different snapshot arrives", restartsTransfer);
+    claim("rejects a received snapshot that is corrupt or truncated", rejectsCorrupt);
     claim("rejects a received snapshot that exceeds its announced length", refusesTooLong);
     claim("discards an aborted snapshot write", aborts);
   });
 }
 
 /** Distinct chunks, some of them large. */
-function piecesOf(seed: number): Uint8Array[] {
+function sampleChunks(seed: number): Uint8Array[] {
   return [1000, 1, 300_000, 0, 70_000].map((length, piece) =>
     new Uint8Array(length).map((_, offset) => (offset * 31 + piece * 7 + seed) % 251),
   );
@@ -97,83 +97,85 @@ function finish(receiver: SnapshotReceiver): Promise<boolean> {
   return new Promise((done) => receiver.finish(done));
 }
 
-function opened(snapshots: SnapshotStore): SnapshotReader {
+function openSnapshot(snapshots: SnapshotStore): SnapshotReader {
   const reader = snapshots.open();
   assert.ok(reader !== null, "there is no snapshot");
   return reader;
 }
 
-async function hasNone(place: SnapshotPlace): Promise<void> {
+async function hasNone(place: SnapshotFixture): Promise<void> {
   const { snapshots, close } = await place.open();
   assert.equal(snapshots.open(), null);
   await close();
 }
 
-async function countsFromSwitch(place: SnapshotPlace): Promise<void> {
+async function becomesCurrentOnSwitch(place: SnapshotFixture): Promise<void> {
   const first = await place.open();
-  const pieces = piecesOf(1);
+  const pieces = sampleChunks(1);
   const name = await writeSnapshot(first.snapshots, 5, 2, pieces);
   assert.equal(first.snapshots.open(), null);
   await first.switchTo(5, 2);
-  const reader = opened(first.snapshots);
+  const reader = openSnapshot(first.snapshots);
   assert.deepEqual(reader.name, name);
   assert.equal(reader.totalBytes, contentOf(pieces).length);
   assert.ok(contentOf(pieces).equals(await readSnapshot(reader, 4096)));
   reader.close();
   await first.close();
   const second = await place.open();
-  const again = opened(second.snapshots);
+  const again = openSnapshot(second.snapshots);
   assert.deepEqual(again.name, name);
   assert.ok(contentOf(pieces).equals(await readSnapshot(again, 100_000)));
   again.close();
   await second.close();
 }
 
-async function forgetsUnswitched(place: SnapshotPlace): Promise<void> {
+async function forgetsUnswitched(place: SnapshotFixture): Promise<void> {
   const first = await place.open();
-  await writeSnapshot(first.snapshots, 5, 2, piecesOf(1));
+  await writeSnapshot(first.snapshots, 5, 2, sampleChunks(1));
   await first.switchTo(5, 2);
-  await writeSnapshot(first.snapshots, 7, 2, piecesOf(2));
+  await writeSnapshot(first.snapshots, 7, 2, sampleChunks(2));
   const unfinished = first.snapshots.create(8, 2);
   await new Promise<void>((done) => unfinished.write(new Uint8Array(10), done));
   await first.close();
   const second = await place.open();
-  const reader = opened(second.snapshots);
+  const reader = openSnapshot(second.snapshots);
   assert.equal(reader.name.lastIncludedIndex, 5);
   reader.close();
-  await writeSnapshot(second.snapshots, 7, 2, piecesOf(3));
+  await writeSnapshot(second.snapshots, 7, 2, sampleChunks(3));
   await second.switchTo(7, 2);
-  const newer = opened(second.snapshots);
-  assert.ok(contentOf(piecesOf(3)).equals(await readSnapshot(newer, 100_000)));
+  const newer = openSnapshot(second.snapshots);
+  assert.ok(contentOf(sampleChunks(3)).equals(await readSnapshot(newer, 100_000)));
   newer.close();
   await second.close();
 }
 
-async function keepsReadable(place: SnapshotPlace): Promise<void> {
+async function keepsReadable(place: SnapshotFixture): Promise<void> {
   const { snapshots, switchTo, close } = await place.open();
-  await writeSnapshot(snapshots, 5, 2, piecesOf(1));
+  await writeSnapshot(snapshots, 5, 2, sampleChunks(1));
   await switchTo(5, 2);
-  const old = opened(snapshots);
+  const old = openSnapshot(snapshots);
   const begin = await readAt(old, 0, 500);
-  await writeSnapshot(snapshots, 9, 3, piecesOf(2));
+  await writeSnapshot(snapshots, 9, 3, sampleChunks(2));
   await switchTo(9, 3);
   const rest = await readAt(old, 500, 1_000_000);
-  assert.ok(contentOf(piecesOf(1)).equals(Buffer.concat([begin, rest])));
+  assert.ok(contentOf(sampleChunks(1)).equals(Buffer.concat([begin, rest])));
   old.close();
-  const reader = opened(snapshots);
+  const reader = openSnapshot(snapshots);
   assert.equal(reader.name.lastIncludedIndex, 9);
-  assert.ok(contentOf(piecesOf(2)).equals(await readSnapshot(reader, 50_000)));
+  assert.ok(contentOf(sampleChunks(2)).equals(await readSnapshot(reader, 50_000)));
   reader.close();
   await close();
 }
 
-/** The name and bytes of a snapshot that a leader might send, and that the place does not have. */
-async function sent(place: SnapshotPlace): Promise<{ name: SnapshotName; content: Buffer }> {
+/** The name and bytes of a snapshot that a leader might send, and that the store does not have. */
+async function leaderSnapshot(
+  place: SnapshotFixture,
+): Promise<{ name: SnapshotName; content: Buffer }> {
   const { snapshots, switchTo, close } = await place.open();
-  const pieces = piecesOf(4);
+  const pieces = sampleChunks(4);
   const { snapshotId } = await writeSnapshot(snapshots, 3, 1, pieces);
   await switchTo(3, 1);
-  const reader = opened(snapshots);
+  const reader = openSnapshot(snapshots);
   assert.equal(reader.name.snapshotId, snapshotId);
   reader.close();
   await close();
@@ -181,8 +183,8 @@ async function sent(place: SnapshotPlace): Promise<{ name: SnapshotName; content
   return { name, content: contentOf(pieces) };
 }
 
-async function receives(place: SnapshotPlace): Promise<void> {
-  const { name, content } = await sent(place);
+async function receives(place: SnapshotFixture): Promise<void> {
+  const { name, content } = await leaderSnapshot(place);
   const { snapshots, switchTo, close } = await place.open();
   const receiver = snapshots.receive(name, content.length);
   assert.deepEqual(receiver.name, name);
@@ -193,15 +195,15 @@ async function receives(place: SnapshotPlace): Promise<void> {
   assert.equal(receiver.nextOffset, content.length);
   assert.equal(await finish(receiver), true);
   await switchTo(6, 2);
-  const reader = opened(snapshots);
+  const reader = openSnapshot(snapshots);
   assert.deepEqual(reader.name, name);
   assert.ok(content.equals(await readSnapshot(reader, 100_000)));
   reader.close();
   await close();
 }
 
-async function resumes(place: SnapshotPlace): Promise<void> {
-  const { name, content } = await sent(place);
+async function resumes(place: SnapshotFixture): Promise<void> {
+  const { name, content } = await leaderSnapshot(place);
   const first = await place.open();
   const begun = first.snapshots.receive(name, content.length);
   await storePiece(begun, content.subarray(0, 1000));
@@ -216,14 +218,14 @@ async function resumes(place: SnapshotPlace): Promise<void> {
   await storePiece(again, content.subarray(5000));
   assert.equal(await finish(again), true);
   await second.switchTo(6, 2);
-  const reader = opened(second.snapshots);
+  const reader = openSnapshot(second.snapshots);
   assert.ok(content.equals(await readSnapshot(reader, 100_000)));
   reader.close();
   await second.close();
 }
 
-async function startsAnew(place: SnapshotPlace): Promise<void> {
-  const { name, content } = await sent(place);
+async function restartsTransfer(place: SnapshotFixture): Promise<void> {
+  const { name, content } = await leaderSnapshot(place);
   const { snapshots, close } = await place.open();
   const others: readonly (readonly [SnapshotName, number])[] = [
     [{ ...name, snapshotId: "other" }, content.length],
@@ -245,8 +247,8 @@ async function startsAnew(place: SnapshotPlace): Promise<void> {
   await close();
 }
 
-async function findsUnsound(place: SnapshotPlace): Promise<void> {
-  const { name, content } = await sent(place);
+async function rejectsCorrupt(place: SnapshotFixture): Promise<void> {
+  const { name, content } = await leaderSnapshot(place);
   const { snapshots, close } = await place.open();
   const changed = Buffer.from(content);
   changed[2000] = (changed[2000] ?? 0) ^ 1;
@@ -259,8 +261,8 @@ async function findsUnsound(place: SnapshotPlace): Promise<void> {
   await close();
 }
 
-async function refusesTooLong(place: SnapshotPlace): Promise<void> {
-  const { name, content } = await sent(place);
+async function refusesTooLong(place: SnapshotFixture): Promise<void> {
+  const { name, content } = await leaderSnapshot(place);
   const { snapshots, close } = await place.open();
   const receiver = snapshots.receive(name, content.length);
   await storePiece(receiver, content);
@@ -270,16 +272,16 @@ async function refusesTooLong(place: SnapshotPlace): Promise<void> {
   await close();
 }
 
-async function aborts(place: SnapshotPlace): Promise<void> {
+async function aborts(place: SnapshotFixture): Promise<void> {
   const { snapshots, switchTo, close } = await place.open();
   const given = snapshots.create(4, 1);
   let calls = 0;
   given.write(new Uint8Array(100_000), () => (calls += 1));
   given.abort();
-  await writeSnapshot(snapshots, 4, 1, piecesOf(5));
+  await writeSnapshot(snapshots, 4, 1, sampleChunks(5));
   await switchTo(4, 1);
-  const reader = opened(snapshots);
-  assert.ok(contentOf(piecesOf(5)).equals(await readSnapshot(reader, 100_000)));
+  const reader = openSnapshot(snapshots);
+  assert.ok(contentOf(sampleChunks(5)).equals(await readSnapshot(reader, 100_000)));
   reader.close();
   assert.equal(calls, 0, "done was called after abort");
   await close();

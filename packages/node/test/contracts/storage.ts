@@ -12,11 +12,11 @@ import type {
   RecoveredState,
   SnapshotPoint,
 } from "../../src/raft/index.ts";
-import { claimsOf } from "./claims.ts";
+import { testWithFixture } from "./claims.ts";
 import { bytes } from "../kv/store-under-test.ts";
 
 /** A bootstrapped location for the state of a {@link Storage}. */
-export interface StoragePlace {
+export interface StorageFixture {
   /** Opens the storage, initially with an empty log in term 0. The previous one must be closed. */
   open(): Promise<Storage>;
   /** Writes a durable snapshot, with any contents, that a batch to `storage` may switch to. */
@@ -30,12 +30,12 @@ export interface StoragePlace {
  *
  * @param makePlace makes a new, bootstrapped place for each test.
  */
-export function storageContract(name: string, makePlace: () => StoragePlace): void {
-  const claim = claimsOf(name, makePlace);
+export function storageContract(name: string, makePlace: () => StorageFixture): void {
+  const claim = testWithFixture(name, makePlace);
   void describe(`${name} satisfies the Storage contract`, () => {
     claim("begins with an empty log in term 0", beginsEmpty);
-    claim("recovers the hard state and the entries when reopened (Figure 2)", findsAgain);
-    claim("a batch without a hard state leaves the stored hard state unchanged", leavesAlone);
+    claim("recovers the hard state and the entries when reopened (Figure 2)", recoversOnReopen);
+    claim("a batch without a hard state leaves the stored hard state unchanged", keepsHardState);
     claim("a batch that overlaps the log replaces the log's suffix (§5.3)", replacesSuffix);
     claim("calls done once for each batch, in order, and not before persist returns", callsDone);
     claim("calls done for a batch that changes nothing", callsDoneForNothing);
@@ -55,7 +55,7 @@ export function storageContract(name: string, makePlace: () => StoragePlace): vo
   });
 }
 
-async function beginsEmpty(place: StoragePlace): Promise<void> {
+async function beginsEmpty(place: StorageFixture): Promise<void> {
   const storage = await place.open();
   assert.deepEqual(storage.recovered.hardState, { currentTerm: 0, votedFor: null, commitIndex: 0 });
   assert.deepEqual(storage.recovered.entries, []);
@@ -64,7 +64,7 @@ async function beginsEmpty(place: StoragePlace): Promise<void> {
   await storage.close();
 }
 
-async function findsAgain(place: StoragePlace): Promise<void> {
+async function recoversOnReopen(place: StorageFixture): Promise<void> {
   const first = await place.open();
   const hardState: HardState = { currentTerm: 7, votedFor: "n2", commitIndex: 2 };
   const entries: LogEntry[] = [
@@ -80,7 +80,7 @@ async function findsAgain(place: StoragePlace): Promise<void> {
   assert.deepEqual(recovered.snapshot, snapshot);
 }
 
-async function leavesAlone(place: StoragePlace): Promise<void> {
+async function keepsHardState(place: StorageFixture): Promise<void> {
   const storage = await place.open();
   const hardState: HardState = { currentTerm: 1, votedFor: "n1", commitIndex: 0 };
   const entries = entriesOf(1, 1, 3);
@@ -91,7 +91,7 @@ async function leavesAlone(place: StoragePlace): Promise<void> {
   assertEntries(recovered.entries, entries);
 }
 
-async function replacesSuffix(place: StoragePlace): Promise<void> {
+async function replacesSuffix(place: StorageFixture): Promise<void> {
   const storage = await place.open();
   await persist(storage, {
     sequence: 1,
@@ -107,7 +107,7 @@ async function replacesSuffix(place: StoragePlace): Promise<void> {
   assertEntries(recovered.entries, [...entriesOf(1, 2, 2), ...entriesOf(3, 3, 2)]);
 }
 
-async function callsDone(place: StoragePlace): Promise<void> {
+async function callsDone(place: StorageFixture): Promise<void> {
   const storage = await place.open();
   const calls: number[] = [];
   let isInPersist = false;
@@ -132,14 +132,14 @@ async function callsDone(place: StoragePlace): Promise<void> {
   );
 }
 
-async function callsDoneForNothing(place: StoragePlace): Promise<void> {
+async function callsDoneForNothing(place: StorageFixture): Promise<void> {
   const storage = await place.open();
   await persist(storage, { sequence: 1, hardState: null, entries: [] });
   const recovered = await recoverAgain(place, storage);
   assert.deepEqual(recovered.entries, []);
 }
 
-async function keepsLargeBatches(place: StoragePlace): Promise<void> {
+async function keepsLargeBatches(place: StorageFixture): Promise<void> {
   const storage = await place.open();
   const large = new Uint8Array(1024 * 1024).map((_, offset) => offset * 31);
   const entries: LogEntry[] = [
@@ -152,7 +152,7 @@ async function keepsLargeBatches(place: StoragePlace): Promise<void> {
   assertEntries(recovered.entries, entries);
 }
 
-async function keepsViews(place: StoragePlace): Promise<void> {
+async function keepsViews(place: StorageFixture): Promise<void> {
   const storage = await place.open();
   const frame = bytes("....first.second....");
   const entries: LogEntry[] = [
@@ -167,7 +167,7 @@ async function keepsViews(place: StoragePlace): Promise<void> {
   assert.deepEqual(texts, ["first", "second"]);
 }
 
-async function flushesOnClose(place: StoragePlace): Promise<void> {
+async function flushesOnClose(place: StorageFixture): Promise<void> {
   const storage = await place.open();
   let doneCalls = 0;
   for (let sequence = 1; sequence <= 10; sequence += 1) {
@@ -196,7 +196,7 @@ export function pointAt(lastIncludedIndex: LogIndex, lastIncludedTerm: Term): Sn
   return { lastIncludedIndex, lastIncludedTerm, configuration, configurationIndex };
 }
 
-async function switchesKeepingLog(place: StoragePlace): Promise<void> {
+async function switchesKeepingLog(place: StorageFixture): Promise<void> {
   const storage = await place.open();
   const hardState: HardState = { currentTerm: 2, votedFor: null, commitIndex: 8 };
   await persist(storage, { sequence: 1, hardState, entries: entriesOf(1, 2, 10) });
@@ -214,7 +214,7 @@ async function switchesKeepingLog(place: StoragePlace): Promise<void> {
   assertEntries(recovered.entries, entriesOf(5, 2, 6));
 }
 
-async function switchesDroppingLog(place: StoragePlace): Promise<void> {
+async function switchesDroppingLog(place: StorageFixture): Promise<void> {
   const first = await place.open();
   const hardState: HardState = { currentTerm: 3, votedFor: null, commitIndex: 2 };
   await persist(first, { sequence: 1, hardState, entries: entriesOf(1, 2, 9) });
@@ -233,7 +233,7 @@ async function switchesDroppingLog(place: StoragePlace): Promise<void> {
   assertEntries(recovered.entries, entriesOf(8, 3, 3));
 }
 
-async function switchesWithEntries(place: StoragePlace): Promise<void> {
+async function switchesWithEntries(place: StorageFixture): Promise<void> {
   const storage = await place.open();
   const before: HardState = { currentTerm: 3, votedFor: null, commitIndex: 2 };
   await persist(storage, { sequence: 1, hardState: before, entries: entriesOf(1, 2, 9) });
@@ -248,7 +248,7 @@ async function switchesWithEntries(place: StoragePlace): Promise<void> {
   assertEntries(recovered.entries, entriesOf(7, 4, 2));
 }
 
-async function reportsSize(place: StoragePlace): Promise<void> {
+async function reportsSize(place: StorageFixture): Promise<void> {
   const storage = await place.open();
   const before = storage.sizeBytes();
   assert.ok(Number.isSafeInteger(before) && before >= 0);
@@ -285,7 +285,7 @@ export function assertEntries(actual: readonly LogEntry[], expected: readonly Lo
 }
 
 /** Closes `previous`, reopens the storage, returns what it recovered, and closes it. */
-async function recoverAgain(place: StoragePlace, previous?: Storage): Promise<RecoveredState> {
+async function recoverAgain(place: StorageFixture, previous?: Storage): Promise<RecoveredState> {
   await previous?.close();
   const storage = await place.open();
   const { recovered } = storage;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { RaftMessage, Standing } from "@quorate/wire";
 import { Acknowledgements, describeLoss } from "../../src/membership/acknowledgements.ts";
-import { forkOf } from "../../src/membership/forked-lineage.ts";
+import { findForkRevision } from "../../src/membership/forked-lineage.ts";
 import type { Participation } from "../../src/membership/participation.ts";
 import type { RaftView } from "../../src/raft/index.ts";
 import type { PeerStart } from "../../src/transport/peer-admission.ts";
@@ -23,7 +23,7 @@ function lossAfter(messages: readonly RaftMessage[], now: Partial<Standing>): st
   const own = viewOf({ currentTerm: 3, commitIndex: 8 });
   for (const message of messages) seen.note("n2", message, own);
   return (
-    describeLoss(seen.of("n2"), { term: 3, votedFor: null, lastIndex: 0, ...now }) ?? "nothing"
+    describeLoss(seen.get("n2"), { term: 3, votedFor: null, lastIndex: 0, ...now }) ?? "nothing"
   );
 }
 
@@ -91,8 +91,8 @@ test("fork detection: two diverged nodes both detect the fork at the same revisi
   const own = { epochs: [first, second], revision: 9 };
   const fork = (...epochs: (typeof first)[]): number | null => {
     const other = { epochs, revision: epochs.at(-1)?.revision ?? 0 };
-    const seen = forkOf(own, clientHello(other));
-    assert.equal(forkOf(other, clientHello(own)), seen);
+    const seen = findForkRevision(own, clientHello(other));
+    assert.equal(findForkRevision(other, clientHello(own)), seen);
     return seen;
   };
   assert.deepEqual([fork(), fork(first), fork(first, second)], [null, null, null]);

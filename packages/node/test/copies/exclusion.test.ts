@@ -2,23 +2,23 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { TestContext } from "node:test";
 import { SETTLE_MS } from "../../../sim/src/copies/copy-faults.ts";
-import { CopySite, install } from "../../../sim/src/copies/copy-site.ts";
+import { CopySite, installImage } from "../../../sim/src/copies/copy-site.ts";
 import { simAddress } from "../../../sim/src/network/sim-fabric.ts";
 
-async function founded(t: TestContext, size: number): Promise<CopySite> {
+async function startSite(t: TestContext, size: number): Promise<CopySite> {
   const site = new CopySite(1, size);
-  site.stage.promises.start();
-  t.after(() => site.stage.promises.stop());
+  site.testbed.promises.start();
+  t.after(() => site.testbed.promises.stop());
   site.startAll();
   await site.initialize();
   await site.write(1);
-  await site.stage.runFor(SETTLE_MS);
+  await site.testbed.runFor(SETTLE_MS);
   return site;
 }
 
 // Rules: 36
 test("exclusion: a node whose disk is rolled back to when it was the only voter steps down permanently", async (t) => {
-  const site = await founded(t, 1);
+  const site = await startSite(t, 1);
   const { leadingHost: first } = site;
   const image = first.data.copy();
   // After the revert it leads this next term again.
@@ -32,7 +32,7 @@ test("exclusion: a node whose disk is rolled back to when it was the only voter 
     await site.untilVoters();
   }
   const others = site.hosts.filter((host) => host !== first);
-  install(first, image);
+  installImage(first, image);
   const heal = site.cut(first, others);
   await site.untilHealthy(others);
   first.start();
@@ -40,24 +40,24 @@ test("exclusion: a node whose disk is rolled back to when it was the only voter 
   heal();
   await site.until("it is excluded", () => typeof first.status()?.exclusion === "string");
   assert.equal(first.status()?.role, "follower");
-  await site.stage.runFor(SETTLE_MS);
+  await site.testbed.runFor(SETTLE_MS);
 
   site.cut(first, others);
   await site.restart(first);
-  await site.stage.runFor(10_000);
+  await site.testbed.runFor(10_000);
   const status = first.status();
   assert.deepEqual([status?.role, status?.leaderId, status?.currentTerm], ["follower", null, term]);
   await site.untilHealthy(others);
 });
 
 test("exclusion: when both followers are rolled back, the intact member reports no exclusion or peer refusal", async (t) => {
-  const site = await founded(t, 3);
+  const site = await startSite(t, 3);
   const { leadingHost: leader } = site;
   const images = site.peersOf(leader).map((host) => ({ host, image: host.data.copy() }));
   await site.write(2);
-  for (const { host, image } of images) install(host, image);
+  for (const { host, image } of images) installImage(host, image);
   site.startAll();
-  await site.stage.runFor(10_000);
+  await site.testbed.runFor(10_000);
   const refusals = (): unknown[] => {
     const { exclusion, peers = [] } = leader.status() ?? {};
     return [exclusion, ...peers.map(({ refusal }) => refusal)];
@@ -67,12 +67,12 @@ test("exclusion: when both followers are rolled back, the intact member reports 
     assert.match(host.status()?.exclusion ?? "", /had acknowledged entry.*NEW-ID HOST:PORT/u);
     host.crash();
   }
-  await site.stage.runFor(10_000);
+  await site.testbed.runFor(10_000);
   assert.deepEqual(refusals(), [null, null, null]);
 });
 
 test("fork detection: a restarted node's first handshake reports its last committed revision", async (t) => {
-  const site = await founded(t, 3);
+  const site = await startSite(t, 3);
   const { leadingHost: leader } = site;
   for (const follower of site.peersOf(leader)) {
     await site.restart(follower);

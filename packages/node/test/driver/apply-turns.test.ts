@@ -14,7 +14,7 @@ import { UNAPPLIED_MAX_BYTES } from "../../src/raft/append-entries.ts";
 import { RAFT_DEFAULTS } from "../../src/raft/index.ts";
 import { readAll, restoreInto } from "../kv/store-under-test.ts";
 import {
-  doing,
+  unconditional,
   first,
   inBatches,
   keyAt,
@@ -32,10 +32,10 @@ const UPGRADE: KvCommand = { kind: "upgrade", level: NEWEST_LEVEL };
 const KEYS = 10_000;
 const SCAN: KvCommand = {
   kind: "txn",
-  transaction: doing(...times(5, () => read(first("k", KEYS), { countOnly: true }))),
+  transaction: unconditional(...times(5, () => read(first("k", KEYS), { countOnly: true }))),
 };
 
-function loading(make = (at: number) => put(keyAt("k", at))): KvCommand[] {
+function loadCommands(make = (at: number) => put(keyAt("k", at))): KvCommand[] {
   return inBatches(times(KEYS, make), 500).map((transaction) => ({ kind: "txn", transaction }));
 }
 
@@ -46,7 +46,7 @@ function entriesOf(commands: readonly KvCommand[], from = 1, clusterTimeMs = 0):
   });
 }
 
-function applierOf(
+function createApplier(
   stateMachine: KvStateMachine,
   onAppliedPart = (): void => undefined,
 ): EntryApplier<KvResult> {
@@ -82,7 +82,7 @@ const LEASED = entriesOf([
     leaseId: (at + 1).toString(16),
     ttlMs: 2000 + ((at * 7919) % 5000),
   })),
-  ...loading((at) => put(keyAt("k", at), NO_BYTES, { lease: (at + 1).toString(16) })),
+  ...loadCommands((at) => put(keyAt("k", at), NO_BYTES, { lease: (at + 1).toString(16) })),
 ]);
 const EXPIRY = entriesOf(
   [{ kind: "maintain", compactRevision: 0, check: null }],
@@ -99,7 +99,7 @@ test("RaftDriver: entries with large scans are applied over many loop iterations
     bench.runToPersist();
     bench.storage.finish();
   };
-  commit([UPGRADE, ...loading()]);
+  commit([UPGRADE, ...loadCommands()]);
   bench.runFor(5);
   commit(times(100, () => SCAN));
   const { commitIndex } = driver.view();
@@ -148,10 +148,10 @@ test("RaftDriver: a follower that applies slowly holds a bounded log, delays no 
 
 test("EntryApplier: installing a snapshot discards the backlog of unapplied entries", () => {
   const machine = new KvStateMachine();
-  const applier = applierOf(machine);
-  applier.applyTurn(entriesOf([UPGRADE, ...loading(), ...times(20, () => SCAN)]), null);
+  const applier = createApplier(machine);
+  applier.applyTurn(entriesOf([UPGRADE, ...loadCommands(), ...times(20, () => SCAN)]), null);
   assert.ok(applier.hasBacklog);
-  applier.overtaken(100, null);
+  applier.supersededBySnapshot(100, null);
   assert.ok(!applier.hasBacklog);
 });
 
@@ -160,7 +160,7 @@ test("EntryApplier: a mass lease expiry applied in steps gives the same revision
   for (const entry of LEASED) whole.apply(entry);
   const hashBefore = whole.stateHash();
   const revisions: number[] = [];
-  const applier = applierOf(parts, () => {
+  const applier = createApplier(parts, () => {
     revisions.push(parts.revision);
     assert.equal(parts.stateHash(), hashBefore, "members compare hashes by applied index");
     const copy = new KvStateMachine();
@@ -188,16 +188,16 @@ test("EntryApplier: a mass lease expiry applied in steps gives the same revision
 
 test("EntryApplier: history cleanup left by a large entry runs in steps before the next entry is applied", () => {
   const machine = new KvStateMachine();
-  const applier = applierOf(machine);
+  const applier = createApplier(machine);
   const before = entriesOf([
     UPGRADE,
-    ...loading(),
-    ...loading(),
-    ...loading(),
+    ...loadCommands(),
+    ...loadCommands(),
+    ...loadCommands(),
     { kind: "compact", revision: 60 },
   ]);
   applyAll(applier, machine, before);
-  const removal: KvCommand = { kind: "txn", transaction: doing(remove(first("k", KEYS))) };
+  const removal: KvCommand = { kind: "txn", transaction: unconditional(remove(first("k", KEYS))) };
   applyAll(applier, machine, entriesOf([removal], before.length + 1));
   assert.ok(machine.isSweepBehind);
   const turns = applyAll(applier, machine, entriesOf([SCAN], before.length + 2));
@@ -216,7 +216,7 @@ test("EntryApplier: slow application commands are spread over event loop turns b
       { nowMs: () => nowMs },
     );
     const commands = times(100, (): KvCommand => ({ kind: "application", command: NO_BYTES }));
-    return applyAll(applierOf(machine), machine, entriesOf([UPGRADE, ...commands])).length;
+    return applyAll(createApplier(machine), machine, entriesOf([UPGRADE, ...commands])).length;
   };
   assert.deepEqual([0.01, 8, 50].map(turnsAt), [1, 50, 100]);
 });

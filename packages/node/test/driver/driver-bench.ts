@@ -97,7 +97,7 @@ class RecordingTransport implements Transport {
   }
 }
 
-/** One node, n1 by default, alone on ports that the test holds. */
+/** A single node, n1 by default, whose storage, transport and clock the test controls. */
 export class Bench {
   readonly log: string[] = [];
   readonly scheduler: SimScheduler = new SimScheduler();

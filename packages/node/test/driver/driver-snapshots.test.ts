@@ -6,7 +6,7 @@ import { SnapshotCluster } from "./snapshot-cluster.ts";
 
 const KIB = 1024;
 
-/** Three nodes, of which the last heard nothing of a snapshot's worth of writes. */
+/** Three nodes, one of which was down during enough writes to trigger a snapshot. */
 function withStraggler(options: SnapshotClusterOptions = {}): {
   cluster: SnapshotCluster;
   leader: NodeId;
@@ -22,7 +22,7 @@ function withStraggler(options: SnapshotClusterOptions = {}): {
 function withTransfer(options: SnapshotClusterOptions): ReturnType<typeof withStraggler> {
   const scene = withStraggler(options);
   scene.cluster.start(scene.straggler);
-  scene.cluster.runUntil("a piece", () => pieces(scene.cluster).length > 0);
+  scene.cluster.runUntil("a piece", () => sentChunks(scene.cluster).length > 0);
   return scene;
 }
 
@@ -49,25 +49,28 @@ function withStragglers(
   return { cluster, leader, stragglers };
 }
 
-/** The state is longer than its log may be, and is written at three quarters of what may be sent. */
+/**
+ * The state is larger than the log's limit, and writes arrive at three quarters of the snapshot
+ * send rate.
+ */
 const BUSY = {
   snapshotLogBytes: 256 * KIB,
   stateMaxBytes: 2048 * KIB,
   bytesPerSecond: 1024 * KIB,
 };
 
-/** Starts two, the second when the first is being sent a snapshot. */
-function inOrder(cluster: SnapshotCluster, ids: readonly NodeId[]): readonly [NodeId, NodeId] {
+/** Starts two nodes, the second once the first is being sent a snapshot. */
+function startInOrder(cluster: SnapshotCluster, ids: readonly NodeId[]): readonly [NodeId, NodeId] {
   const [first, second] = ids;
   assert.ok(first !== undefined && second !== undefined);
   cluster.start(first);
-  cluster.runUntil("a piece", () => pieces(cluster).length > 0);
+  cluster.runUntil("a piece", () => sentChunks(cluster).length > 0);
   cluster.start(second);
   return [first, second];
 }
 
 /** Writes 50 KiB after each pause until `ids` have applied what the leader has: 300 times at most. */
-function writeUntilLevel(
+function writeUntilCaughtUp(
   cluster: SnapshotCluster,
   ids: readonly NodeId[],
   { pauseMs = 65 }: { pauseMs?: number } = {},
@@ -82,17 +85,17 @@ function writeUntilLevel(
   }
 }
 
-/** A snapshot reaches `id`, the log behind it does not. */
+/** Drops log entries on their way to `id`. Snapshots still arrive. */
 function loseEntriesTo(cluster: SnapshotCluster, id: NodeId): void {
   cluster.loses = (_from, to, message) =>
     to === id && message.type === "AppendEntries" && message.entries.length > 0;
 }
 
-function told(cluster: SnapshotCluster, word: string): string[] {
+function eventsWith(cluster: SnapshotCluster, word: string): string[] {
   return cluster.told.filter((text) => text.includes(word));
 }
 
-function pieces(cluster: SnapshotCluster): InstallSnapshot[] {
+function sentChunks(cluster: SnapshotCluster): InstallSnapshot[] {
   return cluster.sent.flatMap(({ message }) =>
     message.type === "InstallSnapshot" ? [message] : [],
   );
@@ -140,7 +143,7 @@ test("snapshots: the leader delays compaction so that a snapshot's receiver can 
   const { snapshotIndex } = cluster.life(leader).driver.view();
   cluster.write(30, 50 * KIB);
   cluster.runUntilEqual(straggler);
-  assert.deepEqual(told(cluster, "installed"), [`${straggler}: installed ${snapshotIndex}`]);
+  assert.deepEqual(eventsWith(cluster, "installed"), [`${straggler}: installed ${snapshotIndex}`]);
   cluster.runUntil(
     "the next",
     () => cluster.life(leader).driver.view().snapshotIndex > snapshotIndex,
@@ -168,7 +171,7 @@ test("snapshots: the leader keeps the entries after a snapshot until the followe
   cluster.loses = () => false;
   cluster.life(leader).handlers?.onPeerDown(straggler, false);
   cluster.runUntilEqual(straggler);
-  assert.deepEqual(told(cluster, "installed"), [`${straggler}: installed ${snapshotIndex}`]);
+  assert.deepEqual(eventsWith(cluster, "installed"), [`${straggler}: installed ${snapshotIndex}`]);
 });
 
 test("snapshots: a follower that restarts after installing a snapshot catches up from the log (§7)", () => {
@@ -183,22 +186,22 @@ test("snapshots: a follower that restarts after installing a snapshot catches up
   cluster.runFor(500);
   cluster.start(straggler);
   cluster.runUntilEqual(straggler);
-  assert.equal(told(cluster, "sending").length, 1, cluster.told.join());
+  assert.equal(eventsWith(cluster, "sending").length, 1, cluster.told.join());
 });
 
 test("snapshots: three lagging followers catch up although writes exceed a third of the snapshot send rate (§7)", () => {
   const { cluster, leader, stragglers } = withStragglers(3, BUSY);
-  // Long enough for another to be read beside it.
+  // Reads are slow enough for two transfers to overlap.
   cluster.fileDelayUs = (id) => (id === leader ? 100_000 : 200);
   for (const straggler of stragglers) cluster.start(straggler);
-  writeUntilLevel(cluster, stragglers);
+  writeUntilCaughtUp(cluster, stragglers);
 });
 
 test("snapshots: a follower that gets no entries after its snapshot does not block another follower's transfer", () => {
   const { cluster, stragglers } = withStragglers(2, BUSY);
-  const [first, second] = inOrder(cluster, stragglers);
+  const [first, second] = startInOrder(cluster, stragglers);
   loseEntriesTo(cluster, first);
-  writeUntilLevel(cluster, [second]);
+  writeUntilCaughtUp(cluster, [second]);
 });
 
 test("snapshots: the leader keeps its log while a follower verifies a received snapshot (§7)", () => {
@@ -208,9 +211,9 @@ test("snapshots: the leader keeps its log while a follower verifies a received s
     const { receiving } = driver.snapshotStatus();
     return id === straggler && receiving?.bytes === receiving?.totalBytes ? 4_000_000 : 200;
   };
-  // Less than the state in the time of the check.
-  writeUntilLevel(cluster, [straggler], { pauseMs: 130 });
-  assert.equal(told(cluster, "sending").length, 1, cluster.told.join());
+  // The writes during the verification add up to less than the state's size.
+  writeUntilCaughtUp(cluster, [straggler], { pauseMs: 130 });
+  assert.equal(eventsWith(cluster, "sending").length, 1, cluster.told.join());
 });
 
 test("snapshots: a follower installs the snapshot it is verifying, even if the leader has since compacted further", () => {
@@ -241,17 +244,17 @@ test("snapshots: under write load, a follower whose transfers are always corrupt
     ...BUSY,
     isSound: (_bytes, id) => id !== stragglers[0],
   });
-  const [, second] = inOrder(cluster, stragglers);
-  writeUntilLevel(cluster, [second]);
+  const [, second] = startInOrder(cluster, stragglers);
+  writeUntilCaughtUp(cluster, [second]);
 });
 
 test("snapshots: slow disk reads do not lower the send rate below the configured limit", () => {
   const { cluster, leader, straggler } = withStraggler({ bytesPerSecond: 1024 * KIB });
   cluster.fileDelayUs = (id) => (id === leader ? 100_000 : 200);
   cluster.start(straggler);
-  cluster.runUntil("a piece", () => pieces(cluster).length > 0);
+  cluster.runUntil("a piece", () => sentChunks(cluster).length > 0);
   cluster.runFor(1500);
-  const bytes = pieces(cluster).reduce((sum, { data }) => sum + data.length, 0);
+  const bytes = sentChunks(cluster).reduce((sum, { data }) => sum + data.length, 0);
   assert.ok(bytes >= 1536 * KIB, `${bytes} bytes`);
 });
 
@@ -280,7 +283,7 @@ test("snapshots: the leader replaces a corrupt snapshot file, even if its log st
   cluster.runUntil("damage", () => cluster.told.includes(`${straggler}: damaged from ${leader}`));
   const { driver } = cluster.life(leader);
   const { snapshotIndex } = driver.view();
-  // Due, and no longer kept back for a file that does not help.
+  // The next snapshot is due, and is no longer delayed for the transfer of a corrupt file.
   cluster.write(8, 50 * KIB);
   cluster.runUntil("the next", () => driver.view().snapshotIndex > snapshotIndex);
   cluster.runUntilEqual(straggler);
@@ -290,7 +293,7 @@ test("snapshots: the leader backs off when every transfer arrives corrupt", () =
   const { cluster, straggler } = withStraggler({ isSound: () => false });
   cluster.start(straggler);
   cluster.runFor(3000);
-  const count = told(cluster, "damaged").length;
+  const count = eventsWith(cluster, "damaged").length;
   assert.ok(count > 1 && count <= 10, `${count} times in three seconds`);
 });
 
@@ -302,17 +305,17 @@ test("snapshots: no transfer event is reported for a follower that is down", () 
   cluster.write(60, 50 * KIB);
   cluster.runFor(1000);
   assert.ok(cluster.told.some((text) => text.includes("taken")));
-  assert.deepEqual(told(cluster, "sending"), []);
+  assert.deepEqual(eventsWith(cluster, "sending"), []);
 });
 
 test("snapshots: the leader keeps its log for a follower that is queued for a transfer (§7)", () => {
   const raft = { heartbeatTicks: 2, electionTicks: 10 };
   const { cluster, stragglers } = withStragglers(2, { raft, bytesPerSecond: 1024 * KIB });
   for (const straggler of stragglers) cluster.start(straggler);
-  cluster.runUntil("a piece", () => pieces(cluster).length > 0);
+  cluster.runUntil("a piece", () => sentChunks(cluster).length > 0);
   cluster.write(30, 50 * KIB);
   for (const straggler of stragglers) cluster.runUntilEqual(straggler);
-  const sent = new Set(pieces(cluster).map(({ lastIncludedIndex }) => lastIncludedIndex));
+  const sent = new Set(sentChunks(cluster).map(({ lastIncludedIndex }) => lastIncludedIndex));
   assert.equal(sent.size, 1, "the second is sent the same as the first");
 });
 
@@ -320,7 +323,7 @@ test("snapshots: a follower whose replies are lost does not block another follow
   const { cluster, stragglers } = withStragglers(2, { bytesPerSecond: 1024 * KIB });
   cluster.loses = (from, _to, { type }) =>
     from === stragglers[0] && type === "InstallSnapshotReply";
-  const [, second] = inOrder(cluster, stragglers);
+  const [, second] = startInOrder(cluster, stragglers);
   cluster.runUntilEqual(second);
 });
 
@@ -329,7 +332,7 @@ test("snapshots: a follower whose transfers are always corrupt does not block an
     bytesPerSecond: 1024 * KIB,
     isSound: (_bytes, id) => id !== stragglers[0],
   });
-  const [first, second] = inOrder(cluster, stragglers);
+  const [first, second] = startInOrder(cluster, stragglers);
   cluster.runUntilEqual(second);
   cluster.runUntil("damage", () => cluster.told.includes(`${first}: damaged from ${leader}`));
 });
@@ -389,9 +392,9 @@ test("snapshots: a follower that needs compacted entries is sent a snapshot (§7
     `${straggler}: installed ${snapshotIndex}`,
   ]);
   assert.equal(driver.snapshotStatus().index, snapshotIndex);
-  const offsets = pieces(cluster).map(({ offset }) => offset);
+  const offsets = sentChunks(cluster).map(({ offset }) => offset);
   assert.equal(new Set(offsets).size, offsets.length, "nothing was sent twice");
-  assert.ok(pieces(cluster).every(({ data }) => data.length <= 256 * KIB));
+  assert.ok(sentChunks(cluster).every(({ data }) => data.length <= 256 * KIB));
   assert.equal(cluster.life(leader).driver.snapshotStatus().sending.size, 0);
   cluster.write(3, 10);
   cluster.runUntilEqual(straggler);
@@ -441,7 +444,7 @@ test("snapshots: a follower that crashes during a transfer resumes from its stor
   cluster.sent.length = 0;
   cluster.start(straggler);
   cluster.runUntilEqual(straggler);
-  const again = pieces(cluster).filter(({ offset }) => offset < storedBytes - 512 * KIB);
+  const again = sentChunks(cluster).filter(({ offset }) => offset < storedBytes - 512 * KIB);
   assert.deepEqual(again, [], "what it had was not sent again");
   assert.equal(cluster.life(leader).driver.snapshotStatus().sending.size, 0);
 });
@@ -467,7 +470,7 @@ test("snapshots: if the leader crashes during a transfer, the new leader sends i
   );
   cluster.crash(leader);
   cluster.runUntilEqual(straggler);
-  const senders = new Set(pieces(cluster).map(({ leaderId }) => leaderId));
+  const senders = new Set(sentChunks(cluster).map(({ leaderId }) => leaderId));
   assert.equal(senders.size, 2);
   assert.equal(cluster.disk(straggler).files.count, 1, "nothing of the first is left");
 });
@@ -494,13 +497,13 @@ test("snapshots: a transfer that fails verification restarts from offset 0", () 
   cluster.start(straggler);
   cluster.runUntilEqual(straggler);
   assert.ok(cluster.told.includes(`${straggler}: damaged from ${leader}`));
-  assert.equal(pieces(cluster).filter(({ offset }) => offset === 0).length, 2);
+  assert.equal(sentChunks(cluster).filter(({ offset }) => offset === 0).length, 2);
 });
 
 test("snapshots: a transfer stays within the configured bytes per second", () => {
   const { cluster } = withTransfer({ bytesPerSecond: 1024 * KIB });
   cluster.runFor(1000);
-  const bytes = pieces(cluster).reduce((sum, { data }) => sum + data.length, 0);
+  const bytes = sentChunks(cluster).reduce((sum, { data }) => sum + data.length, 0);
   assert.ok(bytes > 512 * KIB && bytes <= (1024 + 512) * KIB, `${bytes} bytes`);
 });
 
@@ -511,9 +514,9 @@ test("snapshots: a leader that stops during a transfer sends no more chunks", as
   const stopping = [driver.stop(), cluster.life(leader).driver.stop()];
   cluster.runFor(1000);
   await Promise.all(stopping);
-  const count = pieces(cluster).length;
+  const count = sentChunks(cluster).length;
   cluster.runFor(1000);
-  assert.equal(pieces(cluster).length, count);
+  assert.equal(sentChunks(cluster).length, count);
 });
 
 test("snapshots: the leader takes no new snapshot during a transfer, unless its log grows too long", () => {
@@ -540,7 +543,7 @@ test("snapshots: nothing is read or sent for a follower that does not answer", (
   cluster.runFor(1000);
   cluster.sent.length = 0;
   cluster.runFor(2000);
-  assert.deepEqual(pieces(cluster), []);
+  assert.deepEqual(sentChunks(cluster), []);
   assert.equal(driver.snapshotStatus().sending.size, 1, "it still waits for it");
   cluster.start(straggler);
   cluster.runUntilEqual(straggler);
@@ -588,7 +591,7 @@ test("a follower keeps its log and state if the leader's snapshot fails verifica
   machine.badFirstByte = cluster.life(leader).machine.tape[0] ?? null;
   const { entries } = cluster.disk(straggler).recovered;
   cluster.runFor(3000);
-  assert.equal(told(cluster, "rejected").length, 1);
+  assert.equal(eventsWith(cluster, "rejected").length, 1);
   assert.match(
     driver.snapshotStatus().failure ?? "",
     /^the snapshot from n\d at index \d+ failed/u,

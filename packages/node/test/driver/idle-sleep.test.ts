@@ -67,7 +67,7 @@ function toggle(set: Set<NodeId>, id: NodeId): void {
 }
 
 /** Idle periods with one request or fault between them. */
-function historyOf(seed: number, createCore?: CreateCore): string[] {
+function recordRun(seed: number, createCore?: CreateCore): string[] {
   const trio = new Trio(createCore);
   const random = new SeededRandom(`idle ${seed}`);
   for (let round = 0; round < 25; round++) {
@@ -96,9 +96,9 @@ function historyOf(seed: number, createCore?: CreateCore): string[] {
 
 test("idle nodes that skip ticks send, sync and reply at the same times as nodes that process every tick", () => {
   for (let seed = 1; seed <= 8; seed++) {
-    const sleepless = historyOf(seed, (...given) => new SleeplessCore(...given));
+    const sleepless = recordRun(seed, (...given) => new SleeplessCore(...given));
     assert.ok(sleepless.length > 100);
-    assert.deepEqual(historyOf(seed), sleepless, `seed ${seed}`);
+    assert.deepEqual(recordRun(seed), sleepless, `seed ${seed}`);
   }
 });
 

@@ -4,7 +4,7 @@ import { LeaderLease } from "../../src/driver/leader-lease.ts";
 import { viewOf } from "../sim/checkers/view-of.ts";
 
 /** (300 - 50 - 10) x 0.9. */
-const LASTS_MS = 216;
+const LEASE_MS = 216;
 
 const LEADING = viewOf({ role: "leader", currentTerm: 3, leaderId: "n1" });
 
@@ -31,8 +31,8 @@ test("LeaderLease: starts when the heartbeat round is sent, not when it is ackno
   one.observe({ ...LEADING, round: 2 }, 150);
   one.observe({ ...LEADING, round: 2, confirmedRound: 1 }, 160);
   tickTo(one, 320, 160);
-  assert.equal(one.holds(100 + LASTS_MS - 1), true);
-  assert.equal(one.holds(100 + LASTS_MS), false);
+  assert.equal(one.holds(100 + LEASE_MS - 1), true);
+  assert.equal(one.holds(100 + LEASE_MS), false);
 });
 
 test("LeaderLease: each acknowledged heartbeat round renews the lease", () => {
@@ -41,8 +41,8 @@ test("LeaderLease: each acknowledged heartbeat round renews the lease", () => {
   one.observe({ ...LEADING, round: 2 }, 150);
   one.observe({ ...LEADING, round: 3, confirmedRound: 2 }, 200);
   tickTo(one, 370);
-  assert.equal(one.holds(150 + LASTS_MS - 1), true);
-  assert.equal(one.holds(150 + LASTS_MS), false);
+  assert.equal(one.holds(150 + LEASE_MS - 1), true);
+  assert.equal(one.holds(150 + LEASE_MS), false);
 });
 
 // Rules: 48

@@ -13,9 +13,9 @@ import { viewOf } from "../sim/checkers/view-of.ts";
 import { advance } from "./advance.ts";
 
 const TICK_MS = 10;
-/** Of a clock that runs so much faster than the leader's, which is what a lease allows for. */
+/** The clock drift that a lease allows for: the leader's clock rate relative to a faster voter's. */
 const DRIFT_MAX = 0.9;
-/** When the loop stops, off the beat of the ticks. */
+/** When the event loop stalls, between two ticks. */
 const STALL_FROM_MS = 104;
 
 interface Timing {
@@ -46,7 +46,7 @@ class Voter {
     }).start();
   }
 
-  /** Whether it promises nobody else its vote. */
+  /** Whether it still refuses pre-votes to other candidates. */
   get isLoyal(): boolean {
     const { messages } = this.#server.step((core) => {
       core.receive("n3", preVote("n3", core.view().currentTerm + 1));
@@ -63,8 +63,11 @@ class Voter {
   }
 }
 
-/** For how long a voter is loyal that reads a heartbeat at the end of a stall of its loop. */
-function loyaltyMs(timing: Timing, stallMs: number): number {
+/**
+ * How long a voter refuses other candidates after it reads a heartbeat at the end of an event loop
+ * stall.
+ */
+function voteRefusalMs(timing: Timing, stallMs: number): number {
   const voter = new Voter(timing);
   voter.runTo(STALL_FROM_MS);
   voter.process.pause();
@@ -78,7 +81,7 @@ function loyaltyMs(timing: Timing, stallMs: number): number {
   }
 }
 
-/** For how long a leader reads by the lease of a round that it sent at 0. */
+/** How long a leader serves lease reads after a heartbeat round that it sent at time 0. */
 function leaseMs({ heartbeatTicks, electionTicks }: Timing): number {
   const lease = new LeaderLease({
     electionTimeoutMs: electionTicks * TICK_MS,
@@ -110,7 +113,7 @@ for (const [heartbeatTicks, electionTicks] of [
     const timing = { heartbeatTicks, electionTicks };
     const lastsMs = leaseMs(timing);
     for (let stallMs = 0; stallMs <= (heartbeatTicks + 2) * TICK_MS; stallMs++) {
-      const loyalMs = loyaltyMs(timing, stallMs);
+      const loyalMs = voteRefusalMs(timing, stallMs);
       assert.ok(
         lastsMs <= Math.ceil(loyalMs * DRIFT_MAX),
         `a stall of ${stallMs} ms: the voter is loyal for ${loyalMs} ms, the lease lasts ${lastsMs}`,

@@ -10,7 +10,7 @@ import { PendingReads } from "../../src/driver/pending-reads.ts";
 import { PendingTransfers } from "../../src/driver/pending-transfers.ts";
 import { viewOf } from "../sim/checkers/view-of.ts";
 
-const PATIENCE_TICKS = 10;
+const TIMEOUT_TICKS = 10;
 
 interface Proposals {
   readonly pending: PendingProposals<string>;
@@ -20,7 +20,7 @@ interface Proposals {
 }
 
 function proposals(): Proposals {
-  const pending = new PendingProposals<string>(PATIENCE_TICKS);
+  const pending = new PendingProposals<string>(TIMEOUT_TICKS);
   const outcomes = new Map<string, ProposalOutcome<string>>();
   return {
     pending,
@@ -70,9 +70,9 @@ test("PendingProposals: after leadership is lost, an undecided proposal times ou
   propose("undecided", 5, 2);
   pending.noteLeadership(null, 100);
   pending.applied({ index: 4, term: 2 }, "result", "n2");
-  pending.expire(100 + PATIENCE_TICKS - 1, "n2");
+  pending.expire(100 + TIMEOUT_TICKS - 1, "n2");
   assert.deepEqual([...outcomes.keys()], ["decided"]);
-  pending.expire(100 + PATIENCE_TICKS, "n2");
+  pending.expire(100 + TIMEOUT_TICKS, "n2");
   assert.deepEqual(outcomes.get("undecided"), {
     kind: "unknown",
     code: "leadershipLost",
@@ -94,7 +94,7 @@ test("PendingProposals: a proposal from an earlier term times out even if the no
   propose("old", 4, 2);
   pending.noteLeadership(5, 100);
   propose("new", 6, 5);
-  pending.expire(100 + PATIENCE_TICKS, "n1");
+  pending.expire(100 + TIMEOUT_TICKS, "n1");
   assert.deepEqual([...outcomes.keys()], ["old"]);
 });
 
@@ -165,7 +165,7 @@ test("PendingReads: an aborted read fails and says whether a leader is known", (
 });
 
 test("PendingTransfers: reports whether a leadership transfer succeeded, failed or left no leader (Diss. §3.10)", () => {
-  const transfers = new PendingTransfers(PATIENCE_TICKS);
+  const transfers = new PendingTransfers(TIMEOUT_TICKS);
   const outcomes: TransferOutcome[] = [];
   const add = (): void => transfers.add("n2", 2, 0, (outcome) => outcomes.push(outcome));
   const leading = viewOf({ role: "leader", currentTerm: 2, leaderId: "n1", transferTarget: "n2" });
@@ -177,7 +177,7 @@ test("PendingTransfers: reports whether a leadership transfer succeeded, failed 
   transfers.settle(viewOf({ currentTerm: 3 }), 3);
   transfers.settle(viewOf({ currentTerm: 3, leaderId: "n2" }), 4);
   add();
-  transfers.settle(viewOf({ currentTerm: 3 }), PATIENCE_TICKS);
+  transfers.settle(viewOf({ currentTerm: 3 }), TIMEOUT_TICKS);
   add();
   transfers.stop("n2");
   assert.deepEqual(

@@ -267,7 +267,7 @@ test("RaftDriver: heartbeat replies that wait for a stalled disk are coalesced i
     bench.transport.sent.flatMap(({ message }) =>
       message.type === "AppendEntriesReply" ? [message.round] : [],
     );
-  // A term that the disk has not taken may not be acknowledged, by no heartbeat's answer.
+  // A heartbeat reply must not acknowledge a term that is not durable yet.
   for (let round = 1; round <= 500; round += 1) {
     bench.receive("n2", { ...heartbeat, round });
     bench.runFor(TICK_MS);

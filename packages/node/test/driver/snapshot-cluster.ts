@@ -19,10 +19,13 @@ const TICK_MS = 10;
 const DISK_US = 200;
 const NETWORK_US = 100;
 
-/** A state that is the bytes written last, or all: a snapshot of it is a length. */
+/**
+ * A state machine whose state is the concatenated commands, or their last bytes, so a test controls
+ * the snapshot's size.
+ */
 export class TapeMachine implements StateMachine<number> {
   readonly #maxBytes: number;
-  /** Joined when somebody looks: there are hundreds of writes for each look. */
+  /** Concatenated lazily, because there are hundreds of writes for each read. */
   #written: Uint8Array[] = [];
   #length = 0;
   isBeingRead = false;
@@ -130,7 +133,7 @@ export class TestDisk {
   }
 }
 
-export interface Life {
+export interface NodeInstance {
   readonly process: SimProcess;
   readonly driver: RaftDriver<number>;
   readonly machine: TapeMachine;
@@ -143,7 +146,7 @@ export interface SnapshotClusterOptions {
   readonly bytesPerSecond?: number;
   /** The state is no longer than this. Default: it grows with each write. */
   readonly stateMaxBytes?: number;
-  /** Whether `id` finds a snapshot whole that it was sent. */
+  /** Whether a snapshot that `id` has received passes verification. */
   readonly isSound?: (bytes: Uint8Array, id: NodeId) => boolean;
 }
 
@@ -152,16 +155,16 @@ export class SnapshotCluster {
   readonly scheduler: SimScheduler = new SimScheduler();
   readonly ids: readonly NodeId[];
   readonly disks = new Map<NodeId, TestDisk>();
-  readonly lives = new Map<NodeId, Life>();
-  /** Nodes that nobody hears and that hear nobody. */
+  readonly lives = new Map<NodeId, NodeInstance>();
+  /** Nodes that can neither send nor receive messages. */
   readonly isolated = new Set<NodeId>();
   readonly sent: { readonly from: NodeId; readonly to: NodeId; readonly message: RaftMessage }[] =
     [];
   /** `n1: snapshotTaken 12`, in their order. */
   readonly told: string[] = [];
-  /** Says of a message that it is lost. */
+  /** Returns whether a message is dropped. */
   loses: (from: NodeId, to: NodeId, message: RaftMessage) => boolean = () => false;
-  /** What one step with a snapshot's file takes. */
+  /** The duration of one operation on a snapshot file. */
   fileDelayUs: (id: NodeId) => number = () => DISK_US;
   /** What one event loop iteration takes. */
   turnUs: (id: NodeId) => number = () => 0;
@@ -173,7 +176,7 @@ export class SnapshotCluster {
     for (const id of ids) this.disks.set(id, new TestDisk(configurationOf({ voters: [...ids] })));
   }
 
-  life(id: NodeId): Life {
+  life(id: NodeId): NodeInstance {
     const life = this.lives.get(id);
     assert.ok(life !== undefined, `${id} is down`);
     return life;
@@ -185,7 +188,7 @@ export class SnapshotCluster {
     return disk;
   }
 
-  start(id: NodeId): Life {
+  start(id: NodeId): NodeInstance {
     const disk = this.disk(id);
     const process = new SimProcess(
       this.scheduler,
@@ -216,13 +219,13 @@ export class SnapshotCluster {
       snapshotSendBytesPerSecond: bytesPerSecond ?? Number.MAX_SAFE_INTEGER,
       observer: this.#observer(id),
     });
-    const life: Life = { process, driver, machine, handlers: null };
+    const life: NodeInstance = { process, driver, machine, handlers: null };
     this.lives.set(id, life);
     driver.start();
     return life;
   }
 
-  /** Kills the process and what the system had not synced. */
+  /** Kills the process and discards unsynced data. */
   crash(id: NodeId): void {
     this.life(id).process.kill();
     this.lives.delete(id);

@@ -8,7 +8,7 @@ import { SimSnapshotFiles, SimSnapshotStore } from "../../../sim/src/disk/sim-sn
 
 const TOTAL_BYTES = 300;
 
-class Scene {
+class IntakeFixture {
   readonly files = new SimSnapshotFiles();
   readonly calls: (() => void)[] = [];
   /** `n2 100`: n2 is told that the next piece starts at 100. */
@@ -45,7 +45,7 @@ class Scene {
     this.intake.take(chunk);
   }
 
-  /** Ends the disk's call under way. */
+  /** Completes the disk operation in flight. */
   endCall(): void {
     const done = this.calls.shift();
     assert.ok(done !== undefined, "no call is under way");
@@ -77,7 +77,7 @@ function piece(offset: number, changes: Partial<InstallSnapshot> = {}, from = "n
 }
 
 test("SnapshotIntake: chunks are written in order, and each is acknowledged once stored", () => {
-  const scene = new Scene();
+  const scene = new IntakeFixture();
   scene.take(piece(0));
   scene.take(piece(100));
   assert.deepEqual(scene.answers, []);
@@ -90,7 +90,7 @@ test("SnapshotIntake: chunks are written in order, and each is acknowledged once
 });
 
 test("SnapshotIntake: a chunk at the wrong offset is answered with the expected offset", () => {
-  const scene = new Scene();
+  const scene = new IntakeFixture();
   scene.take(piece(200));
   assert.deepEqual(scene.answers, ["n2 0"]);
   scene.take(piece(0));
@@ -101,7 +101,7 @@ test("SnapshotIntake: a chunk at the wrong offset is answered with the expected 
 });
 
 test("SnapshotIntake: a snapshot that was fully stored before a crash completes on the first resent chunk", () => {
-  const scene = new Scene();
+  const scene = new IntakeFixture();
   const file = scene.files.create(
     { lastIncludedIndex: 40, lastIncludedTerm: 4, snapshotId: "a" },
     TOTAL_BYTES,
@@ -115,7 +115,7 @@ test("SnapshotIntake: a snapshot that was fully stored before a crash completes 
 });
 
 test("SnapshotIntake: no new transfer starts until the received snapshot is verified and installed", () => {
-  const scene = new Scene();
+  const scene = new IntakeFixture();
   for (const offset of [0, 100, 200]) scene.take(piece(offset));
   for (let stored = 0; stored < 3; stored++) scene.endCall();
   scene.take(piece(TOTAL_BYTES, { data: Buffer.alloc(0), done: true }));
@@ -131,7 +131,7 @@ test("SnapshotIntake: no new transfer starts until the received snapshot is veri
 });
 
 test("SnapshotIntake: a newer leader's snapshot cancels the current transfer, even during a chunk write", () => {
-  const scene = new Scene();
+  const scene = new IntakeFixture();
   scene.take(piece(0));
   const other = { term: 6, snapshotId: "b" };
   scene.take(piece(0, other, "n3"));
@@ -143,7 +143,7 @@ test("SnapshotIntake: a newer leader's snapshot cancels the current transfer, ev
 });
 
 test("SnapshotIntake: a late chunk of an older snapshot from the same term is ignored", () => {
-  const scene = new Scene();
+  const scene = new IntakeFixture();
   scene.take(piece(0, { lastIncludedIndex: 50, snapshotId: "b" }));
   scene.take(piece(0));
   scene.endCalls();
@@ -154,7 +154,7 @@ test("SnapshotIntake: a late chunk of an older snapshot from the same term is ig
 });
 
 test("SnapshotIntake: a corrupt snapshot is requested again from offset 0, and an obsolete snapshot is deleted", () => {
-  const scene = new Scene();
+  const scene = new IntakeFixture();
   scene.isSound = false;
   for (const offset of [0, 100, 200]) scene.take(piece(offset));
   scene.endCalls();
@@ -175,7 +175,7 @@ test("SnapshotIntake: a corrupt snapshot is requested again from offset 0, and a
 });
 
 test("SnapshotIntake: a chunk whose offset, size and done flag are inconsistent is ignored", () => {
-  const scene = new Scene();
+  const scene = new IntakeFixture();
   scene.take(piece(250));
   scene.take(piece(0, { done: true }));
   scene.take(piece(200, { done: false }));
@@ -183,7 +183,7 @@ test("SnapshotIntake: a chunk whose offset, size and done flag are inconsistent 
 });
 
 test("SnapshotIntake: a transfer is abandoned once the commit index reaches the snapshot's index", () => {
-  const scene = new Scene();
+  const scene = new IntakeFixture();
   scene.take(piece(0));
   scene.intake.committed(39);
   assert.notEqual(scene.intake.progress, null);
@@ -194,7 +194,7 @@ test("SnapshotIntake: a transfer is abandoned once the commit index reaches the 
 });
 
 test("SnapshotIntake: a snapshot is accepted only once it fits on the disk", () => {
-  const scene = new Scene();
+  const scene = new IntakeFixture();
   for (const hasRoom of [false, true]) {
     scene.hasRoom = hasRoom;
     scene.take(piece(0));
@@ -204,7 +204,7 @@ test("SnapshotIntake: a snapshot is accepted only once it fits on the disk", () 
 });
 
 test("SnapshotIntake: a snapshot is not installed if the commit index reaches it during verification", () => {
-  const scene = new Scene();
+  const scene = new IntakeFixture();
   for (const offset of [0, 100, 200]) {
     scene.take(piece(offset));
     scene.endCall();

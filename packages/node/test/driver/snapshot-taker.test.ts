@@ -11,7 +11,7 @@ import { TapeMachine } from "./snapshot-cluster.ts";
 /** Larger than two pieces. */
 const STATE_BYTES = 300 * 1024;
 
-class Scene {
+class TakerFixture {
   readonly clock = new SimClock();
   readonly files = new SimSnapshotFiles();
   readonly machine = Object.assign(new TapeMachine(), {
@@ -67,7 +67,7 @@ class Scene {
     this.taker.startIfDue();
   }
 
-  /** Ends the disk's call, and lets the loop turn. */
+  /** Completes the disk operation in flight, and runs the event loop. */
   endCall(): void {
     const done = this.calls.shift();
     assert.ok(done !== undefined, "no call is under way");
@@ -78,7 +78,7 @@ class Scene {
 
 // Rules: 41
 test("SnapshotTaker: writes one chunk at a time, and reports the snapshot only once the file is durable", () => {
-  const scene = new Scene();
+  const scene = new TakerFixture();
   scene.apply(7, 999);
   scene.clock.pass(1);
   for (let call = 0; call < 3; call++) {
@@ -94,7 +94,7 @@ test("SnapshotTaker: writes one chunk at a time, and reports the snapshot only o
 });
 
 test("SnapshotTaker: entries applied during a snapshot count toward the next snapshot", () => {
-  const scene = new Scene();
+  const scene = new TakerFixture();
   scene.apply(7, 1000);
   scene.clock.pass(1);
   assert.equal(scene.takingAfter(8, 1000), 7);
@@ -106,7 +106,7 @@ test("SnapshotTaker: entries applied during a snapshot count toward the next sna
 
 test("SnapshotTaker: aborting at any step deletes the file and releases the state machine", () => {
   for (let ended = 0; ended < 4; ended++) {
-    const scene = new Scene();
+    const scene = new TakerFixture();
     scene.apply(7, 1000);
     scene.clock.pass(1);
     for (let call = 0; call < ended; call++) scene.endCall();
@@ -121,7 +121,7 @@ test("SnapshotTaker: aborting at any step deletes the file and releases the stat
 });
 
 test("SnapshotTaker: stopping before the first chunk leaves no file", () => {
-  const scene = new Scene();
+  const scene = new TakerFixture();
   scene.apply(7, 1000);
   scene.taker.stop();
   scene.clock.pass(1);
@@ -130,7 +130,7 @@ test("SnapshotTaker: stopping before the first chunk leaves no file", () => {
 });
 
 test("SnapshotTaker: a snapshot that is obsolete when it completes is deleted", () => {
-  const scene = new Scene();
+  const scene = new TakerFixture();
   scene.isOfUse = false;
   scene.apply(7, 1000);
   scene.clock.pass(1);
@@ -140,7 +140,7 @@ test("SnapshotTaker: a snapshot that is obsolete when it completes is deleted", 
 });
 
 test("SnapshotTaker: a transfer to a follower delays the next snapshot, up to a log size limit", () => {
-  const scene = new Scene();
+  const scene = new TakerFixture();
   scene.awaitedBytes = 1;
   assert.equal(scene.takingAfter(7, 3000), null);
   assert.equal(scene.takingAfter(8, 1000), 8);
@@ -148,7 +148,7 @@ test("SnapshotTaker: a transfer to a follower delays the next snapshot, up to a 
 
 // Rules: 41
 test("SnapshotTaker: while a large snapshot is being sent, the log may grow to that snapshot's size (Raft §7)", () => {
-  const scene = new Scene();
+  const scene = new TakerFixture();
   scene.awaitedBytes = 10_000;
   assert.equal(scene.takingAfter(7, 9000), null);
   assert.equal(scene.takingAfter(8, 1000), 8);
@@ -156,21 +156,21 @@ test("SnapshotTaker: while a large snapshot is being sent, the log may grow to t
 
 // Rules: 41
 test("SnapshotTaker: a large state is snapshotted when the log reaches a quarter of its size (Diss. §5.1.3)", () => {
-  const scene = new Scene();
+  const scene = new TakerFixture();
   scene.snapshotBytes = 40_000;
   assert.equal(scene.takingAfter(7, 9000), null);
   assert.equal(scene.takingAfter(8, 1000), 8);
 });
 
 test("SnapshotTaker: a small state is snapshotted only when the log reaches the configured limit", () => {
-  const scene = new Scene();
+  const scene = new TakerFixture();
   scene.snapshotBytes = 3000;
   assert.equal(scene.takingAfter(7, 900), null);
   assert.equal(scene.takingAfter(8, 100), 8);
 });
 
 test("SnapshotTaker: log bytes do not count toward the threshold while the state machine references them", () => {
-  const scene = new Scene();
+  const scene = new TakerFixture();
   scene.machine.borrowedBytes = 5000;
   assert.equal(scene.takingAfter(1, 5000), null);
   scene.machine.borrowedBytes = 0;
@@ -178,7 +178,7 @@ test("SnapshotTaker: log bytes do not count toward the threshold while the state
 });
 
 test("SnapshotTaker: a log at 16 times its limit is compacted, even if the state machine references its bytes", () => {
-  const scene = new Scene();
+  const scene = new TakerFixture();
   scene.machine.borrowedBytes = 15_000;
   assert.equal(scene.takingAfter(1, 15_000), null);
   scene.machine.borrowedBytes = 16_000;
@@ -186,7 +186,7 @@ test("SnapshotTaker: a log at 16 times its limit is compacted, even if the state
 });
 
 test("SnapshotTaker: log bytes that the state references do not reduce the log kept for a lagging follower", () => {
-  const scene = new Scene();
+  const scene = new TakerFixture();
   scene.awaitedBytes = 1;
   scene.machine.borrowedBytes = 18_000;
   assert.equal(scene.takingAfter(1, 18_000), null);
@@ -194,7 +194,7 @@ test("SnapshotTaker: log bytes that the state references do not reduce the log k
 });
 
 test("SnapshotTaker: log bytes that grew the state count toward the threshold only once the state shrinks", () => {
-  const scene = new Scene(LIMIT);
+  const scene = new TakerFixture(LIMIT);
   scene.machine.grownBytes = 2 * LIMIT;
   assert.equal(scene.takingAfter(1, 2 * LIMIT), null);
   scene.machine.grownBytes = LIMIT;
@@ -202,7 +202,7 @@ test("SnapshotTaker: log bytes that grew the state count toward the threshold on
 });
 
 test("SnapshotTaker: a log at 4 times its limit is compacted, even while the state is growing", () => {
-  const scene = new Scene(LIMIT);
+  const scene = new TakerFixture(LIMIT);
   scene.machine.grownBytes = 4 * LIMIT - 100;
   assert.equal(scene.takingAfter(1, 4 * LIMIT - 100), null);
   scene.machine.grownBytes = 4 * LIMIT;
@@ -211,7 +211,7 @@ test("SnapshotTaker: a log at 4 times its limit is compacted, even while the sta
 
 test("SnapshotTaker: an explicitly configured log limit is not extended for a growing state", () => {
   for (const limit of [LIMIT / 2, 2 * LIMIT]) {
-    const scene = new Scene(limit);
+    const scene = new TakerFixture(limit);
     scene.machine.grownBytes = limit;
     scene.apply(1, limit);
     assert.equal(scene.taker.takingIndex, 1);
@@ -219,13 +219,13 @@ test("SnapshotTaker: an explicitly configured log limit is not extended for a gr
 });
 
 test("SnapshotTaker: bytes that both grew the state and are referenced by it are deducted from the log size once", () => {
-  const scene = new Scene(LIMIT);
+  const scene = new TakerFixture(LIMIT);
   Object.assign(scene.machine, { borrowedBytes: LIMIT, grownBytes: LIMIT });
   assert.equal(scene.takingAfter(1, 2 * LIMIT), 1);
 });
 
 test("SnapshotTaker: delays a snapshot while the state machine is freeing memory", () => {
-  const scene = new Scene();
+  const scene = new TakerFixture();
   scene.machine.isFreeing = true;
   assert.equal(scene.takingAfter(1, 5000), null);
   scene.machine.isFreeing = false;
@@ -234,7 +234,7 @@ test("SnapshotTaker: delays a snapshot while the state machine is freeing memory
 });
 
 test("SnapshotTaker: freeing memory delays each snapshot only until the log has doubled", () => {
-  const scene = new Scene();
+  const scene = new TakerFixture();
   scene.machine.isFreeing = true;
   for (const [first, bytes] of [
     [1, 5000],
@@ -252,7 +252,7 @@ test("SnapshotTaker: freeing memory delays each snapshot only until the log has 
 
 test("SnapshotTaker: the chunk size increases, up to a limit, when the log grows during a snapshot", () => {
   const callsWith = (appliedBytes: number): number => {
-    const scene = new Scene();
+    const scene = new TakerFixture();
     scene.machine.tape = Buffer.alloc(2048 * 1024);
     scene.apply(7, 1000);
     scene.apply(8, appliedBytes);
@@ -265,7 +265,7 @@ test("SnapshotTaker: the chunk size increases, up to a limit, when the log grows
 });
 
 test("SnapshotTaker: after a large snapshot, random jitter lowers the next threshold by up to 20%", () => {
-  const scene = new Scene();
+  const scene = new TakerFixture();
   scene.machine.tape = Buffer.alloc(64 * 1024 * 1024);
   scene.apply(7, 1000);
   scene.clock.pass(1);
@@ -275,8 +275,8 @@ test("SnapshotTaker: after a large snapshot, random jitter lowers the next thres
 });
 
 /** A snapshot that has written `pieces` of 128 KiB, one with each entry, and whose disk is busy with the next. */
-function underLoad(pieces: number, gapMs: number): Scene {
-  const scene = new Scene();
+function underLoad(pieces: number, gapMs: number): TakerFixture {
+  const scene = new TakerFixture();
   scene.machine.tape = Buffer.alloc(16 * 1024 * 1024);
   scene.apply(1, 1000);
   scene.clock.pass(1);
@@ -289,23 +289,26 @@ function underLoad(pieces: number, gapMs: number): Scene {
   return scene;
 }
 
-/** The disk is done after `silenceMs` without an entry. Says whether it gets the next piece. */
-function goesOnAfter(scene: Scene, silenceMs: number): boolean {
+/**
+ * Completes the disk write after `silenceMs` without an entry. Returns whether the next chunk is
+ * then written.
+ */
+function continuesAfter(scene: TakerFixture, silenceMs: number): boolean {
   scene.clock.pass(silenceMs - 1);
   scene.endCall();
   return scene.calls.length === 1;
 }
 
 test("SnapshotTaker: a large snapshot pauses when no entry is applied for twice the usual interval", () => {
-  assert.equal(goesOnAfter(underLoad(70, 5), 9), true);
-  assert.equal(goesOnAfter(underLoad(70, 5), 11), false);
-  assert.equal(goesOnAfter(underLoad(70, 20), 39), true, "that is this disk's pace");
-  assert.equal(goesOnAfter(underLoad(50, 5), 11), true, "a small one is soon over");
+  assert.equal(continuesAfter(underLoad(70, 5), 9), true);
+  assert.equal(continuesAfter(underLoad(70, 5), 11), false);
+  assert.equal(continuesAfter(underLoad(70, 20), 39), true, "that is this disk's pace");
+  assert.equal(continuesAfter(underLoad(50, 5), 11), true, "a small one is soon over");
 });
 
 test("SnapshotTaker: a paused snapshot resumes with a single chunk when the next entry is applied", () => {
   const scene = underLoad(70, 5);
-  assert.equal(goesOnAfter(scene, 20), false);
+  assert.equal(continuesAfter(scene, 20), false);
   scene.apply(100, 0);
   scene.apply(101, 0);
   scene.clock.pass(1);
@@ -316,7 +319,7 @@ test("SnapshotTaker: a paused snapshot resumes with a single chunk when the next
 
 test("SnapshotTaker: a paused snapshot resumes 60 ms after the last entry if no more writes arrive", () => {
   const scene = underLoad(70, 5);
-  assert.equal(goesOnAfter(scene, 20), false);
+  assert.equal(continuesAfter(scene, 20), false);
   scene.clock.pass(38);
   assert.equal(scene.calls.length, 0);
   scene.clock.pass(2);
@@ -326,14 +329,14 @@ test("SnapshotTaker: a paused snapshot resumes 60 ms after the last entry if no 
 
 test("SnapshotTaker: stopping a paused snapshot leaves no file", () => {
   const scene = underLoad(70, 5);
-  assert.equal(goesOnAfter(scene, 20), false);
+  assert.equal(continuesAfter(scene, 20), false);
   scene.taker.stop();
   scene.clock.pass(100);
   assert.deepEqual([scene.calls.length, scene.files.count], [0, 0]);
 });
 
 test("SnapshotTaker: an early snapshot starts only with new entries, free disk space and no snapshot running", () => {
-  const scene = new Scene();
+  const scene = new TakerFixture();
   const startEarly = (): unknown => [scene.taker.startEarly(), scene.taker.takingIndex];
   assert.deepEqual(startEarly(), [false, null]);
   scene.apply(7, 1);

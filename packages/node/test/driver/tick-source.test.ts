@@ -17,7 +17,7 @@ interface Bench {
 const INTERVAL_MS = 10;
 const BURST_MAX_TICKS = 3;
 
-function benchOf(): Bench {
+function createBench(): Bench {
   const scheduler = new SimScheduler();
   const process = new SimProcess(scheduler, 1, () => {});
   const log: (number | string)[] = [];
@@ -37,20 +37,20 @@ function benchOf(): Bench {
   return bench;
 }
 
-/** Runs for so long after which nothing is left but the next tick. */
+/** Advances simulated time by `forMs`. */
 function run({ scheduler }: Bench, forMs: number): void {
   advance(scheduler, forMs * 1000);
 }
 
 test("TickSource: ticks at its interval and does not drift", () => {
-  const bench = benchOf();
+  const bench = createBench();
   bench.source.start();
   run(bench, 45);
   assert.deepEqual(bench.log, [10, 20, 30, 40]);
 });
 
 test("TickSource: after a stall, queued messages are read before the overdue ticks", () => {
-  const bench = benchOf();
+  const bench = createBench();
   bench.source.start();
   run(bench, 15);
   bench.process.pause();
@@ -64,7 +64,7 @@ test("TickSource: after a stall, queued messages are read before the overdue tic
 });
 
 test("TickSource: after a long pause, only a bounded burst of the missed ticks is delivered", () => {
-  const bench = benchOf();
+  const bench = createBench();
   bench.source.start();
   bench.process.pause();
   run(bench, 5_000);
@@ -78,7 +78,7 @@ test("TickSource: after a long pause, only a bounded burst of the missed ticks i
 // Rules: 7
 test("TickSource: only a tick that would start an election first waits for pending socket reads", () => {
   const logs = [1, 2].map((ticksUntilElection) => {
-    const bench = benchOf();
+    const bench = createBench();
     bench.source.start();
     bench.ticksUntilElection = ticksUntilElection;
     bench.process.pause();
@@ -93,7 +93,7 @@ test("TickSource: only a tick that would start an election first waits for pendi
 });
 
 test("TickSource: delivers no tick after stop(), not even an overdue tick", () => {
-  const bench = benchOf();
+  const bench = createBench();
   bench.source.start();
   bench.process.pause();
   run(bench, 100);
@@ -104,8 +104,8 @@ test("TickSource: delivers no tick after stop(), not even an overdue tick", () =
 });
 
 /** A source whose receiver has six quiet ticks after each `hear`, as a follower has. */
-function sleeperOf(): Bench & { readonly hear: () => void } {
-  const bench = benchOf();
+function createIdleBench(): Bench & { readonly hear: () => void } {
+  const bench = createBench();
   const { process, log } = bench;
   let quietTicks = 6;
   const source = new TickSource({
@@ -136,7 +136,7 @@ function sleeperOf(): Bench & { readonly hear: () => void } {
 }
 
 test("TickSource: ticks skipped while idle are counted before the next message or tick, without drift", () => {
-  const bench = sleeperOf();
+  const bench = createIdleBench();
   run(bench, 45);
   bench.hear();
   run(bench, 80);
@@ -144,7 +144,7 @@ test("TickSource: ticks skipped while idle are counted before the next message o
 });
 
 test("TickSource: an idle node that reads a heartbeat after a stall gets only a bounded burst of ticks", () => {
-  const bench = sleeperOf();
+  const bench = createIdleBench();
   run(bench, 15);
   bench.process.pause();
   bench.process.deliver(bench.hear);

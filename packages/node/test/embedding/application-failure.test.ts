@@ -10,7 +10,7 @@ import {
   Counter,
   EmbeddedMembers,
   FREQUENT_SNAPSHOTS,
-  PATIENT,
+  LONG_TIMEOUT,
   send,
 } from "./embedded-members.ts";
 
@@ -18,7 +18,7 @@ type Method = "apply" | "save" | "load" | "hash";
 const BUG = new Error("a bug of the application");
 
 /** Throws in the method that is named, after it has changed its state. */
-class Fragile extends Counter {
+class FailingCounter extends Counter {
   failsIn: Method | null = null;
 
   override apply(command: Uint8Array): Uint8Array {
@@ -57,18 +57,18 @@ async function assertFailed(node: Member, method: Method): Promise<void> {
 
 test("application: an exception stops only the member where it is thrown, and a restart recovers that member", async (t) => {
   const members = await EmbeddedMembers.prepare(t, 3);
-  const counter = new Fragile();
+  const counter = new FailingCounter();
   const settings = FREQUENT_SNAPSHOTS;
   const [a, b, first] = await members.startThree((id) => ({
     settings,
-    counter: id === "c" ? counter : new Fragile(),
+    counter: id === "c" ? counter : new FailingCounter(),
   }));
   const restart = (): Promise<Member> => members.start("c", { settings, counter });
   let c = first;
   let count = 1;
   for (const method of ["apply", "save", "hash"] as const) {
     // A command of a leader that fails has an unknown outcome.
-    if (c.status().role === "leader") await a.client.moveLeader("a", PATIENT);
+    if (c.status().role === "leader") await a.client.moveLeader("a", LONG_TIMEOUT);
     counter.failsIn = method;
     // A follower that is sent a snapshot neither applies nor saves, so one command may not do.
     await until(`${method} to fail`, async () => {
@@ -103,7 +103,7 @@ test("application: an exception stops only the member where it is thrown, and a 
 
 test("application: a leader whose apply() throws acknowledges and applies no further command", async (t) => {
   const members = await EmbeddedMembers.prepare(t, 1);
-  const counter = new Fragile();
+  const counter = new FailingCounter();
   const node = await members.start("a", { counter });
   await send(node, 1);
   counter.failsIn = "apply";
@@ -138,7 +138,7 @@ test("application: a state that differs from the leader's shows in the status an
   const members = await EmbeddedMembers.prepare(t, 3);
   const logFile = (id: string): string => join(members.folder, `${id}.log`);
   const nodes = await members.startThree((id) => ({
-    counter: new Fragile(),
+    counter: new FailingCounter(),
     settings: { "log-file": logFile(id) },
   }));
   const [wrong, right] = nodes.filter((node) => node.status().role !== "leader");

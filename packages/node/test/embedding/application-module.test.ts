@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { loadApplication } from "../../src/embedding/application-module.ts";
 import { startNode } from "../../src/embedding/index.ts";
-import { EmbeddedMembers, PATIENT } from "./embedded-members.ts";
+import { EmbeddedMembers, LONG_TIMEOUT } from "./embedded-members.ts";
 
 const ECHO = "{ apply: (command) => command, save: () => new Uint8Array(), load() {} }";
 
@@ -26,7 +26,7 @@ test("app: a module may export an application or a factory function, as ESM or C
     dataDirectory: join(folder, "a"),
     settings,
   });
-  assert.equal(Buffer.from(await node.client.apply("hi", PATIENT)).toString(), "hi");
+  assert.equal(Buffer.from(await node.client.apply("hi", LONG_TIMEOUT)).toString(), "hi");
 });
 
 test("app: a bad module is refused before the data directory is created", async (t) => {

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuorateClient } from "@quorate/client/lib";
-import { assertCounts, EmbeddedMembers, PATIENT } from "./embedded-members.ts";
+import { assertCounts, EmbeddedMembers, LONG_TIMEOUT } from "./embedded-members.ts";
 import { countIn, FATAL, FatalCounters } from "./lost-reply.ts";
 
 test("commands: a command is applied once, with the same context on all members, if the leader dies before replying", async (t) => {
   const members = await EmbeddedMembers.prepare(t, 3);
   const counters = new FatalCounters();
   const nodes = await members.startThree(() => ({ counter: counters.create() }));
-  const client = new QuorateClient({ endpoints: Object.values(members.founders), ...PATIENT });
+  const client = new QuorateClient({ endpoints: Object.values(members.founders), ...LONG_TIMEOUT });
   t.after(() => client.close());
   const before = await client.put("key", "value");
   counters.isArmed = true;

@@ -10,7 +10,7 @@ import { startNode } from "../../src/embedding/index.ts";
 
 /** Settings under which a few large commands cause a snapshot and cut the log. */
 export const FREQUENT_SNAPSHOTS = { "snapshot-log-bytes": 4096, "trailing-entries": 1 };
-export const PATIENT = { timeoutMs: 30_000 };
+export const LONG_TIMEOUT = { timeoutMs: 30_000 };
 
 /** Counts commands. It keeps, replies with and saves one and the same buffer. */
 export class Counter implements Application {
@@ -102,8 +102,10 @@ export class EmbeddedMembers {
 /** Sends commands one after the other. */
 export async function send({ client }: RunningNode, count: number, bytes = 0): Promise<void> {
   // Older releases do not retry a command when its leader goes, so first find one that commits.
-  await client.leases(PATIENT);
-  for (let sent = 0; sent < count; sent += 1) await client.apply(new Uint8Array(bytes), PATIENT);
+  await client.leases(LONG_TIMEOUT);
+  for (let sent = 0; sent < count; sent += 1) {
+    await client.apply(new Uint8Array(bytes), LONG_TIMEOUT);
+  }
 }
 
 export async function assertCounts(nodes: readonly Member[], count: number): Promise<void> {
@@ -114,7 +116,7 @@ export async function assertCounts(nodes: readonly Member[], count: number): Pro
 }
 
 /** Waits until the voters that `node` knows to be committed are exactly `ids`. */
-export async function votersBecome(node: RunningNode, ids: string): Promise<void> {
+export async function waitForVoters(node: RunningNode, ids: string): Promise<void> {
   await eventually(`the voters to be ${ids}`, () => {
     const { members, configurationIndex, commitIndex } = node.status();
     const names = members.map(({ id, role, incoming }) =>

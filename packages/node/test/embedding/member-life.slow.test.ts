@@ -9,9 +9,9 @@ import {
   Counter,
   EmbeddedMembers,
   FREQUENT_SNAPSHOTS,
-  PATIENT,
+  LONG_TIMEOUT,
   send,
-  votersBecome,
+  waitForVoters,
 } from "./embedded-members.ts";
 
 const LOST_DATA = { name: "StorageError", code: "notBootstrapped", message: /member replace/u };
@@ -20,7 +20,7 @@ test("startNode: restarts on its own data, from the log and from a snapshot", as
   const members = await EmbeddedMembers.prepare(t, 1);
   const settings = FREQUENT_SNAPSHOTS;
   const first = await members.start("a", { settings });
-  await first.client.put("key", "kept", PATIENT);
+  await first.client.put("key", "kept", LONG_TIMEOUT);
   await send(first, 2);
   await first.stop();
 
@@ -69,12 +69,12 @@ test("startNode: a cluster restarts after one member joined through a snapshot a
   const joining = { settings, join: true, members: { a: a.address, d: members.spareAddress } };
   const d = await members.start("d", joining);
   const add = { kind: "add", id: "d", address: d.address, asLearner: false } as const;
-  await a.client.changeMembers(add, PATIENT);
-  await votersBecome(a, "a b c d");
+  await a.client.changeMembers(add, LONG_TIMEOUT);
+  await waitForVoters(a, "a b c d");
   await assertCounts([d], 10);
 
-  await d.client.changeMembers({ kind: "remove", id: "a" }, PATIENT);
-  await votersBecome(d, "b c d");
+  await d.client.changeMembers({ kind: "remove", id: "a" }, LONG_TIMEOUT);
+  await waitForVoters(d, "b c d");
   await until("a to know of its removal", () => a.status().retired);
   await Promise.all([a, b, c, d].map((node) => node.stop()));
 
@@ -95,8 +95,8 @@ test("startNode: refuses a wiped directory, and a new member takes over its addr
 
   const { address } = c;
   const d = await members.start("d", { join: true, members: { a: a.address, d: address } });
-  await a.client.changeMembers({ kind: "replace", id: "c", withId: "d", address }, PATIENT);
-  await votersBecome(a, "a b d");
+  await a.client.changeMembers({ kind: "replace", id: "c", withId: "d", address }, LONG_TIMEOUT);
+  await waitForVoters(a, "a b d");
   await b.stop();
   await send(d, 1);
   await assertCounts([a, d], 2);

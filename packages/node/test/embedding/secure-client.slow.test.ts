@@ -62,7 +62,7 @@ async function issue(user: string, path: string): Promise<string> {
   return record.serial;
 }
 
-function clientOf(
+function createClient(
   t: TestContext,
   options: QuorateClientOptions,
   platform = stepped,
@@ -79,10 +79,10 @@ async function userWithFile(
   const path = join(temporaryFolder(t), `${user}.creds`);
   await addUser(user);
   const serial = await issue(user, path);
-  return [clientOf(t, { credentials: path }), path, serial];
+  return [createClient(t, { credentials: path }), path, serial];
 }
 
-async function reasonOf(signal: AbortSignal): Promise<unknown> {
+async function abortCode(signal: AbortSignal): Promise<unknown> {
   if (!signal.aborted) await once(signal, "abort");
   return (signal.reason as { code: unknown }).code;
 }
@@ -133,7 +133,7 @@ test("an idle watch of a user limited to one prefix is not disconnected by the c
     after: (ms: number, fn: () => void) =>
       ms === 2000 ? after2s(fn) : stepped.stack.after(ms, fn),
   };
-  const client = clientOf(t, { credentials }, { ...stepped, stack });
+  const client = createClient(t, { credentials }, { ...stepped, stack });
   const losses: string[] = [];
   const onDisconnect = ({ message }: Error): void => void losses.push(message);
   await client.watch({ prefix: "quiet/" }, { onDisconnect }).opened;
@@ -157,7 +157,7 @@ test("revoking a user's role fails both a held lock and a waiting lock call with
   );
   await change({ kind: "revokeRole", user: "locker", role: "locker" });
   await ended;
-  assert.equal(await reasonOf(lock.signal), "permissionDenied");
+  assert.equal(await abortCode(lock.signal), "permissionDenied");
 });
 
 test("watches, mirrors, registrations and leases recover when a revoked certificate is replaced later", async (t) => {
@@ -197,7 +197,12 @@ test("a client reloads its credentials file after a revocation, and ignores a ha
 
 test("a client keeps working when its password is reset to the same value, and fails when the password changes", async (t) => {
   await addUser("ann", PASSWORD);
-  const client = clientOf(t, { endpoints, credentials: keyPath, user: "ann", password: PASSWORD });
+  const client = createClient(t, {
+    endpoints,
+    credentials: keyPath,
+    user: "ann",
+    password: PASSWORD,
+  });
   // The key only verifies the nodes: the client is not the admin.
   await assert.rejects(client.get("secret/a"), { code: "permissionDenied" });
   await client.put("ann/a", "1");
@@ -229,7 +234,7 @@ test("a user with a password writes through a follower that forwards", async (t)
           ),
   };
   const login = { endpoints: [follower], credentials: keyPath, user: "far", password: PASSWORD };
-  const client = clientOf(t, login, { ...stepped, stack });
+  const client = createClient(t, login, { ...stepped, stack });
   await client.put("far/a", "1");
   await assert.rejects(client.put("secret/a", "1"), { code: "permissionDenied" });
   assert.equal((await admin.get("far/a")).found?.text(), "1");

@@ -10,7 +10,7 @@ import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import type { RunningNode } from "../../src/embedding/index.ts";
 import { startCluster, startNode } from "../../src/embedding/index.ts";
 import { Lines } from "../kv/lines-application.ts";
-import { EmbeddedMembers, FREQUENT_SNAPSHOTS, PATIENT, send } from "./embedded-members.ts";
+import { EmbeddedMembers, FREQUENT_SNAPSHOTS, LONG_TIMEOUT, send } from "./embedded-members.ts";
 
 const settings = FREQUENT_SNAPSHOTS;
 
@@ -33,7 +33,7 @@ for (const end of ["finishes", "is stopped"]) {
     await until("the load", () => late.isLoading);
     if (end === "finishes") {
       // As the leader it could not apply the commands below, so it must yield.
-      await eventually("c to lead", () => a.client.moveLeader("c", PATIENT).catch(() => null));
+      await eventually("c to lead", () => a.client.moveLeader("c", LONG_TIMEOUT).catch(() => null));
       await send(a, 1, 1);
     }
     const seen = c.caughtUp().then(
@@ -64,10 +64,10 @@ test("streaming snapshots: chunked application state survives a quorum recovery,
   await using cluster = await startCluster({ size: 2, application, settings });
   const { client, nodes, endpoints } = cluster;
   const lines = ["a", "b", "c", "d", "e"].map((letter) => letter.repeat(300_000));
-  for (const line of lines) await client.apply(line, PATIENT);
+  for (const line of lines) await client.apply(line, LONG_TIMEOUT);
   await until("a snapshot", () => nodes.every((node) => node.status().firstLogIndex > 3));
   const restoreFrom = join(temporaryFolder(t), "backup");
-  await client.saveBackup(restoreFrom, PATIENT);
+  await client.saveBackup(restoreFrom, LONG_TIMEOUT);
 
   await nodes[1]?.stop();
   const admin = {
@@ -75,7 +75,7 @@ test("streaming snapshots: chunked application state survives a quorum recovery,
     dialer: dialerFor({}),
     hello: clientHello("test", "test"),
     endpoints,
-    ...PATIENT,
+    ...LONG_TIMEOUT,
   };
   const { plan } = await eventually("a plan", () => planRecovery(admin).catch(() => null));
   await applyRecovery({ ...admin, planId: plan.id, lost: ["n2"], wallMs: () => 0 });

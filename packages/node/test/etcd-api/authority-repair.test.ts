@@ -43,7 +43,7 @@ const MARKED_AUTHORITIES = [
 ];
 
 /** A client that has sent its settings and has got the server's, and what the server has seen of it. */
-async function greeted(t: TestContext, ackWaitMs = GENEROUS_MS) {
+async function connectHttp2(t: TestContext, ackWaitMs = GENEROUS_MS) {
   const server = createServer({ pauseOnConnect: true }).listen(0, "127.0.0.1");
   await once(server, "listening");
   const client = connect((server.address() as AddressInfo).port, "127.0.0.1").setNoDelay(true);
@@ -85,7 +85,7 @@ test("a URL as the HTTP/2 :authority is accepted, before or after the client's S
     [ACK, first],
     [first, ACK],
   ]) {
-    const { client, seen, sendSplit, untilRequests } = await greeted(t);
+    const { client, seen, sendSplit, untilRequests } = await connectHttp2(t);
     await sendSplit(...frames);
     await untilRequests(1);
     // This one acknowledges the settings of node:http2.
@@ -97,7 +97,7 @@ test("a URL as the HTTP/2 :authority is accepted, before or after the client's S
 
 test("the malformed :authority of etcd client 3.5.0 is accepted on any request of a connection", async (t) => {
   for (const authority of MARKED_AUTHORITIES) {
-    const { client, seen, sendSplit, untilRequests } = await greeted(t);
+    const { client, seen, sendSplit, untilRequests } = await connectHttp2(t);
     await sendSplit(request(1, authority), ACK);
     await untilRequests(1);
     await sendSplit(ACK, request(3, authority), repeated(5), request(7, authority));
@@ -108,9 +108,9 @@ test("the malformed :authority of etcd client 3.5.0 is accepted on any request o
 });
 
 test("an invalid :authority is rewritten even if the HTTP/2 session starts before the first request", async (t) => {
-  const pinging = await greeted(t);
+  const pinging = await connectHttp2(t);
   pinging.client.write(frame(6, 0, 0, Buffer.alloc(8)));
-  const idle = await greeted(t);
+  const idle = await connectHttp2(t);
   idle.stopWaiting();
   for (const { client, seen, untilRequests } of [pinging, idle]) {
     await until("the handover", () => seen.route === "relayed", 1);
@@ -120,10 +120,10 @@ test("an invalid :authority is rewritten even if the HTTP/2 session starts befor
 });
 
 test("a request waits for a missing HTTP/2 SETTINGS acknowledgement only up to a time and size limit", async (t) => {
-  const silent = await greeted(t, 1);
+  const silent = await connectHttp2(t, 1);
   silent.client.write(request(1, URL_AUTHORITY));
   await silent.untilRequests(1);
-  const { client, seen } = await greeted(t);
+  const { client, seen } = await connectHttp2(t);
   const body = Array.from({ length: 20 }, () => frame(0, 0, 1, Buffer.alloc(8192)));
   client.write(Buffer.concat([request(1, URL_AUTHORITY), ...body]));
   await until("the handover", () => seen.route === "relayed", 1);

@@ -36,7 +36,7 @@ after(() => cluster.stop());
 const [endpoint = ""] = cluster.endpoints;
 const [server = assert.fail()] = cluster.servers;
 const ADMIN = adminOf(KEY);
-const STRANGER = { ca: ADMIN.ca };
+const ANONYMOUS = { ca: ADMIN.ca };
 const key = Buffer.from("k");
 const { Put, Txn, Watch, Lock } = METHODS;
 const TOO_LARGE = /^8 quorate: a request that needs no login, or has none/u;
@@ -52,14 +52,18 @@ async function addUser(name: string): Promise<string> {
   return (await admin.call("Authenticate", { name, password: "secret" })).token;
 }
 
-function clientOf(t: TestContext, token: string | null = null): EtcdClient {
-  const client = new EtcdClient(endpoint, { tls: token === null ? ADMIN : STRANGER });
+function createClient(t: TestContext, token: string | null = null): EtcdClient {
+  const client = new EtcdClient(endpoint, { tls: token === null ? ADMIN : ANONYMOUS });
   client.token = token;
   t.after(() => client.close());
   return client;
 }
 
-async function sessionOf(t: TestContext, tls: object, settings = {}): Promise<ClientHttp2Session> {
+async function openSession(
+  t: TestContext,
+  tls: object,
+  settings = {},
+): Promise<ClientHttp2Session> {
   const session = connect(`https://${endpoint}`, { ...tls, settings, maxSessionMemory: 1024 });
   session.on("error", () => undefined);
   t.after(() => session.destroy());
@@ -76,7 +80,7 @@ function zipped(message: Buffer): Buffer {
   return Buffer.concat([prefixOf(body.length, true), body]);
 }
 
-function ask(
+function callStatus(
   session: ClientHttp2Session,
   name: MethodName,
   body: Buffer,
@@ -99,31 +103,40 @@ budgetTest(
   "a call without a valid user is refused with etcd's status, and is not decoded",
   async (t) => {
     const [stranger, unknown] = [
-      await sessionOf(t, STRANGER),
-      await sessionOf(t, { ...(await issueUserCertificate(KEY, { name: "gone" })), ...STRANGER }),
+      await openSession(t, ANONYMOUS),
+      await openSession(t, {
+        ...(await issueUserCertificate(KEY, { name: "gone" })),
+        ...ANONYMOUS,
+      }),
     ];
     const decode = t.mock.method(Message.prototype, "decode");
     const gunzip = t.mock.method(process.getBuiltinModule("node:zlib"), "gunzipSync");
     const body = zipped(Put.request.frame({ key }).subarray(5));
-    assert.equal(await ask(stranger, "Put", body), "3 etcdserver: user name is empty");
-    assert.equal(await ask(stranger, "Lock", body), "2 etcdserver: user name is empty");
-    assert.equal(await ask(stranger, "Put", body, "a.b.c"), "16 etcdserver: invalid auth token");
-    assert.equal(await ask(stranger, "Watch", body, "a.b.c"), "16 etcdserver: invalid auth token");
-    assert.equal(await ask(unknown, "Put", body), "7 etcdserver: permission denied");
+    assert.equal(await callStatus(stranger, "Put", body), "3 etcdserver: user name is empty");
+    assert.equal(await callStatus(stranger, "Lock", body), "2 etcdserver: user name is empty");
+    assert.equal(
+      await callStatus(stranger, "Put", body, "a.b.c"),
+      "16 etcdserver: invalid auth token",
+    );
+    assert.equal(
+      await callStatus(stranger, "Watch", body, "a.b.c"),
+      "16 etcdserver: invalid auth token",
+    );
+    assert.equal(await callStatus(unknown, "Put", body), "7 etcdserver: permission denied");
     const json = rawCall(stranger, "/v3/kv/put", { "content-type": "application/json" }).end("{]");
     assert.match((await json.toArray()).join(""), /user name is empty/u);
     assert.deepEqual([decode.mock.callCount(), gunzip.mock.callCount()], [0, 0]);
-    assert.equal(await ask(stranger, "Put", body, tokens.alice), "0");
+    assert.equal(await callStatus(stranger, "Put", body, tokens.alice), "0");
     assert.deepEqual([decode.mock.callCount(), gunzip.mock.callCount()], [1, 1]);
   },
 );
 
 budgetTest("the methods that need no login take only small requests", async (t) => {
-  const stranger = await sessionOf(t, STRANGER);
+  const stranger = await openSession(t, ANONYMOUS);
   const large = Watch.request.frame({ createRequest: { key: Buffer.alloc(20_000) } });
   for (const name of ["Authenticate", "AuthStatus", "Watch", "LeaseKeepAlive"] as const) {
-    assert.match(await ask(stranger, name, large), TOO_LARGE);
-    assert.match(await ask(stranger, name, zipped(large.subarray(5))), TOO_LARGE);
+    assert.match(await callStatus(stranger, name, large), TOO_LARGE);
+    assert.match(await callStatus(stranger, name, zipped(large.subarray(5))), TOO_LARGE);
   }
   const json = rawCall(stranger, "/v3/auth/authenticate", { "content-type": "application/json" });
   json.end(`{"name":"${"x".repeat(20_000)}"}`);
@@ -131,22 +144,25 @@ budgetTest("the methods that need no login take only small requests", async (t) 
 });
 
 budgetTest("a user's request with too many elements is refused before it is decoded", async (t) => {
-  const session = await sessionOf(t, ADMIN);
+  const session = await openSession(t, ADMIN);
   const decode = t.mock.method(Message.prototype, "decode");
   const body = zipped(Buffer.alloc(2_000_000, Buffer.of(0x0a, 0)));
-  assert.equal(await ask(session, "Txn", body), "3 etcdserver: too many operations in txn request");
-  assert.match(await ask(session, "Put", body), /^3 quorate: a request can have at most/u);
+  assert.equal(
+    await callStatus(session, "Txn", body),
+    "3 etcdserver: too many operations in txn request",
+  );
+  assert.match(await callStatus(session, "Put", body), /^3 quorate: a request can have at most/u);
   assert.equal(decode.mock.callCount(), 0);
   const inner = { success: times(64, () => ({ requestRange: { key } })) };
   const nested = Txn.request.frame({ success: times(64, () => ({ requestTxn: inner })) });
-  assert.equal(await ask(session, "Txn", nested), "0");
+  assert.equal(await callStatus(session, "Txn", nested), "0");
 });
 
 budgetTest(
   "a call's memory is charged to the call's user, and is released when the call ends on an open connection",
   async (t) => {
-    const session = await sessionOf(t, STRANGER);
-    const holder = clientOf(t);
+    const session = await openSession(t, ANONYMOUS);
+    const holder = createClient(t);
     await holder.call("Lock", { name: key });
     const watch = rawCall(session, Watch.path, { token: tokens.alice }).resume();
     watch.write(Buffer.concat(times(100, () => Watch.request.frame({ createRequest: { key } }))));
@@ -180,7 +196,7 @@ budgetTest(
   "a large gzip request is inflated off the main thread, and counts against the budget until inflated",
   async (t) => {
     const zlib = process.getBuiltinModule("node:zlib");
-    const session = await sessionOf(t, ADMIN);
+    const session = await openSession(t, ADMIN);
     const body = zipped(Put.request.frame({ key, value: randomBytes(MIB / 4) }).subarray(5));
     const gunzip = t.mock.method(zlib, "gunzip", () => undefined, { times: 1 });
     rawCall(session, Put.path, { "grpc-encoding": "gzip" }).end(body);
@@ -189,14 +205,17 @@ budgetTest(
     await until("the disconnect", () => budget.users.usage.connections === 0, 5);
     assert.ok(budget.usedBytes > MIB);
     Reflect.apply(zlib.gunzip, zlib, gunzip.mock.calls[0]?.arguments ?? []);
-    const next = await sessionOf(t, ADMIN);
-    assert.equal(await ask(next, "Put", body), "0");
-    assert.match(await ask(next, "Put", body.fill(0, body.length - 8)), /^13 .*not valid gzip/u);
+    const next = await openSession(t, ADMIN);
+    assert.equal(await callStatus(next, "Put", body), "0");
+    assert.match(
+      await callStatus(next, "Put", body.fill(0, body.length - 8)),
+      /^13 .*not valid gzip/u,
+    );
   },
 );
 
 budgetTest("large writes from many connections wait for memory, and all succeed", async (t) => {
-  const clients = times(24, () => clientOf(t));
+  const clients = times(24, () => createClient(t));
   const value = Buffer.alloc(MIB);
   const { evictions } = budget;
   await Promise.all(clients.map((client) => client.call("Put", { key, value })));
@@ -207,7 +226,7 @@ budgetTest("large writes from many connections wait for memory, and all succeed"
 budgetTest(
   "only the connection whose calls buffer more than the memory budget is closed",
   async (t) => {
-    const [session, other] = [await sessionOf(t, ADMIN), clientOf(t, tokens.bob)];
+    const [session, other] = [await openSession(t, ADMIN), createClient(t, tokens.bob)];
     await other.call("Put", { key });
     const closed = new Promise((resolve) => session.once("close", resolve));
     const calls: ClientHttp2Stream[] = times(800, () => rawCall(session, Put.path));
@@ -222,7 +241,7 @@ budgetTest(
 budgetTest(
   "with the memory budget full, puts fail but lease renewals, deletes and watch cancellations succeed",
   async (t) => {
-    const client = clientOf(t, tokens.alice);
+    const client = createClient(t, tokens.alice);
     const { id } = await client.call("LeaseGrant", { ttl: 600 });
     const watch = client.stream("Watch");
     watch.send({ createRequest: { key: Buffer.from("quiet") } });
@@ -237,7 +256,7 @@ budgetTest(
     const full = { code: Code.resourceExhausted, message: /memory budget of 48 MiB has no room/u };
     await assert.rejects(client.call("Put", { key }), full);
     await assert.rejects(client.call("Txn", { success: [{ requestPut: { key } }] }), full);
-    await clientOf(t, tokens.alice).call("DeleteRange", {
+    await createClient(t, tokens.alice).call("DeleteRange", {
       key: Buffer.from("on a new connection"),
     });
     const keepAlives = client.stream("LeaseKeepAlive");
@@ -257,7 +276,7 @@ budgetTest(
 budgetTest(
   "an unauthenticated client that does not read replies gets backpressure, and uses none of the users' budget",
   async (t) => {
-    const session = await sessionOf(t, STRANGER, { initialWindowSize: 0 });
+    const session = await openSession(t, ANONYMOUS, { initialWindowSize: 0 });
     const requests = Buffer.concat(
       times(6000, () => Watch.request.frame({ createRequest: { key } })),
     );
@@ -277,7 +296,7 @@ budgetTest(
     const { hostname: host, port } = new URL(`https://${endpoint}`);
     // Otherwise its deadline would close it.
     t.mock.method(LoginDeadlines.prototype, "add", () => undefined);
-    const socket = connectTls({ ...STRANGER, host, port: Number(port) }).on(
+    const socket = connectTls({ ...ANONYMOUS, host, port: Number(port) }).on(
       "error",
       () => undefined,
     );
@@ -303,9 +322,9 @@ budgetTest(
     const http2 = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0");
     const windowUpdate = Buffer.of(0, 0, 4, 8, 0, 0, 0, 0, 0, 0, 0, 0, 1);
     for (const [tls, start, flood] of [
-      [STRANGER, http2, Buffer.alloc(13 * 20_000, windowUpdate)],
+      [ANONYMOUS, http2, Buffer.alloc(13 * 20_000, windowUpdate)],
       [ADMIN, http2, Buffer.alloc(13 * MIB, windowUpdate)],
-      [STRANGER, "GET /livez HTTP/1.1\r\n\r\n", Buffer.alloc(MIB, "\r\n")],
+      [ANONYMOUS, "GET /livez HTTP/1.1\r\n\r\n", Buffer.alloc(MIB, "\r\n")],
     ] as const) {
       const socket = connectTls({ ...tls, host, port: Number(port) }).on("error", () => undefined);
       t.after(() => socket.destroy());
@@ -321,11 +340,11 @@ budgetTest(
   "large puts with an invalid token get an auth error and keep their connection, over gRPC and JSON",
   async (t) => {
     const added = t.mock.method(LoginDeadlines.prototype, "add");
-    const session = await sessionOf(t, STRANGER);
+    const session = await openSession(t, ANONYMOUS);
     const body = Put.request.frame({ key, value: Buffer.alloc(MIB) });
-    const statuses = await Promise.all(times(100, () => ask(session, "Put", body, "a.b.c")));
+    const statuses = await Promise.all(times(100, () => callStatus(session, "Put", body, "a.b.c")));
     assert.deepEqual(new Set(statuses), new Set(["16 etcdserver: invalid auth token"]));
-    const agent = new Agent({ ...STRANGER, keepAlive: true, maxSockets: 1 });
+    const agent = new Agent({ ...ANONYMOUS, keepAlive: true, maxSockets: 1 });
     t.after(() => agent.destroy());
     for (const headers of [{ authorization: "a.b.c" }, {}, { origin: "x" }, {}]) {
       const request = post(`https://${endpoint}/v3/kv/put`, { method: "POST", agent, headers });
@@ -347,24 +366,24 @@ budgetTest(
   async (t) => {
     const hashes = t.mock.method(HashQueue.prototype, "add", () => undefined);
     const credentials = METHODS.Authenticate.request.frame({ name: "alice", password: "secret" });
-    const login = ask(await sessionOf(t, STRANGER), "Authenticate", credentials);
+    const login = callStatus(await openSession(t, ANONYMOUS), "Authenticate", credentials);
     await until("the login", () => hashes.mock.callCount() === 1, 5);
-    const unused = await sessionOf(t, STRANGER);
+    const unused = await openSession(t, ANONYMOUS);
     const goaway = once(unused, "goaway");
     const [host = assert.fail()] = budget.strangers.users.values();
     const filler = budget.open(host.owner, () => undefined);
     t.after(() => filler.close());
     filler.charge("connections", (5 / 8) * budget.strangers.capacityBytes - host.usage.connections);
-    const findRoom = t.mock.method(LoginDeadlines.prototype, "findRoom");
+    const admitOrEvictOthers = t.mock.method(LoginDeadlines.prototype, "admitOrEvictOthers");
     const displaces = async (): Promise<boolean> => {
-      findRoom.mock.resetCalls();
-      const late = await sessionOf(t, STRANGER);
+      admitOrEvictOthers.mock.resetCalls();
+      const late = await openSession(t, ANONYMOUS);
       // Only a call takes another connection's place. Otherwise reconnecting clients would never rest.
-      assert.equal(findRoom.mock.callCount(), 0);
-      assert.equal(await ask(late, "Put", Put.request.frame({ key }), tokens.bob), "0");
+      assert.equal(admitOrEvictOthers.mock.callCount(), 0);
+      assert.equal(await callStatus(late, "Put", Put.request.frame({ key }), tokens.bob), "0");
       late.destroy();
       await until("its close", () => usageOf("user bob") === undefined, 5);
-      return findRoom.mock.calls[0]?.result === true;
+      return admitOrEvictOthers.mock.calls[0]?.result === true;
     };
     await until("the end of the unused connection's grace period", displaces, 200);
     assert.deepEqual((await goaway).slice(0, 2), [0, 0]);
@@ -381,14 +400,14 @@ budgetTest(
     const token = await addUser("carol");
     const added = t.mock.method(LoginDeadlines.prototype, "add");
     const removed = t.mock.method(LoginDeadlines.prototype, "remove");
-    const session = await sessionOf(t, STRANGER);
+    const session = await openSession(t, ANONYMOUS);
     const connection = added.mock.calls[0]?.arguments[0] ?? assert.fail();
     assert.ok(budget.strangers.usage.connections > 90_000);
-    assert.equal(await ask(session, "Put", Put.request.frame({ key }), token), "0");
+    assert.equal(await callStatus(session, "Put", Put.request.frame({ key }), token), "0");
     assert.ok(removed.mock.calls.some((call) => call.arguments[0] === connection));
     assert.ok((usageOf("user carol")?.connections ?? 0) > 90_000);
     added.mock.resetCalls();
-    await clientOf(t).call("UserDelete", { name: "carol" });
+    await createClient(t).call("UserDelete", { name: "carol" });
     assert.equal(usageOf("user carol"), undefined);
     assert.equal(added.mock.calls[0]?.arguments[0], connection);
     const goaway = once(session, "goaway");
@@ -401,7 +420,7 @@ budgetTest(
   "near the login deadline, a health probe's connection is closed after a reply, never during a request",
   async (t) => {
     const added = t.mock.method(LoginDeadlines.prototype, "add");
-    const agent = new Agent({ ...STRANGER, keepAlive: true });
+    const agent = new Agent({ ...ANONYMOUS, keepAlive: true });
     t.after(() => agent.destroy());
     const probe = (): Promise<unknown> =>
       new Promise((resolve, reject) => {

@@ -23,7 +23,7 @@ test("etcd port: at the connection limit, the user with the most connections los
     protocols: () => [],
     onClient: (client) => {
       const name = users[admitted++] ?? "";
-      client.isKnown = true;
+      client.isAuthenticated = true;
       client.owner = () => ({ kind: "user", name });
     },
   }).listen("127.0.0.1", 0);

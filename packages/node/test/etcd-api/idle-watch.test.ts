@@ -9,7 +9,7 @@ import { isInRange } from "../../src/kv/mvcc/key-range.ts";
 import { TURN_WORK } from "../../src/ports/work.ts";
 import type { Watcher } from "../../src/service/watch/watch-hub.ts";
 import { bytes, readAll, restoreInto } from "../kv/store-under-test.ts";
-import { doing, inBatches, put, remove, times } from "../limits/operations.ts";
+import { unconditional, inBatches, put, remove, times } from "../limits/operations.ts";
 import { ADMIN, rangeOf } from "../security/secured-store.ts";
 import { WatchedStore } from "./watched-store.ts";
 
@@ -260,7 +260,7 @@ class History {
       this.#keys.delete(key);
       this.changes.push({ revision, type: "delete", key });
     }
-    store.txn([steps, [remove(deleted)]].map((one) => ({ kind: "txn", ...doing(...one) })));
+    store.txn([steps, [remove(deleted)]].map((one) => ({ kind: "txn", ...unconditional(...one) })));
   }
 }
 

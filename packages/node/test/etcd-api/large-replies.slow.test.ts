@@ -54,7 +54,7 @@ function untilReleased(): Promise<void> {
 }
 
 /** The reply has begun, and nothing reads it. */
-async function stalled(
+async function startUnreadCall(
   session: ClientHttp2Session,
   request: Init<RangeRequest>,
   path = RANGE,
@@ -69,7 +69,7 @@ await fill(client, 1);
 
 test("large replies: a stalled Range buffers little, and returns its original revision despite a compaction", async (t) => {
   const calls = await Promise.all(
-    times(8, async () => stalled(await rawSession(t, endpoint), under("k"))),
+    times(8, async () => startUnreadCall(await rawSession(t, endpoint), under("k"))),
   );
   assert.ok((await heldForReplies()) < 8 * 300 * 1024);
   await client.call("Compact", { revision: await fill(client, 2) });
@@ -87,8 +87,8 @@ test("large replies: a stalled RangeStream buffers little, and completes despite
   await fill(client, 3);
   const session = await rawSession(t, endpoint);
   const [call, cancelled] = [
-    await stalled(session, under("k"), `${RANGE}Stream`),
-    await stalled(await rawSession(t, endpoint), under("k"), `${RANGE}Stream`),
+    await startUnreadCall(session, under("k"), `${RANGE}Stream`),
+    await startUnreadCall(await rawSession(t, endpoint), under("k"), `${RANGE}Stream`),
   ];
   assert.ok((await heldForReplies()) < 2 * 300 * 1024);
   cancelled.close();
@@ -183,7 +183,7 @@ test("large replies: a delete's prev_kvs survive a compaction, and do not count 
   await untilReleased();
 });
 
-async function readerOf(
+async function connectReader(
   t: TestContext,
   keys = 2,
 ): Promise<{ session: ClientHttp2Session; revoke: () => Promise<void> }> {
@@ -203,7 +203,7 @@ async function readerOf(
 }
 
 test("large replies: if a delete's reply is aborted midway, the error says that the delete took effect", async (t) => {
-  const { session, revoke } = await readerOf(t, 7);
+  const { session, revoke } = await connectReader(t, 7);
   const call = rawCall(session, "/etcdserverpb.KV/DeleteRange");
   await once(call.end(DeleteRangeRequest.frame({ ...under("k"), prevKv: true })), "response");
   await revoke();
@@ -211,8 +211,8 @@ test("large replies: if a delete's reply is aborted midway, the error says that 
 });
 
 test("large replies: revoking a permission aborts a reply in progress with an error", async (t) => {
-  const { session, revoke } = await readerOf(t);
-  const call = await stalled(session, under("k"));
+  const { session, revoke } = await connectReader(t);
+  const call = await startUnreadCall(session, under("k"));
   const posted = session.request({ ":method": "POST", ":path": "/v3/kv/range" });
   await once(posted.end(JSON.stringify({ key: btoa("k/"), range_end: btoa("k0") })), "response");
   await revoke();

@@ -7,7 +7,7 @@ import { Code, EtcdClient } from "@quorate/wire/etcd";
 import { issueUserCertificate } from "@quorate/wire/pki";
 import { until } from "@quorate/testkit/eventually";
 import { adminOf, connectWith, KEY, withKey } from "../security/secure-servers.ts";
-import { answer } from "../security/users-cluster.ts";
+import { finalReply } from "../security/users-cluster.ts";
 import { startEtcdCluster } from "./etcd-cluster.ts";
 
 const cluster = await startEtcdCluster({
@@ -19,7 +19,7 @@ const ADMIN = adminOf(KEY);
 const INVALID_TOKEN = { code: Code.unauthenticated, message: "etcdserver: invalid auth token" };
 const key = Buffer.from("shop/a");
 
-function clientOf(index: number, tls: typeof ADMIN = { ca: ADMIN.ca }): EtcdClient {
+function createClient(index: number, tls: typeof ADMIN = { ca: ADMIN.ca }): EtcdClient {
   const client = new EtcdClient(cluster.endpoints[index % 3] ?? "", { tls });
   after(() => client.close());
   return client;
@@ -31,7 +31,7 @@ async function addShopper(admin: EtcdClient, name: string): Promise<void> {
 }
 
 test("users and roles can be changed through a follower, with etcd's errors", async () => {
-  const admin = clientOf((await cluster.leader()) + 1, ADMIN);
+  const admin = createClient((await cluster.leader()) + 1, ADMIN);
   await admin.call("RoleAdd", { name: "shop" });
   const perm = { permType: 2, key: Buffer.from("shop/"), rangeEnd: Buffer.from("shop0") };
   await admin.call("RoleGrantPermission", { name: "shop", perm });
@@ -65,18 +65,18 @@ test("users and roles can be changed through a follower, with etcd's errors", as
       "permission is not granted to the role",
     ],
     [
-      () => clientOf(0).authenticate("alice", "wrong"),
+      () => createClient(0).authenticate("alice", "wrong"),
       "authentication failed, invalid user ID or password",
     ],
   ] as const) {
     await assert.rejects(send(), { message: `etcdserver: ${text}` });
   }
   await assert.rejects(admin.call("UserAdd", { name: "bob", hashedPassword: "x" }), /bcrypt/u);
-  assert.equal((await clientOf(0).call("AuthStatus", {})).enabled, true);
+  assert.equal((await createClient(0).call("AuthStatus", {})).enabled, true);
 });
 
 test("an auth token takes precedence over the client certificate in identifying the user", async () => {
-  const client = clientOf(0, ADMIN);
+  const client = createClient(0, ADMIN);
   await client.authenticate("alice", "first");
   await assert.rejects(client.call("UserList", {}), { code: Code.permissionDenied });
   client.token = "expired.7";
@@ -88,12 +88,12 @@ test("an auth token takes precedence over the client certificate in identifying 
   );
   client.token = null;
   assert.equal((await client.call("UserList", {})).users.length, 2);
-  const unknown = clientOf(0, await issueUserCertificate(KEY, { name: "alice" }));
+  const unknown = createClient(0, await issueUserCertificate(KEY, { name: "alice" }));
   await assert.rejects(unknown.call("Range", { key }), { code: Code.permissionDenied });
 });
 
 test("a password change invalidates the user's token and watch, and recreating the user does not revive the token", async () => {
-  const [admin, bob] = [clientOf(0, ADMIN), clientOf(1)];
+  const [admin, bob] = [createClient(0, ADMIN), createClient(1)];
   await addShopper(admin, "bob");
   await bob.authenticate("bob", "first");
   const watch = bob.stream("Watch");
@@ -118,7 +118,7 @@ test("a password change invalidates the user's token and watch, and recreating t
 test("key history records the user who made a write, whichever member forwarded the write", async (t) => {
   const named = Buffer.from("shop/named");
   for (const index of [0, 1, 2]) {
-    const client = clientOf(index, ADMIN);
+    const client = createClient(index, ADMIN);
     await client.call("Put", { key: named });
     await client.authenticate("alice", "first");
     await client.call("DeleteRange", { key: named });
@@ -126,7 +126,7 @@ test("key history records the user who made a write, whichever member forwarded 
   const native = await connectWith(cluster.servers[0] ?? assert.fail(), ADMIN);
   t.after(() => native.close());
   const whole = { fromRevision: 0, toRevision: 0, limit: 0, isOldestFirst: true, cursor: null };
-  const reply = await answer(native, {
+  const reply = await finalReply(native, {
     type: "History",
     key: named,
     rangeEnd: Buffer.of(),
@@ -143,24 +143,24 @@ test("a node's certificate names the hosts that etcd's clients verify", async ()
   const certificate = new X509Certificate(socket.getPeerCertificate().raw);
   socket.destroy();
   for (const name of ["db.example", "localhost"]) assert.equal(certificate.checkHost(name), name);
-  const { members } = await clientOf(0, ADMIN).call("MemberList", {});
+  const { members } = await createClient(0, ADMIN).call("MemberList", {});
   assert.deepEqual(members[0]?.clientUrls, ["https://db.example:2379"]);
 });
 
 test("an auth token stays valid on all members after the issuing member dies, until that member is removed", async () => {
-  await clientOf(0, ADMIN).call("UserGrantRole", { user: "alice", role: "operator" });
+  await createClient(0, ADMIN).call("UserGrantRole", { user: "alice", role: "operator" });
   const leader = await cluster.leader();
-  const first = clientOf(leader);
+  const first = createClient(leader);
   await first.authenticate("alice", "first");
   const id = (await first.call("Status", {})).header?.memberId ?? null;
   await cluster.halt(leader);
-  for (const other of [clientOf(leader + 1), clientOf(leader + 2)]) {
+  for (const other of [createClient(leader + 1), createClient(leader + 2)]) {
     other.token = first.token;
     const { header } = await other.call("Put", { key });
     const read = await other.call("Range", { key });
     assert.equal(read.kvs[0]?.modRevision, header?.revision);
   }
-  const last = clientOf(await cluster.leader());
+  const last = createClient(await cluster.leader());
   last.token = first.token;
   assert.equal((await last.call("MemberRemove", { id })).members.length, 2);
   const isRefused = (): Promise<boolean> =>

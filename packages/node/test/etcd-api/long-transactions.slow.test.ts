@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { Operation } from "@quorate/wire";
 import { eventually } from "@quorate/testkit/eventually";
 import { STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
-import { doing, first, keyAt, put, read, times } from "../limits/operations.ts";
+import { unconditional, first, keyAt, put, read, times } from "../limits/operations.ts";
 import { RawClient } from "../server/raw-client.ts";
 import { startEtcdCluster } from "./etcd-cluster.ts";
 
@@ -20,7 +20,7 @@ test("max-txn-ops: a reply too large for the client to decode becomes an error, 
   await eventually("the store's upgrade", () => (server.status().revision > 0 ? true : null));
   const raw = await RawClient.connect(server.listenAddress);
   const ask = (...steps: Operation[]) =>
-    raw.ask({ type: "Txn", session: null, transaction: doing(...steps) }, 60_000);
+    raw.ask({ type: "Txn", session: null, transaction: unconditional(...steps) }, 60_000);
   try {
     assert.equal((await ask(...times(8000, (at) => put(keyAt("k", at))))).type, "TxnReply");
     // Each of these operations takes 12 values of the reply, and the rest of it 11.

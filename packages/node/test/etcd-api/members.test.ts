@@ -15,13 +15,13 @@ after(() => {
   return cluster.stop();
 });
 
-function at(index: number): EtcdClient {
+function clientAt(index: number): EtcdClient {
   const client = clients[index % 3];
   assert.ok(client !== undefined);
   return client;
 }
 
-const follower = async (): Promise<EtcdClient> => at((await cluster.leader()) + 1);
+const follower = async (): Promise<EtcdClient> => clientAt((await cluster.leader()) + 1);
 
 async function clientUrlsAt(client: EtcdClient): Promise<string[]> {
   const { members } = await client.call("MemberList", { linearizable: true });
@@ -117,7 +117,7 @@ test("Snapshot streams a backup whose size etcdctl accepts, and cancelling the s
 });
 
 test("a full store raises the NOSPACE alarm, which clears by itself once space is freed", async () => {
-  const client = at(await cluster.leader());
+  const client = clientAt(await cluster.leader());
   const key = Buffer.from("large");
   const alarms = async () => (await client.call("Alarm", {})).alarms.map(({ alarm }) => alarm);
   const disarm = () =>
@@ -161,10 +161,12 @@ test("without TLS, passwords and authentication are refused with the reason", as
 
 test("MoveLeader works through a follower, and is idempotent", async () => {
   const target = (await cluster.leader()) + 1;
-  const targetId = (await at(target).call("Status", {})).header?.memberId ?? null;
-  for (let round = 0; round < 2; round++) await at(target + 1).call("MoveLeader", { targetId });
+  const targetId = (await clientAt(target).call("Status", {})).header?.memberId ?? null;
+  for (let round = 0; round < 2; round++) {
+    await clientAt(target + 1).call("MoveLeader", { targetId });
+  }
   assert.equal(await cluster.leader(), target % 3);
-  await assert.rejects(at(0).call("MoveLeader", { targetId: "1" }), /bad leader transferee/u);
+  await assert.rejects(clientAt(0).call("MoveLeader", { targetId: "1" }), /bad leader transferee/u);
 });
 
 test("a member is added under the name in its URL, promoted and removed", async () => {
@@ -193,9 +195,9 @@ test("a member is added under the name in its URL, promoted and removed", async 
 
 test("a member that is down keeps its client URL until it is removed", async () => {
   const leader = await cluster.leader();
-  const id = (await at(leader).call("Status", {})).header?.memberId ?? null;
+  const id = (await clientAt(leader).call("Status", {})).header?.memberId ?? null;
   await cluster.halt(leader);
-  const survivor = at(leader + 1);
+  const survivor = clientAt(leader + 1);
   assert.equal((await clientUrlsAt(survivor)).length, 3);
   const { members } = await survivor.call("MemberRemove", { id });
   assert.equal(members.length, 2);

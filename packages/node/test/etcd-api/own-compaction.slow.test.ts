@@ -4,7 +4,7 @@ import { until } from "@quorate/testkit/eventually";
 import { Code, EtcdClient } from "@quorate/wire/etcd";
 import { startEtcdCluster } from "./etcd-cluster.ts";
 
-const PATIENT = { timeoutMs: 120_000 };
+const LONG_TIMEOUT = { timeoutMs: 120_000 };
 
 test("etcd API: automatic compaction neither cancels an idle watch nor fails a client's Compact at an older revision", async () => {
   const settings = { "history-ms": "0", "history-revisions": "1" };
@@ -12,8 +12,8 @@ test("etcd API: automatic compaction neither cancels an idle watch nor fails a c
   const [key, busy] = [Buffer.from("idle"), Buffer.from("busy")];
   using writer = new EtcdClient(cluster.endpoints[0] ?? "");
   await until("revision 10 to be compacted", async () => {
-    await writer.call("Put", { key: busy }, PATIENT);
-    const read = writer.call("Range", { key, revision: 10 }, PATIENT);
+    await writer.call("Put", { key: busy }, LONG_TIMEOUT);
+    const read = writer.call("Range", { key, revision: 10 }, LONG_TIMEOUT);
     return await read.then(
       () => false,
       ({ message }: Error) => message.endsWith("compacted"),
@@ -23,16 +23,18 @@ test("etcd API: automatic compaction neither cancels an idle watch nor fails a c
   await cluster.restart(0);
 
   using client = new EtcdClient(cluster.endpoints[0] ?? "");
-  const { header } = await client.call("Put", { key }, PATIENT);
-  const watch = client.stream("Watch", PATIENT);
+  const { header } = await client.call("Put", { key }, LONG_TIMEOUT);
+  const watch = client.stream("Watch", LONG_TIMEOUT);
   watch.send({ createRequest: { key: Buffer.from("absent"), startRevision: 2 } });
   assert.equal((await watch.next())?.created, true);
   watch.send({ progressRequest: {} });
   const progress = await watch.next();
   assert.deepEqual([progress?.canceled, progress?.header?.revision], [false, header?.revision]);
 
-  await client.call("Compact", { revision: 5 }, PATIENT);
-  await assert.rejects(client.call("Compact", { revision: 5 }, PATIENT), { code: Code.outOfRange });
+  await client.call("Compact", { revision: 5 }, LONG_TIMEOUT);
+  await assert.rejects(client.call("Compact", { revision: 5 }, LONG_TIMEOUT), {
+    code: Code.outOfRange,
+  });
   watch.send({ createRequest: { key: Buffer.from("absent"), startRevision: 4 } });
   assert.equal((await watch.next())?.created, true);
   assert.equal((await watch.next())?.canceled, true);

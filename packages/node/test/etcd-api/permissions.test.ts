@@ -77,7 +77,7 @@ const NAMES = Object.keys(METHODS) as MethodName[];
 const REFUSAL = /etcdserver: (permission denied|user name is empty|invalid auth token)$/u;
 
 /** etcd's text if the call is refused. Otherwise `allowed`, whether or not it succeeds. */
-async function verdict(
+async function accessResult(
   client: EtcdClient,
   method: MethodName,
   request: Init<RequestOf<MethodName>> = CALLS[method][1],
@@ -111,7 +111,7 @@ test("permissions on etcd's API", async (t) => {
   using admin = new EtcdClient(endpoint, { tls: ADMIN });
   await admin.call("Put", { key: Buffer.from("k/held/1") });
   const attachKey = async (): Promise<void> => {
-    await verdict(admin, "LeaseGrant");
+    await accessResult(admin, "LeaseGrant");
     await admin.call("Put", { key, lease: LEASE });
   };
 
@@ -131,7 +131,7 @@ test("permissions on etcd's API", async (t) => {
             (need === "anyClient"
               ? !isNode
               : isRoot || [need].flat().every((type) => ALLOWED[type].includes(caller)));
-          const found = await verdict(client, method);
+          const found = await accessResult(client, method);
           assert.equal(found, isAllowed ? "allowed" : refusal, `${method} from ${caller}`);
           if (!isAllowed) continue;
           if (method === "AuthDisable") await admin.call("AuthEnable", {});
@@ -152,23 +152,25 @@ test("permissions on etcd's API", async (t) => {
       using blind = new EtcdClient(endpoint, { tls });
       using writer = new EtcdClient(endpoint, { tls: callers.get("writer") ?? {} });
       const nested = { failure: [{ requestTxn: { success: [{ requestPut: { key: other } }] } }] };
-      assert.equal(await verdict(blind, "Put", { key: other }), "allowed");
+      assert.equal(await accessResult(blind, "Put", { key: other }), "allowed");
       const found = [
-        await verdict(blind, "Put", { key: other, prevKv: true }),
-        await verdict(blind, "Put", { key: other, lease: LEASE }),
-        await verdict(blind, "DeleteRange", { key: other, prevKv: true }),
-        await verdict(blind, "Txn", { compare: [{ key: other }] }),
-        await verdict(blind, "Txn", { success: [{ requestPut: { key: other, prevKv: true } }] }),
-        await verdict(writer, "Txn", nested),
-        await verdict(writer, "Txn", { failure: [{ requestRange: { key: other } }] }),
-        await verdict(writer, "Txn", {
+        await accessResult(blind, "Put", { key: other, prevKv: true }),
+        await accessResult(blind, "Put", { key: other, lease: LEASE }),
+        await accessResult(blind, "DeleteRange", { key: other, prevKv: true }),
+        await accessResult(blind, "Txn", { compare: [{ key: other }] }),
+        await accessResult(blind, "Txn", {
+          success: [{ requestPut: { key: other, prevKv: true } }],
+        }),
+        await accessResult(writer, "Txn", nested),
+        await accessResult(writer, "Txn", { failure: [{ requestRange: { key: other } }] }),
+        await accessResult(writer, "Txn", {
           compare: [{ key }],
           failure: [{ requestTxn: { compare: [{ key: other }] } }],
         }),
-        await verdict(writer, "RangeStream", { key, rangeEnd: Buffer.of(0) }),
-        await verdict(writer, "Range", { key, rangeEnd: Buffer.of(0), countOnly: true }),
-        await verdict(writer, "Watch", { createRequest: { key, rangeEnd: Buffer.of(0) } }),
-        await verdict(writer, "Alarm", { action: 2 }),
+        await accessResult(writer, "RangeStream", { key, rangeEnd: Buffer.of(0) }),
+        await accessResult(writer, "Range", { key, rangeEnd: Buffer.of(0), countOnly: true }),
+        await accessResult(writer, "Watch", { createRequest: { key, rangeEnd: Buffer.of(0) } }),
+        await accessResult(writer, "Alarm", { action: 2 }),
       ];
       assert.deepEqual(
         found,
@@ -195,7 +197,7 @@ test("permissions on etcd's API", async (t) => {
       await pager.call("Range", { ...prefix, key: Buffer.from(`${longest}\0`) });
       await pager.call("Range", later);
       await admin.call("RoleRevokePermission", { role: "pager", ...later });
-      assert.equal(await verdict(pager, "Range", later), "permission denied");
+      assert.equal(await accessResult(pager, "Range", later), "permission denied");
     },
   );
 
@@ -204,9 +206,9 @@ test("permissions on etcd's API", async (t) => {
     async (subtest) => {
       subtest.mock.method(Policy.prototype, "judge", () => ({ code: "permissionDenied" }));
       for (const method of NAMES.filter((one) => !one.startsWith("Health"))) {
-        assert.equal(await verdict(admin, method), "permission denied", method);
+        assert.equal(await accessResult(admin, method), "permission denied", method);
       }
-      assert.equal(await verdict(admin, "Txn", {}), "permission denied");
+      assert.equal(await accessResult(admin, "Txn", {}), "permission denied");
     },
   );
 });

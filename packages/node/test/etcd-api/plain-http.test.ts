@@ -23,7 +23,7 @@ await admin.call("UserAdd", { name: "alice", password: "first" });
 await admin.call("UserGrantRole", { user: "alice", role: "root" });
 
 const TLS_12 = { ...ADMIN, maxVersion: "TLSv1.2" } as const;
-const STRANGER = { ca: ADMIN.ca };
+const ANONYMOUS = { ca: ADMIN.ca };
 
 const addressOf = ([endpoint = ""]: readonly string[]) => ({
   host: "127.0.0.1",
@@ -70,7 +70,7 @@ test("an HTTP watch ends when its client half-closes the connection, as in etcd"
 
 test("OPTIONS succeeds on any path without a login, and sends no CORS headers", async () => {
   for (const path of ["/", "/health", "/v3/kv/put", "*"]) {
-    const reply = await ask(() => dialTls(STRANGER), `OPTIONS ${path} HTTP/1.0\r\n\r\n`);
+    const reply = await ask(() => dialTls(ANONYMOUS), `OPTIONS ${path} HTTP/1.0\r\n\r\n`);
     assert.match(reply, /^HTTP\/1\.1 200 /u);
     assert.doesNotMatch(reply, /access-control/iu);
   }
@@ -80,7 +80,7 @@ test("the Authorization header accepts a token with the Bearer prefix", async ()
   const { token } = await admin.call("Authenticate", { name: "alice", password: "first" });
   const putWith = (value: string): Promise<string> =>
     ask(
-      () => dialTls(STRANGER),
+      () => dialTls(ANONYMOUS),
       post("kv/put", '{"key":"YQ=="}', `HTTP/1.1\r\nAuthorization: ${value}`),
     );
   assert.match(await putWith(`Bearer ${token}`), /"revision"/u);
@@ -95,7 +95,7 @@ test("TLS 1.2: is accepted only on the etcd port, and only with forward-secret A
     await assert.rejects(once(dialTls(refused), "secureConnect"), /alert/u);
   }
   assert.match(
-    await ask(() => dialTls({ ...STRANGER, maxVersion: "TLSv1.2" }), PUT),
+    await ask(() => dialTls({ ...ANONYMOUS, maxVersion: "TLSv1.2" }), PUT),
     /user name is empty/u,
   );
 });

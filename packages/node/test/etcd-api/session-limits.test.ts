@@ -1,4 +1,4 @@
-/* What a client may send unasked, on a node whose memory budget is small. */
+/* HTTP/2 flow control and stream limits, on a node whose memory budget is small. */
 import assert from "node:assert/strict";
 import type { ClientHttp2Session, Settings } from "node:http2";
 import { after, mock, test } from "node:test";
@@ -28,7 +28,7 @@ const put = (session: ClientHttp2Session, bytes: number): Promise<string> =>
   statusOf(rawCall(session, Put.path).end(Put.request.frame({ key, value: Buffer.alloc(bytes) })));
 
 /** A budget of 48 MiB, and sessions that record their settings. Time passes only in `expire`. */
-function recorded() {
+function recordingSessions() {
   const timers = new Set<() => void>();
   const clock = {
     nowMs: () => 0,
@@ -56,7 +56,7 @@ function recorded() {
 }
 
 test("enlarged HTTP/2 windows count against the memory budget, are limited per user, and shrink when idle", () => {
-  const { budget, open, expire } = recorded();
+  const { budget, open, expire } = recordingSessions();
   const [first, second] = [open(), open()];
   for (const { limits, account } of [first, first, second]) limits.noteLargeRequest(account);
   assert.deepEqual([first.sent.length, second.sent.length], [1, 0]);
@@ -68,14 +68,14 @@ test("enlarged HTTP/2 windows count against the memory budget, are limited per u
 });
 
 test("an enlarged HTTP/2 window shrinks when a reply needs its memory", () => {
-  const { limits, account, sent } = recorded().open();
+  const { limits, account, sent } = recordingSessions().open();
   limits.noteLargeRequest(account);
   assert.equal(account.reserve("replies", account.largestBytes, () => undefined).isGranted, true);
   assert.equal(sent.at(-1)?.initialWindowSize, WINDOWS.narrowBytes);
 });
 
 test("the HTTP/2 stream limit tracks the number of long-lived calls, with few SETTINGS frames in flight", () => {
-  const { open, expire } = recorded();
+  const { open, expire } = recordingSessions();
   const { limits, sent, acks } = open();
   for (let count = 1; count <= 1600; count++) limits.setOpenEnded(count, Infinity);
   assert.equal(sent.length, 4);
@@ -90,7 +90,7 @@ test("the HTTP/2 stream limit tracks the number of long-lived calls, with few SE
 });
 
 test("a user's concurrent large uploads are capped, but buffers of queued uploads do not block the first upload", () => {
-  const { account } = recorded().open();
+  const { account } = recordingSessions().open();
   const isGranted = (): boolean => {
     const need = { use: "requests", bytes: 2 * MIB, isEssential: false, isUpload: true } as const;
     const reservation = account.reserveFor(need, () => undefined);
@@ -125,7 +125,7 @@ function fullUploads(keepsWaiting?: () => boolean) {
 
 test("slow request uploads stop blocking the same user's queued uploads after a timeout", () => {
   const { clock, warnings, uploads, reserve, waiting } = fullUploads();
-  for (const held of uploads) held.awaitRest(clock);
+  for (const held of uploads) held.startSlowTimer(clock);
   clock.pass(400);
   assert.equal(waiting.isGranted, false);
   clock.pass(3000);

@@ -1,9 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LoginDeadlines, type Stranger } from "../../src/api/etcd/transport/login-deadlines.ts";
+import {
+  LoginDeadlines,
+  type UnauthenticatedConnection,
+} from "../../src/api/etcd/transport/login-deadlines.ts";
 import { OVERHEAD } from "../../src/api/etcd/transport/limits.ts";
 import { Overhead, OverheadPoll } from "../../src/api/etcd/transport/overhead.ts";
-import { type Job, type JobQueue, Turns } from "../../src/api/etcd/transport/turns.ts";
+import {
+  type Job,
+  type JobQueue,
+  JobScheduler,
+} from "../../src/api/etcd/transport/job-scheduler.ts";
 import { SimClock } from "../server/sim-clock.ts";
 
 /** An event loop whose clock advances only by the work that is done. */
@@ -11,7 +18,7 @@ class Loop {
   readonly done: string[] = [];
   timeMs = 0;
   #soon: (() => void)[] = [];
-  readonly #turns = new Turns(
+  readonly #turns = new JobScheduler(
     { nowMs: () => this.timeMs, soon: (fn) => this.#soon.push(fn), after: () => assert.fail() },
     10,
   );
@@ -68,22 +75,26 @@ test("request scheduling: at most 512 messages run per event loop turn, even if 
   assert.equal(loop.done.length, 10_000);
 });
 
-function strangers(room = Infinity): {
+function setUpDeadlines(room = Infinity): {
   clock: SimClock;
   deadlines: LoginDeadlines;
   seen: string[];
-  add: (name: string, source?: string, activity?: Stranger["activity"]) => Stranger;
+  add: (
+    name: string,
+    source?: string,
+    activity?: UnauthenticatedConnection["activity"],
+  ) => UnauthenticatedConnection;
 } {
   const clock = new SimClock();
   const deadlines = new LoginDeadlines(clock);
   const seen: string[] = [];
-  const admitted = new Set<Stranger>();
+  const admitted = new Set<UnauthenticatedConnection>();
   const add = (
     name: string,
     source = "host a",
-    activity: Stranger["activity"] = "idle",
-  ): Stranger => {
-    const stranger: Stranger = {
+    activity: UnauthenticatedConnection["activity"] = "idle",
+  ): UnauthenticatedConnection => {
+    const stranger: UnauthenticatedConnection = {
       source,
       activity,
       get isAdmitted() {
@@ -106,7 +117,7 @@ function strangers(room = Infinity): {
 }
 
 test("login deadline: an unauthenticated connection is told to reconnect, then closed unless it has logged in", () => {
-  const { clock, deadlines, seen, add } = strangers();
+  const { clock, deadlines, seen, add } = setUpDeadlines();
   const [idle, late, early] = [add("idle"), add("late"), add("early")];
   add("hashed", "host a", "served");
   clock.pass(9000);
@@ -125,13 +136,14 @@ test("login deadline: an unauthenticated connection is told to reconnect, then c
 });
 
 test("login deadline: at capacity, the least active unauthenticated connection is evicted, from the same host first", () => {
-  const { clock, deadlines, seen, add } = strangers(4);
+  const { clock, deadlines, seen, add } = setUpDeadlines(4);
   add("other", "host b");
   add("login", "host a", "served");
   add("stream", "host a", "open");
   add("unused");
   add("not admitted");
-  const findRoom = (source?: string): boolean => deadlines.findRoom(add("new", source, "served"));
+  const findRoom = (source?: string): boolean =>
+    deadlines.admitOrEvictOthers(add("new", source, "served"));
   clock.pass(900);
   assert.equal(findRoom(), false);
   clock.pass(100);

@@ -3,20 +3,20 @@ import { test } from "node:test";
 import { QuorateClient } from "@quorate/client/lib";
 import { Code, EtcdClient } from "@quorate/wire/etcd";
 import { until } from "@quorate/testkit/eventually";
-import { fromFirstRevision } from "../../src/api/etcd/first-revision.ts";
+import { delayUntilFirstRevision } from "../../src/api/etcd/first-revision.ts";
 import type { Call } from "../../src/api/etcd/rpc.ts";
 import { SimClock } from "../server/sim-clock.ts";
 import { startEtcdCluster } from "./etcd-cluster.ts";
 
 const key = Buffer.from("k");
-const PATIENT = { timeoutMs: 120_000 };
+const LONG_TIMEOUT = { timeoutMs: 120_000 };
 
 test("etcd API: a watch at a follower delivers maximum-size values across a failover, until the follower is removed", async () => {
   await using cluster = await startEtcdCluster({
     configure: ({ etcdListen = "", ...config }) =>
       config.nodeId === "n3" ? { ...config, etcdListen } : config,
   });
-  await using native = new QuorateClient({ endpoints: cluster.nativeEndpoints, ...PATIENT });
+  await using native = new QuorateClient({ endpoints: cluster.nativeEndpoints, ...LONG_TIMEOUT });
   using client = new EtcdClient(cluster.endpoints[2] ?? "");
   await until("revision 1", () => cluster.servers.every((one) => one.status().revision === 1));
   assert.equal((await client.call("Range", { key })).header?.revision, 1);
@@ -25,12 +25,12 @@ test("etcd API: a watch at a follower delivers maximum-size values across a fail
     return (await cluster.leader()) === 0;
   });
 
-  const watch = client.stream("Watch", PATIENT);
+  const watch = client.stream("Watch", LONG_TIMEOUT);
   watch.send({ createRequest: { key, prevKv: true } });
   assert.equal((await watch.next())?.created, true);
   // With its key and the fields' tags, this fills etcd's largest request.
   const value = Buffer.alloc(1536 * 1024 - 7, 1);
-  assert.equal((await client.call("Put", { key, value }, PATIENT)).header?.revision, 2);
+  assert.equal((await client.call("Put", { key, value }, LONG_TIMEOUT)).header?.revision, 2);
   assert.equal((await watch.next())?.events[0]?.kv?.modRevision, 2);
 
   await cluster.halt(0);
@@ -52,14 +52,14 @@ test("etcd API: a watch at a follower delivers maximum-size values across a fail
   await assert.rejects(async () => {
     for await (const { watchId } of watch) assert.equal(watchId, -1);
   }, removed);
-  await assert.rejects(client.stream("Watch", PATIENT).next(), removed);
+  await assert.rejects(client.stream("Watch", LONG_TIMEOUT).next(), removed);
   assert.equal(cluster.servers[2]?.status().watches, 0);
 });
 
 test("etcd API: on a new cluster a call waits for revision 1, and fails with an explanation on timeout", async () => {
   const clock = new SimClock();
   const store = { revision: 0 };
-  const { Compact } = fromFirstRevision(
+  const { Compact } = delayUntilFirstRevision(
     { store, clock },
     { Compact: () => Promise.resolve({ header: { revision: store.revision } }) },
   );

@@ -1,40 +1,40 @@
 import type { LeaseId, RequestErrorCode } from "@quorate/wire";
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
-import { plain } from "../../src/sim/checkers/store-checker.ts";
-import type { ByteText } from "../../src/sim/store/model-store.ts";
-import type { ModelTransactionAnswer } from "../../src/sim/store/model-transaction.ts";
-import type { ModelEvent } from "../../src/sim/store/store-model.ts";
-import { StoreModel } from "../../src/sim/store/store-model.ts";
+import { toPlain } from "../../src/model/checkers/store-checker.ts";
+import type { ByteText } from "../../src/model/store/model-store.ts";
+import type { ModelTransactionAnswer } from "../../src/model/store/model-transaction.ts";
+import type { ModelEvent } from "../../src/model/store/store-model.ts";
+import { StoreModel } from "../../src/model/store/store-model.ts";
 import { StoreUnderTest } from "../kv/store-under-test.ts";
 
-/** What a command came to. */
-export type AskedAnswer =
+/** The result of a command. */
+export type CommandOutcome =
   | { readonly kind: "refused"; readonly code: RequestErrorCode; readonly message: string }
   | { readonly kind: "txn"; readonly answer: ModelTransactionAnswer }
   | { readonly kind: "leasesKept"; readonly ttls: ReadonlyMap<LeaseId, number> }
   | { readonly kind: "done" };
 
-export interface AskedLease {
+export interface LeaseDetails {
   readonly ttlMs: number;
   readonly endsAtMs: number;
   readonly keys: readonly ByteText[];
 }
 
-/** A store as the log drives it: the product's, or the model of it. */
-export interface AskedStore {
+/** A store that applies log commands: the real state machine, or its model. */
+export interface StoreAdapter {
   readonly revision: number;
   readonly compactRevision: number;
   /** `atMs`: the cluster time. */
-  apply(command: KvCommand, atMs: number): AskedAnswer;
-  leaseOf(id: LeaseId): AskedLease | null;
-  /** The one that ends first comes first. */
+  apply(command: KvCommand, atMs: number): CommandOutcome;
+  leaseOf(id: LeaseId): LeaseDetails | null;
+  /** Sorted by expiry, earliest first. */
   leaseIds(): readonly LeaseId[];
   /** All changes from this revision on, which is not compacted. */
   eventsFrom(revision: number): readonly ModelEvent[];
 }
 
-/** The product's. */
-export class AskedMachine implements AskedStore {
+/** Adapts the real state machine. */
+export class MachineAdapter implements StoreAdapter {
   readonly store: StoreUnderTest = new StoreUnderTest();
 
   get revision(): number {
@@ -45,7 +45,7 @@ export class AskedMachine implements AskedStore {
     return this.store.machine.compactRevision;
   }
 
-  apply(command: KvCommand, atMs: number): AskedAnswer {
+  apply(command: KvCommand, atMs: number): CommandOutcome {
     const result = this.store.apply(command, { atMs });
     switch (result.kind) {
       case "refusal": {
@@ -53,7 +53,7 @@ export class AskedMachine implements AskedStore {
         return { kind: "refused", code, message };
       }
       case "txnAnswer":
-        return { kind: "txn", answer: plain(result.answer) as ModelTransactionAnswer };
+        return { kind: "txn", answer: toPlain(result.answer) as ModelTransactionAnswer };
       case "leasesKept":
         return { kind: "leasesKept", ttls: result.ttls };
       default:
@@ -61,12 +61,12 @@ export class AskedMachine implements AskedStore {
     }
   }
 
-  leaseOf(id: LeaseId): AskedLease | null {
+  leaseOf(id: LeaseId): LeaseDetails | null {
     const { machine } = this.store;
     const lease = machine.leaseOf(id);
     if (lease === null) return null;
     const { ttlMs, endsAtMs } = lease;
-    return plain({ id, ttlMs, endsAtMs, keys: machine.leaseKeys(id) }) as AskedLease;
+    return toPlain({ id, ttlMs, endsAtMs, keys: machine.leaseKeys(id) }) as LeaseDetails;
   }
 
   leaseIds(): readonly LeaseId[] {
@@ -78,14 +78,14 @@ export class AskedMachine implements AskedStore {
     const { changes } = machine;
     const found: ModelEvent[] = [];
     for (let at = changes.placeOf(revision); at < changes.end; at++) {
-      found.push(plain(machine.eventAt(at, true)) as ModelEvent);
+      found.push(toPlain(machine.eventAt(at, true)) as ModelEvent);
     }
     return found;
   }
 }
 
 /** The simulator's model. */
-export class AskedModel implements AskedStore {
+export class ModelAdapter implements StoreAdapter {
   readonly #model = new StoreModel();
   #index = 0;
 
@@ -97,7 +97,7 @@ export class AskedModel implements AskedStore {
     return this.#model.compactRevision;
   }
 
-  apply(command: KvCommand, atMs: number): AskedAnswer {
+  apply(command: KvCommand, atMs: number): CommandOutcome {
     this.#index += 1;
     const entry = { index: this.#index, term: 1 };
     this.#model.committed(entry, { ...command, clusterTimeMs: atMs, session: null }, true);
@@ -109,7 +109,7 @@ export class AskedModel implements AskedStore {
     return { kind: "leasesKept", ttls: ttls as ReadonlyMap<LeaseId, number> };
   }
 
-  leaseOf(id: LeaseId): AskedLease | null {
+  leaseOf(id: LeaseId): LeaseDetails | null {
     const lease = this.#model.leases().find((one) => one.id === id);
     return lease === undefined ? null : { ...lease, keys: this.#model.keysOf(id) };
   }

@@ -1,4 +1,4 @@
-/* Operations of the wire as an application says them to the client library. */
+/* Converts wire operations to arguments for the client library. */
 import type { KeyRange, Operation, RangeSelection, Transaction } from "@quorate/wire";
 import type { Branches, Keys, SelectOptions, Steps } from "@quorate/client/lib";
 import { compare, op } from "@quorate/client/lib";

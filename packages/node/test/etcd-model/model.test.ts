@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
-import { AskedModel } from "./asked-store.ts";
+import { ModelAdapter } from "./asked-store.ts";
 import type { RequestOp, RevisionEvents } from "./operations.ts";
 import { randomOperations } from "./random-operations.ts";
 import { readRecorded } from "./recording/recorded.ts";
@@ -11,8 +11,11 @@ const EVERYTHING = { key: "\0", rangeEnd: "\0" };
 
 type WatchAnswer = ReturnType<StoreAsEtcd["eventsSince"]>;
 
-/** What the recorded etcd does wrong, and neither the model nor Quorate: each does it to an answer. */
-const FAULTS = {
+/**
+ * Bugs of the recorded etcd that neither the model nor Quorate has. Each function applies its bug
+ * to a correct answer.
+ */
+const ETCD_BUGS = {
   /** A watch that begins at the compaction revision is not told what was deleted there. */
   losesCompactedDeletes: (answer: WatchAnswer, compactRevision: number): WatchAnswer => {
     if (!Array.isArray(answer) || answer[0]?.revision !== compactRevision) return answer;
@@ -26,7 +29,7 @@ const FAULTS = {
 const recorded = readRecorded();
 
 function modelAsEtcd(): StoreAsEtcd {
-  return new StoreAsEtcd(new AskedModel());
+  return new StoreAsEtcd(new ModelAdapter());
 }
 
 test("StoreModel: every reply matches the reply recorded from a real etcd", () => {
@@ -60,7 +63,7 @@ test("StoreModel: a watch from a past revision gets the events recorded from a r
     for (const { revision, options, answer } of watches) {
       const events = model.eventsSince(revision, options);
       const faulty =
-        revision === compactRevision ? FAULTS.losesCompactedDeletes(events, revision) : events;
+        revision === compactRevision ? ETCD_BUGS.losesCompactedDeletes(events, revision) : events;
       assert.deepEqual(faulty, answer, JSON.stringify({ revision, options }));
       if (faulty !== events) faults++;
     }
@@ -93,7 +96,7 @@ test("randomOperations: covers every kind of operation and every error", () => {
     "LeaseProvided",
     "TTLTooLarge",
     "TooManyOps",
-    // What Quorate's requests have no words for, and etcd refuses.
+    // Requests that etcd rejects and that Quorate's protocol cannot express.
     "Unsayable",
     "ValueProvided",
   ]);

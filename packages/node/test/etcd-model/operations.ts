@@ -145,7 +145,7 @@ export interface TimeToLiveAnswer extends LeaseAnswer {
 }
 
 export interface LeasesAnswer extends Header {
-  /** The one that ends first comes first. */
+  /** Sorted by expiry, earliest first. */
   readonly leases: readonly number[];
 }
 

@@ -11,7 +11,7 @@ import type {
 } from "./operations.ts";
 import type { StoreAsEtcd } from "./store-as-etcd.ts";
 
-/** Not more than 12: etcd leaves equal keys of a sort in their order only up to there. */
+/** At most 12, because etcd's sort is stable only up to that length. */
 const KEYS: readonly ByteText[] = [
   "\0",
   "a",
@@ -32,10 +32,13 @@ const ORDERS = ["NONE", "ASCEND", "DESCEND"] as const;
 const TARGETS = ["KEY", "VERSION", "CREATE", "MOD", "VALUE"] as const;
 const COMPARED = ["VERSION", "CREATE", "MOD", "VALUE", "LEASE"] as const;
 
-/** Random requests about keys. The model says what is there, so that compares often hold. */
+/**
+ * Generates random key-value requests. It reads the current keys from the model, so that compares
+ * often succeed.
+ */
 export class RandomKeyValues {
   compactRevision = 0;
-  readonly #dice: SeededRandom;
+  readonly #random: SeededRandom;
   readonly #model: StoreAsEtcd;
   readonly #leases: readonly number[];
   /**
@@ -44,29 +47,31 @@ export class RandomKeyValues {
    */
   #mayIgnore = true;
 
-  constructor(dice: SeededRandom, model: StoreAsEtcd, leases: readonly number[]) {
-    this.#dice = dice;
+  constructor(random: SeededRandom, model: StoreAsEtcd, leases: readonly number[]) {
+    this.#random = random;
     this.#model = model;
     this.#leases = leases;
   }
 
   request(): Exclude<RequestOp, { kind: "empty" }> {
-    const throwOfTen = this.#dice.below(10);
+    const throwOfTen = this.#random.below(10);
     if (throwOfTen < 3) return this.#put(this.#key());
     if (throwOfTen < 6) return this.#range();
     if (throwOfTen < 7) return this.#deleteRange();
-    this.#mayIgnore = this.#dice.chance(0.5);
-    return this.#txn(this.#dice.chance(0.2) ? 3 : 2);
+    this.#mayIgnore = this.#random.chance(0.5);
+    return this.#txn(this.#random.chance(0.2) ? 3 : 2);
   }
 
   #put(key: ByteText, mayIgnore = true): PutRequest {
-    const lease = this.#dice.pick(this.#leases);
+    const lease = this.#random.pick(this.#leases);
     const ignoreValue = this.#maybe(mayIgnore ? 0.1 : 0, { ignoreValue: true });
     const ignoreLease = this.#maybe(mayIgnore ? 0.1 : 0, { ignoreLease: true });
     return {
       kind: "put",
       key,
-      ...this.#maybe("ignoreValue" in ignoreValue ? 0.1 : 0.9, { value: this.#dice.pick(VALUES) }),
+      ...this.#maybe("ignoreValue" in ignoreValue ? 0.1 : 0.9, {
+        value: this.#random.pick(VALUES),
+      }),
       ...this.#maybe("ignoreLease" in ignoreLease ? 0.1 : 0.2, { lease }),
       ...this.#maybe(0.3, { prevKv: true }),
       ...ignoreValue,
@@ -75,14 +80,14 @@ export class RandomKeyValues {
   }
 
   #range(): RangeRequest {
-    const isSorted = this.#dice.chance(0.4);
+    const isSorted = this.#random.chance(0.4);
     return {
       kind: "range",
       ...this.#keys(0.8),
-      ...this.#maybe(isSorted ? 0.6 : 0.2, { limit: this.#dice.between(-1, 5) }),
+      ...this.#maybe(isSorted ? 0.6 : 0.2, { limit: this.#random.between(-1, 5) }),
       ...this.#maybe(0.3, { revision: this.#revision() }),
-      ...this.#maybe(isSorted ? 0.8 : 0, { sortOrder: this.#dice.pick(ORDERS) }),
-      ...this.#maybe(isSorted ? 0.8 : 0, { sortTarget: this.#dice.pick(TARGETS) }),
+      ...this.#maybe(isSorted ? 0.8 : 0, { sortOrder: this.#random.pick(ORDERS) }),
+      ...this.#maybe(isSorted ? 0.8 : 0, { sortTarget: this.#random.pick(TARGETS) }),
       ...this.#maybe(0.1, { serializable: true }),
       ...this.#maybe(0.1, { keysOnly: true }),
       ...this.#maybe(0.05, { countOnly: true }),
@@ -99,19 +104,19 @@ export class RandomKeyValues {
 
   /** `changed` is a key that the transaction around it changes before. */
   #txn(depth: number, changed?: ByteText): TxnRequest {
-    if (this.#dice.chance(0.005)) return this.#longTxn();
-    const compare = Array.from({ length: this.#dice.below(3) }, () => this.#compare(changed));
+    if (this.#random.chance(0.005)) return this.#longTxn();
+    const compare = Array.from({ length: this.#random.below(3) }, () => this.#compare(changed));
     return { kind: "txn", compare, success: this.#branch(depth), failure: this.#branch(depth) };
   }
 
   #branch(depth: number): RequestOp[] {
     // Mostly other keys for each put, since etcd refuses two puts of one key.
-    const keys = this.#dice.shuffle(KEYS);
+    const keys = this.#random.shuffle(KEYS);
     let changed: ByteText | undefined;
-    return Array.from({ length: this.#dice.below(4) }, (): RequestOp => {
-      const throwOfTen = this.#dice.below(10);
+    return Array.from({ length: this.#random.below(4) }, (): RequestOp => {
+      const throwOfTen = this.#random.below(10);
       if (throwOfTen < 4) {
-        const key = this.#dice.chance(0.1) ? this.#key() : (keys.pop() ?? "");
+        const key = this.#random.chance(0.1) ? this.#key() : (keys.pop() ?? "");
         changed = key;
         return this.#put(key, this.#mayIgnore);
       }
@@ -122,7 +127,7 @@ export class RandomKeyValues {
         return request.rangeEnd === "\0" ? { ...request, rangeEnd: "\xff\xff" } : request;
       }
       if (depth > 1) return this.#txn(depth - 1, changed);
-      return this.#dice.chance(0.1) ? { kind: "empty" } : this.#range();
+      return this.#random.chance(0.1) ? { kind: "empty" } : this.#range();
     });
   }
 
@@ -131,7 +136,7 @@ export class RandomKeyValues {
     const compare = { result: "LESS", target: "MOD", key: "b", modRevision: 2 ** 40 } as const;
     const read: RequestOp = { kind: "range", key: "b" };
     const inner = { kind: "txn", compare: [], success: [read, read], failure: [] } as const;
-    const length = this.#dice.between(126, 127);
+    const length = this.#random.between(126, 127);
     return {
       kind: "txn",
       compare: Array.from({ length }, () => compare),
@@ -143,9 +148,9 @@ export class RandomKeyValues {
   #compare(changed?: ByteText): Compare {
     const keys = changed === undefined ? this.#keys(0.3) : { key: changed };
     const kv = this.#find(keys.key);
-    const result = this.#dice.chance(0.5) ? "EQUAL" : this.#dice.pick(RESULTS);
-    const target = this.#dice.pick(COMPARED);
-    const isTrue = this.#dice.chance(0.7);
+    const result = this.#random.chance(0.5) ? "EQUAL" : this.#random.pick(RESULTS);
+    const target = this.#random.pick(COMPARED);
+    const isTrue = this.#random.chance(0.7);
     const number = (actual = 0): number => (isTrue ? actual : this.#revision());
     switch (target) {
       case "VERSION":
@@ -157,7 +162,7 @@ export class RandomKeyValues {
       case "LEASE":
         return { result, target, ...keys, lease: number(kv?.lease) };
       case "VALUE": {
-        const value = isTrue ? (kv?.value ?? "") : this.#dice.pick(VALUES);
+        const value = isTrue ? (kv?.value ?? "") : this.#random.pick(VALUES);
         return { result, target, ...keys, value };
       }
     }
@@ -170,30 +175,32 @@ export class RandomKeyValues {
 
   /** Rarely no key at all, which is an error. */
   #key(): ByteText {
-    return this.#dice.chance(0.01) ? "" : this.#dice.pick(KEYS);
+    return this.#random.chance(0.01) ? "" : this.#random.pick(KEYS);
   }
 
   #keys(rangeProbability: number): { key: ByteText; rangeEnd?: ByteText } {
     const key = this.#key();
-    if (!this.#dice.chance(rangeProbability)) return { key };
-    if (this.#dice.chance(0.2)) return { key: "\0", rangeEnd: "\0" };
-    return { key, rangeEnd: this.#dice.pick(["\0", prefixEnd(key), this.#dice.pick(KEYS)]) };
+    if (!this.#random.chance(rangeProbability)) return { key };
+    if (this.#random.chance(0.2)) return { key: "\0", rangeEnd: "\0" };
+    return { key, rangeEnd: this.#random.pick(["\0", prefixEnd(key), this.#random.pick(KEYS)]) };
   }
 
-  /** Mostly one that can be read, and often the first or the last of these. */
+  /** Usually a readable revision, and often the first or the last readable one. */
   #revision(): number {
     const { revision } = this.#model;
     const first = this.compactRevision;
     const edges = [-1, 0, first - 1, first, first + 1, revision - 1, revision, revision + 1];
-    return this.#dice.chance(0.5) ? this.#dice.pick(edges) : this.#dice.between(first, revision);
+    return this.#random.chance(0.5)
+      ? this.#random.pick(edges)
+      : this.#random.between(first, revision);
   }
 
   #maybe<Fields extends object>(probability: number, fields: Fields): Partial<Fields> {
-    return this.#dice.chance(probability) ? fields : {};
+    return this.#random.chance(probability) ? fields : {};
   }
 }
 
-/** The end of the range of all keys that begin so. */
+/** The end of the range of all keys with this prefix. */
 function prefixEnd(prefix: ByteText): ByteText {
   const start = prefix.replace(/\xff+$/u, "");
   if (start === "") return "\0";

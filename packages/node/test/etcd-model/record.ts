@@ -1,4 +1,4 @@
-/** Run by hand, it asks the installed etcd anew and writes `recorded-answers.jsonl`. */
+/** Run by hand: queries the installed etcd and rewrites `recorded-answers.jsonl`. */
 import assert from "node:assert/strict";
 import { randomOperations } from "./random-operations.ts";
 import { withEtcd, installedVersion } from "./recording/etcd-process.ts";
@@ -41,7 +41,7 @@ const RARE: readonly EtcdOperation[] = [
     ],
     failure: [],
   },
-  // The shortest life of a lease is longer.
+  // etcd raises this TTL to its minimum.
   { kind: "leaseGrant", id: 9, ttl: 0 },
   { kind: "leaseRevoke", id: 9 },
 ];

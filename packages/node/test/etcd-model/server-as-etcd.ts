@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import type { Operation } from "@quorate/wire";
 import { QuorateClient, RequestError } from "@quorate/client/lib";
-import { plain } from "../../src/sim/checkers/store-checker.ts";
-import { textOf } from "../../src/sim/store/model-store.ts";
-import type { ModelTransactionAnswer } from "../../src/sim/store/model-transaction.ts";
+import { toPlain } from "../../src/model/checkers/store-checker.ts";
+import { textOf } from "../../src/model/store/model-store.ts";
+import type { ModelTransactionAnswer } from "../../src/model/store/model-transaction.ts";
 import { DirectSender } from "../system/twice-sender.ts";
 import { branchesOf, keysOf, selectOptionsOf } from "./client-arguments.ts";
 import type { EtcdOperation } from "./operations.ts";
@@ -15,7 +15,7 @@ import {
   operationOf,
   responsesOf,
   transactionOf,
-  Unsayable,
+  InexpressibleError,
 } from "./translate.ts";
 
 const TIMEOUT_MS = 20_000;
@@ -23,19 +23,19 @@ const TIMEOUT_MS = 20_000;
 type LeaseOperation = Extract<EtcdOperation, { kind: `lease${string}` }>;
 type Responses = ModelTransactionAnswer["responses"];
 
-/** What the library refuses by itself, in its own words. */
+/** Maps the client library's own validation messages to etcd's errors. */
 const REFUSALS = [
   [/ignoreValue/u, "ValueProvided"],
   [/ignoreLease/u, "LeaseProvided"],
   [/\bkey\b/u, "EmptyKey"],
 ] as const;
 
-/** A real server, asked through the client library as if it were an etcd. */
+/** Runs etcd operations against a real Quorate server, through the client library. */
 export class ServerAsEtcd {
   readonly client: QuorateClient;
   readonly #address: string;
   readonly #sender = new DirectSender(TIMEOUT_MS);
-  /** As etcd counts, by the last answer that had one. */
+  /** The revision of the last reply that had one, in etcd's numbering. */
   #revision = 1;
   #isFirstKnown = true;
 
@@ -44,12 +44,12 @@ export class ServerAsEtcd {
     this.client = new QuorateClient({ endpoints: [address], timeoutMs: TIMEOUT_MS });
   }
 
-  /** The answer in etcd's form; null: Quorate's requests cannot say the operation. */
+  /** The answer in etcd's format, or null if Quorate's requests cannot express the operation. */
   async apply(operation: EtcdOperation): Promise<object | null> {
     try {
       return await this.#answer(operation);
     } catch (error) {
-      if (error instanceof Unsayable) return null;
+      if (error instanceof InexpressibleError) return null;
       if (!(error instanceof RequestError)) throw error;
       return { error: await this.#errorOf(operation, error) };
     }
@@ -68,7 +68,7 @@ export class ServerAsEtcd {
         const result = await this.client.txn(branches);
         const header = this.#headerOf(result);
         const headers = { before, after: header.revision, hasChanged: false };
-        const responses = responsesOf(plain(result.responses) as Responses, headers);
+        const responses = responsesOf(toPlain(result.responses) as Responses, headers);
         return { header, succeeded: result.succeeded, responses };
       }
       case "put":
@@ -79,19 +79,19 @@ export class ServerAsEtcd {
         }
         const result = await this.#call(operationOf(operation, this.#isFirstKnown));
         const { revision } = this.#headerOf(result);
-        const responses = plain([{ kind: operation.kind, prevKv: null, ...result }]) as Responses;
+        const responses = toPlain([{ kind: operation.kind, prevKv: null, ...result }]) as Responses;
         const headers = { before: revision, after: revision, hasChanged: false };
         return responsesOf(responses, headers)[0] ?? { error: "no answer" };
       }
       case "compact": {
-        if (operation.revision < 1) throw new Unsayable("a revision below 0");
+        if (operation.revision < 1) throw new InexpressibleError("a revision below 0");
         const header = this.#headerOf(await this.client.compact(operation.revision - 1));
         if (operation.revision > 1) this.#isFirstKnown = false;
         return { header };
       }
       default: {
         const answer = await this.#answerOfLease(operation);
-        // The library tells no revision with these.
+        // The library returns no revision for lease operations.
         const header = this.#headerOf(await this.client.get("any"));
         return "error" in answer ? answer : { header, ...answer };
       }
@@ -118,7 +118,7 @@ export class ServerAsEtcd {
     }
     const { id } = operation;
     const leaseId = leaseIdOf(id);
-    if (leaseId === null) throw new Unsayable("lease 0");
+    if (leaseId === null) throw new InexpressibleError("lease 0");
     switch (operation.kind) {
       case "leaseGrant": {
         // Not through the library, which draws the ids itself.
@@ -149,7 +149,8 @@ export class ServerAsEtcd {
   async #errorOf(operation: EtcdOperation, { code, message }: RequestError): Promise<string> {
     if (message.includes(`at ${NEGATIVE - 1}`)) return "Compacted";
     if (code === "invalid") return REFUSALS.find(([words]) => words.test(message))?.[1] ?? message;
-    // Of two faults etcd names the lease in a put of its own, and the key in a transaction.
+    // If both the key and the lease are missing, etcd reports the lease for a plain put, and the
+    // key in a transaction.
     const lease = operation.kind === "put" ? leaseIdOf(operation.lease ?? 0) : null;
     const hasBoth = code === "keyNotFound" && lease !== null && (await this.#isMissing(lease));
     return hasBoth ? "LeaseNotFound" : errorOf(code, message);

@@ -1,7 +1,7 @@
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
-import { isIn } from "../../src/sim/store/model-store.ts";
-import type { ModelTransactionAnswer } from "../../src/sim/store/model-transaction.ts";
-import type { AskedAnswer, AskedStore } from "./asked-store.ts";
+import { isIn } from "../../src/model/store/model-store.ts";
+import type { ModelTransactionAnswer } from "../../src/model/store/model-transaction.ts";
+import type { CommandOutcome, StoreAdapter } from "./asked-store.ts";
 import type {
   EtcdAnswer,
   EtcdOperation,
@@ -19,19 +19,19 @@ import {
   operationOf,
   responsesOf,
   transactionOf,
-  Unsayable,
+  InexpressibleError,
 } from "./translate.ts";
 
-/** The error of what etcd refuses, and Quorate's requests cannot say. */
+/** The error for a request that etcd rejects and that Quorate's protocol cannot express. */
 const UNSAYABLE = "Unsayable";
 
-/** A store, asked as if it were an etcd. */
+/** Runs etcd operations against a store. */
 export class StoreAsEtcd {
   /** Cluster time in ms: leases end by it. */
   atMs = 1;
-  readonly #store: AskedStore;
+  readonly #store: StoreAdapter;
 
-  constructor(store: AskedStore) {
+  constructor(store: StoreAdapter) {
     this.#store = store;
     this.#apply({ kind: "upgrade", level: 2 });
   }
@@ -48,22 +48,25 @@ export class StoreAsEtcd {
     try {
       return this.#answer(operation);
     } catch (error) {
-      if (error instanceof Unsayable) return { error: UNSAYABLE };
+      if (error instanceof InexpressibleError) return { error: UNSAYABLE };
       throw error;
     }
   }
 
-  /** As {@link apply}, but for what cannot be asked, and etcd refuses: then what etcd said. */
+  /**
+   * Like {@link apply}, but returns etcd's answer for an operation that Quorate cannot express and
+   * that etcd rejects.
+   */
   answerLike(operation: EtcdOperation, expected: EtcdAnswer): unknown {
     const answer = this.apply(operation);
-    // Before the first change there is nothing to forget.
+    // Before the first change there is nothing to compact.
     const isEmpty = operation.kind === "compact" && operation.revision < 1;
     const isWithoutEffect = "error" in expected || isEmpty;
     const isUnsayable = "error" in answer && answer.error === UNSAYABLE;
     return isUnsayable && isWithoutEffect ? expected : answer;
   }
 
-  /** @throws Unsayable */
+  /** @throws InexpressibleError */
   #answer(operation: EtcdOperation): EtcdAnswer | { readonly error: string } {
     const header = (): { revision: number } => ({ revision: this.revision });
     switch (operation.kind) {
@@ -95,7 +98,7 @@ export class StoreAsEtcd {
         return responsesOf(answer.responses, headers)[0] ?? { error: "no answer" };
       }
       case "compact": {
-        if (operation.revision < 1) throw new Unsayable("a revision below 0");
+        if (operation.revision < 1) throw new InexpressibleError("a revision below 0");
         const answer = this.#do({ kind: "compact", revision: operation.revision - 1 });
         return "error" in answer ? answer : { header: header() };
       }
@@ -152,7 +155,10 @@ export class StoreAsEtcd {
     return found;
   }
 
-  /** Of two faults etcd names the lease in a put of its own, and the key in a transaction. */
+  /**
+   * If both the key and the lease are missing, etcd reports the lease for a plain put, and the key
+   * in a transaction.
+   */
   #errorOfOne(operation: EtcdOperation, error: string): { readonly error: string } {
     const lease = operation.kind === "put" ? leaseIdOf(operation.lease ?? 0) : null;
     const isMissing = lease !== null && this.#store.leaseOf(lease) === null;
@@ -168,7 +174,7 @@ export class StoreAsEtcd {
     return { error: errorOf(code, message) };
   }
 
-  #apply(command: KvCommand): AskedAnswer {
+  #apply(command: KvCommand): CommandOutcome {
     return this.#store.apply(command, this.atMs);
   }
 }

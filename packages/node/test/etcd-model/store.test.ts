@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { sampled } from "@quorate/testkit/scale";
 import { readAll, restoreInto } from "../kv/store-under-test.ts";
-import { AskedMachine, AskedModel } from "./asked-store.ts";
+import { MachineAdapter, ModelAdapter } from "./asked-store.ts";
 import type { EtcdOperation } from "./operations.ts";
 import { randomOperations } from "./random-operations.ts";
 import { readRecorded } from "./recording/recorded.ts";
@@ -11,7 +11,7 @@ import { StoreAsEtcd } from "./store-as-etcd.ts";
 const EVERYTHING = { key: "\0", rangeEnd: "\0", prevKv: true };
 
 test("KvStateMachine: the replies to 2,000 operations match those recorded from a real etcd", () => {
-  const store = new StoreAsEtcd(new AskedMachine());
+  const store = new StoreAsEtcd(new MachineAdapter());
   const { operations } = readRecorded();
   assert.ok(operations.length >= 2000);
   for (const [at, { operation, answer }] of operations.entries()) {
@@ -22,9 +22,9 @@ test("KvStateMachine: the replies to 2,000 operations match those recorded from 
 
 test("KvStateMachine: replies and watch events match the etcd model, across snapshot restores", () => {
   for (let seed = 1; seed <= sampled(12); seed++) {
-    let asked = new AskedMachine();
+    let asked = new MachineAdapter();
     let store = new StoreAsEtcd(asked);
-    const model = new StoreAsEtcd(new AskedModel());
+    const model = new StoreAsEtcd(new ModelAdapter());
     const random = randomOperations(seed, 300);
     const operations: EtcdOperation[] = [{ kind: "compact", revision: 1 }, ...random];
     for (const [at, operation] of operations.entries()) {
@@ -39,7 +39,7 @@ test("KvStateMachine: replies and watch events match the etcd model, across snap
         const all = model.eventsSince(revision, EVERYTHING);
         assert.deepEqual(store.eventsSince(revision, EVERYTHING), all, place);
         const { store: before } = asked;
-        asked = new AskedMachine();
+        asked = new MachineAdapter();
         const { atMs } = store;
         store = new StoreAsEtcd(asked);
         restoreInto(asked.store.machine, readAll(before.machine.snapshot()), 4000);
@@ -52,7 +52,7 @@ test("KvStateMachine: replies and watch events match the etcd model, across snap
 });
 
 test("a maintenance entry that compacts nothing does not make a later Compact fail", () => {
-  for (const asked of [new AskedMachine(), new AskedModel()]) {
+  for (const asked of [new MachineAdapter(), new ModelAdapter()]) {
     const store = new StoreAsEtcd(asked);
     store.advance(1000);
     assert.deepEqual(store.apply({ kind: "compact", revision: 1 }), { header: { revision: 1 } });

@@ -1,6 +1,6 @@
 /*
- * Operations of etcd as Quorate has them, and its answers as etcd would give them. Quorate counts
- * revisions from 0 where etcd begins with 1; a key that does not exist has 0 in both.
+ * Translates etcd's operations to Quorate's, and Quorate's answers to etcd's. Quorate counts
+ * revisions from 0 and etcd from 1; a key that does not exist has 0 in both.
  */
 import type {
   Compare as QuorateCompare,
@@ -9,9 +9,9 @@ import type {
   Transaction,
 } from "@quorate/wire";
 import type { ClientErrorCode } from "@quorate/client/lib";
-import type { ModelRecord } from "../../src/sim/store/model-store.ts";
-import type { ModelTransactionAnswer } from "../../src/sim/store/model-transaction.ts";
-import type { ModelEvent } from "../../src/sim/store/store-model.ts";
+import type { ModelRecord } from "../../src/model/store/model-store.ts";
+import type { ModelTransactionAnswer } from "../../src/model/store/model-transaction.ts";
+import type { ModelEvent } from "../../src/model/store/store-model.ts";
 import type {
   ByteText,
   Compare,
@@ -27,8 +27,8 @@ import type {
 
 const NEVER = Number.MAX_SAFE_INTEGER;
 /**
- * Stands for a revision that Quorate's requests cannot say and that is compacted: refused as well, as a
- * future one.
+ * A placeholder for a compacted revision that Quorate's requests cannot express. It is rejected
+ * too, but as a future revision.
  */
 export const NEGATIVE: number = NEVER - 1;
 const ORDERS = { NONE: "none", ASCEND: "ascend", DESCEND: "descend" } as const;
@@ -48,7 +48,7 @@ const RESULTS = {
 
 export const bytesOf = (text: ByteText): Uint8Array => new Uint8Array(Buffer.from(text, "latin1"));
 
-/** As signed numbers of 64 bits are written in hexadecimal digits; 0 is no lease. */
+/** Formats a signed 64-bit id in hexadecimal; 0 means no lease. */
 export function leaseIdOf(id: number): string | null {
   return id === 0 ? null : BigInt.asUintN(64, BigInt(id)).toString(16);
 }
@@ -57,8 +57,8 @@ export function leaseNumberOf(id: string | null): number {
   return id === null ? 0 : Number(BigInt.asIntN(64, BigInt(`0x${id}`)));
 }
 
-/** Thrown for what etcd refuses, and Quorate's requests cannot say. */
-export class Unsayable extends Error {}
+/** Thrown for a request that etcd rejects and that Quorate's protocol cannot express. */
+export class InexpressibleError extends Error {}
 
 /** `isFirstKnown`: the store can still be read as it was before its first change, at etcd's revision 1. */
 export function transactionOf(
@@ -90,7 +90,7 @@ export function operationOf(operation: RequestOp, isFirstKnown: boolean): Operat
     case "txn":
       return { kind: "txn", ...transactionOf(operation, isFirstKnown) };
     case "empty":
-      throw new Unsayable("an operation without content");
+      throw new InexpressibleError("an operation without content");
   }
 }
 
@@ -128,7 +128,7 @@ function revisionOf(revision: number): number {
   return Math.max(0, revision - 1);
 }
 
-/** A bound that bounds nothing is a filter all the same. */
+/** A minimum that excludes no key still counts as a filter. */
 function minimumOf(revision: number): number {
   return revision === 0 ? 0 : Math.max(1, revision - 1);
 }
@@ -143,11 +143,15 @@ function compareOf(compare: Compare): QuorateCompare {
     case "LEASE":
       return { ...range, result, target: "lease", operand: leaseIdOf(compare.lease ?? 0) };
     case "VERSION":
-      return { ...range, target: "version", ...numberOf(result, compare.version ?? 0) };
+      return { ...range, target: "version", ...numberComparison(result, compare.version ?? 0) };
     case "CREATE":
-      return { ...range, target: "create", ...placeOf(result, compare.createRevision ?? 0) };
+      return {
+        ...range,
+        target: "create",
+        ...revisionComparison(result, compare.createRevision ?? 0),
+      };
     case "MOD":
-      return { ...range, target: "mod", ...placeOf(result, compare.modRevision ?? 0) };
+      return { ...range, target: "mod", ...revisionComparison(result, compare.modRevision ?? 0) };
   }
 }
 
@@ -155,7 +159,7 @@ type Result = QuorateCompare["result"];
 type Test = { readonly result: Result; readonly operand: number };
 
 /** Nothing is below 0. */
-function numberOf(result: Result, operand: number): Test {
+function numberComparison(result: Result, operand: number): Test {
   if (operand >= 0) return { result, operand };
   return {
     result: result === "greater" || result === "notEqual" ? "less" : "greater",
@@ -164,10 +168,12 @@ function numberOf(result: Result, operand: number): Test {
 }
 
 /** No key has revision 1 in etcd: it lies between those that exist and those that do not. */
-function placeOf(result: Result, revision: number): Test {
-  if (revision !== 1) return numberOf(result, revision < 0 ? revision : revisionOf(revision));
+function revisionComparison(result: Result, revision: number): Test {
+  if (revision !== 1) {
+    return numberComparison(result, revision < 0 ? revision : revisionOf(revision));
+  }
   if (result === "greater") return { result, operand: 0 };
-  return result === "less" ? { result, operand: 1 } : numberOf(result, NEVER);
+  return result === "less" ? { result, operand: 1 } : numberComparison(result, NEVER);
 }
 
 function keyValueOf(record: ModelRecord): KeyValue {

@@ -7,13 +7,13 @@ import { Dialer } from "@quorate/wire/net";
 import { SeededRandom } from "@quorate/wire/random";
 import { applyRecovery, planRecovery } from "@quorate/wire/recovery";
 import { formatOf, NEWEST_LEVEL, type StoreLevel } from "../../src/kv/primitives/features.ts";
-import { settled } from "../../../sim/src/clients/sim-program.ts";
+import { resultOrError } from "../../../sim/src/clients/sim-program.ts";
 import { simBackup } from "../../../sim/src/founding/sim-backup.ts";
 import type { SimNode } from "../../../sim/src/machine/sim-node.ts";
 import type { SimSite } from "../../../sim/src/founding/sim-site.ts";
 import { SimProcess } from "../../../sim/src/machine/sim-process.ts";
 import { SimStack } from "../../../sim/src/network/sim-stack.ts";
-import { founded, type Three, threeHosts, wipe } from "./sites.ts";
+import { founded, type ThreeHosts, threeHosts, wipe } from "./sites.ts";
 
 /** That of the last release. */
 const PREVIOUS_LEVEL: StoreLevel = 6;
@@ -25,13 +25,13 @@ function setHold(host: SimNode, holdUpgrades: boolean): void {
 }
 
 /** A cluster with the data of the previous release, in which only n1 has the setting. */
-async function held(t: TestContext, seed = 1): Promise<Three> {
+async function heldCluster(t: TestContext, seed = 1): Promise<ThreeHosts> {
   const three = threeHosts(t, seed);
   setHold(three.n1, true);
   three.site.chooseBackup = () => simBackup({ a: "1" }, {}, PREVIOUS_LEVEL);
   await founded(t, three);
   await three.site.untilVoters();
-  await three.site.stage.runFor(1000);
+  await three.site.testbed.runFor(1000);
   return three;
 }
 
@@ -46,7 +46,7 @@ function untilAll(site: SimSite, format: number, isUpgradeHeld: boolean): Promis
 
 async function refusalOf(site: SimSite, send: Parameters<SimSite["request"]>[0]): Promise<string> {
   const { result } = await site.request(async (client) => ({
-    result: await settled(send(client)),
+    result: await resultOrError(send(client)),
   }));
   assert.ok(result instanceof RequestError);
   return `${result.code}: ${result.message}`;
@@ -54,13 +54,13 @@ async function refusalOf(site: SimSite, send: Parameters<SimSite["request"]>[0])
 
 for (let seed = 1; seed <= SEEDS; seed++) {
   test(`upgrade hold: survives restarts without the setting, member replacements and leader changes (seed ${seed})`, async (t) => {
-    const { site, n1 } = await held(t, seed);
+    const { site, n1 } = await heldCluster(t, seed);
     const random = new SeededRandom(`hold ${seed}`);
     site.keepConfirming();
     setHold(n1, false);
     const restart = async (hosts: readonly SimNode[]): Promise<void> => {
       for (const host of hosts) host.crash(random.chance(0.5));
-      await site.stage.runFor(random.between(0, 3000));
+      await site.testbed.runFor(random.between(0, 3000));
       site.startAll();
     };
     const events: (() => unknown)[] = [
@@ -73,7 +73,7 @@ for (let seed = 1; seed <= SEEDS; seed++) {
     for (let count = 0; count < 6; count++) {
       await random.pick(events)();
       await site.untilVoters();
-      await site.stage.runFor(1000);
+      await site.testbed.runFor(1000);
       await untilAll(site, PREVIOUS, true);
     }
     await site.request((client) => client.finishUpgrade());
@@ -90,9 +90,9 @@ test("upgrade hold: without hold-upgrades, the newest data format is enabled imm
 });
 
 test("upgrade hold: finishUpgrade needs every member up, supports a dry run and is idempotent", async (t) => {
-  const { site, n3 } = await held(t);
+  const { site, n3 } = await heldCluster(t);
   n3.crash();
-  await site.stage.runFor(3000);
+  await site.testbed.runFor(3000);
   assert.match(
     await refusalOf(site, (client) => client.finishUpgrade()),
     /^notUpgraded: .*start, reconnect or remove n3/u,
@@ -100,7 +100,7 @@ test("upgrade hold: finishUpgrade needs every member up, supports a dry run and 
   n3.start();
   const moved = { previousFormat: PREVIOUS, format: NEWEST };
   assert.deepEqual(await site.request((client) => client.finishUpgrade({ dryRun: true })), moved);
-  await site.stage.runFor(1000);
+  await site.testbed.runFor(1000);
   await untilAll(site, PREVIOUS, true);
   assert.deepEqual(await site.request((client) => client.finishUpgrade()), moved);
   n3.crash();
@@ -109,7 +109,7 @@ test("upgrade hold: finishUpgrade needs every member up, supports a dry run and 
 });
 
 test("upgrade hold: a request that needs the new format fails, and the error names finish-upgrade", async (t) => {
-  const { site } = await held(t);
+  const { site } = await heldCluster(t);
   for (let from = 0; from <= 20_000; from += 125) {
     const success = Array.from({ length: 125 }, (_, at) => op.put(`many/${from + at}`, ""));
     await site.request((client) => client.txn({ success }));
@@ -137,28 +137,28 @@ test("upgrade hold: a request that needs the new format fails, and the error nam
 });
 
 test("upgrade hold: a leader whose finishUpgrade entry is lost rejoins with the new format, and a retry succeeds", async (t) => {
-  const { site } = await held(t);
+  const { site } = await heldCluster(t);
   const leader = site.hosts.find((host) => host.status()?.role === "leader");
   assert.ok(leader !== undefined);
   const others = site.hosts.filter((host) => host !== leader);
-  const heal = site.stage.cut(
+  const heal = site.testbed.cut(
     leader.settings.machine,
     others.map(({ settings }) => settings.machine),
   );
   site.program.run(
-    async () => void (await settled(site.program.client.finishUpgrade({ timeoutMs: 500 }))),
+    async () => void (await resultOrError(site.program.client.finishUpgrade({ timeoutMs: 500 }))),
   );
-  await site.stage.runUntil(() => leader.status()?.format === NEWEST, 500);
+  await site.testbed.runUntil(() => leader.status()?.format === NEWEST, 500);
   assert.deepEqual([leader.status()?.format, leader.status()?.isUpgradeHeld], [NEWEST, true]);
   for (const host of others) host.crash();
-  await site.stage.runFor(3000);
+  await site.testbed.runFor(3000);
   leader.crash();
   heal();
   for (const host of others) host.start();
-  await site.stage.runFor(5000);
+  await site.testbed.runFor(5000);
   leader.start();
   await site.untilVoters();
-  await site.stage.runFor(2000);
+  await site.testbed.runFor(2000);
   assert.deepEqual(
     [leader, ...others].map((host) => [host.status()?.format, host.status()?.isUpgradeHeld]),
     [NEWEST, PREVIOUS, PREVIOUS].map((format) => [format, true]),
@@ -169,10 +169,10 @@ test("upgrade hold: a leader whose finishUpgrade entry is lost rejoins with the 
 });
 
 test("upgrade hold: survives a quorum recovery that loses the only member with hold-upgrades set", async (t) => {
-  const { site, n1, n2, n3 } = await held(t);
-  const { scheduler, streams } = site.stage;
+  const { site, n1, n2, n3 } = await heldCluster(t);
+  const { scheduler, streams } = site.testbed;
   for (const host of [n1, n2]) host.swapDisk();
-  await site.stage.runFor(5000);
+  await site.testbed.runFor(5000);
   site.forgetLineage();
   const stack = new SimStack(streams, "operator", new SimProcess(scheduler, 1, () => undefined));
   const caller = {
@@ -185,7 +185,7 @@ test("upgrade hold: survives a quorum recovery that loses the only member with h
     const { plan } = await planRecovery(target);
     return applyRecovery({ ...target, planId: plan.id, lost: plan.lost, wallMs: () => 2e12 });
   });
-  await site.stage.runFor(3000);
+  await site.testbed.runFor(3000);
   const { role, format, isUpgradeHeld } = n3.status() ?? {};
   assert.deepEqual([role, format, isUpgradeHeld], ["leader", PREVIOUS, true]);
 });
@@ -201,10 +201,10 @@ for (const entries of [1, 2, 3]) {
         const status = host.status();
         return status?.role === "leader" && status.lastLogIndex >= entries;
       });
-    await site.stage.runUntil(() => leader() !== undefined, 30_000);
+    await site.testbed.runUntil(() => leader() !== undefined, 30_000);
     assert.ok(leader() !== undefined);
     leader()?.crash();
-    await site.stage.runFor(5000);
+    await site.testbed.runFor(5000);
     site.startAll();
     await untilAll(site, NEWEST, false);
   });

@@ -12,12 +12,12 @@ const isReserved = ({ volume }: SimNode): boolean => (volume.record?.reservation
 /** Runs an `init` that is cut off from `hosts` once all nodes have accepted their reservations. */
 async function initCutFrom(site: SimSite, hosts: readonly SimNode[]): Promise<SimInit> {
   site.startAll();
-  await site.stage.runFor(100);
+  await site.testbed.runFor(100);
   const run = site.init(30_000);
   site.onWritten = () => {
     if (!site.hosts.every((host) => isReserved(host))) return;
     site.onWritten = () => undefined;
-    for (const { settings } of hosts) site.stage.streams.block(run.machine, settings.machine);
+    for (const { settings } of hosts) site.testbed.streams.block(run.machine, settings.machine);
   };
   await site.until("all are reserved", () => site.hosts.every((host) => isReserved(host)));
   return run;
@@ -28,7 +28,7 @@ test("init: nodes without data wait for init, and reject clients with an error t
   site.startAll();
   const refusals: unknown[] = [];
   site.program.run(() => site.program.client.put("a", "1").catch((error) => refusals.push(error)));
-  await site.stage.runFor(3 * SIM_REPLACE_MS);
+  await site.testbed.runFor(3 * SIM_REPLACE_MS);
   assert.ok(site.hosts.every(({ volume }) => volume.member === null));
   assert.equal(n1.waiting()?.reason, "init");
   const [refusal] = refusals;
@@ -50,9 +50,9 @@ test("init: two concurrent calls both succeed and create a single cluster", asyn
   for (let seed = 0; seed < sampled(4); seed++) {
     const { site, n3 } = threeHosts(t, seed);
     site.startAll();
-    await site.stage.runFor(100);
+    await site.testbed.runFor(100);
     const runs = [site.init(10_000)];
-    site.stage.after(seed * 0.7, () => runs.push(site.init(10_000, n3.address)));
+    site.testbed.after(seed * 0.7, () => runs.push(site.init(10_000, n3.address)));
     await site.until("both end", () => runs.filter(({ outcome }) => outcome !== null).length === 2);
     for (const { outcome } of runs) succeeded(outcome);
     await site.untilVoters();
@@ -86,13 +86,13 @@ for (const fault of ["crash", "wipe"] as const) {
     for (let step = 1; step <= 6; step++) {
       const { site } = threeHosts(t, step);
       site.startAll();
-      await site.stage.runFor(100);
+      await site.testbed.runFor(100);
       const run = site.init(10_000);
       let steps = 0;
       site.onWritten = (host) => {
         if (++steps !== step) return;
         run.process.kill();
-        site.stage.after(0, () => (fault === "crash" ? host.crash() : host.swapDisk()));
+        site.testbed.after(0, () => (fault === "crash" ? host.crash() : host.swapDisk()));
       };
       await site.until("the step", () => steps >= step);
       site.startAll();
@@ -113,7 +113,7 @@ test("init: once one node has bootstrapped, the other nodes follow even if the c
 
 test("init: a delayed message from an earlier call cannot create a second cluster", async (t) => {
   const { site, n1, n2, n3 } = threeHosts(t);
-  const { streams } = site.stage;
+  const { streams } = site.testbed;
   const early = await initCutFrom(site, [n1, n2, n3]);
   wipe(n3);
   const late = site.init(30_000);
@@ -126,7 +126,7 @@ test("init: a delayed message from an earlier call cannot create a second cluste
     streams.unblock(early.machine, "n1");
   };
   await site.until("all are reserved again", () => site.hosts.every((one) => isReservedAgain(one)));
-  await site.stage.runFor(1500);
+  await site.testbed.runFor(1500);
   assert.equal(n1.volume.member, null);
   streams.unblockAll();
   await site.untilVoters();
@@ -136,12 +136,12 @@ test("init: a delayed message from an earlier call cannot create a second cluste
 test("init: does not create an empty cluster after two of three disks are wiped", async (t) => {
   const { site, n1, n2, n3 } = await founded(t);
   wipe(n1, n2);
-  await site.stage.runFor(3 * SIM_REPLACE_MS);
+  await site.testbed.runFor(3 * SIM_REPLACE_MS);
   const error = failed(await site.initialize(2000));
   assert.match(error.message, /already exists \(its data is on n3\), but has no leader/u);
   assert.match(n1.waiting()?.text ?? "", /waiting for a quorum: .*data is on n3/u);
   n3.crash();
-  await site.stage.runFor(2000);
+  await site.testbed.runFor(2000);
   assert.equal(failed(await site.initialize(2000)).code, "unreachable");
   assert.ok([n1, n2].every((host) => host.volume.member === null && !isReserved(host)));
 });

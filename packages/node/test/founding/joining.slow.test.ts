@@ -15,7 +15,7 @@ function idOf({ volume }: SimNode): string {
 /** Kills `host` as soon as the leader has admitted it, so that it cannot catch up. */
 async function killWhenAdmitted(site: SimSite, host: SimNode): Promise<void> {
   site.onWritten = (written) => {
-    if (written === host && host.volume.member !== null) site.stage.after(0, () => host.crash());
+    if (written === host && host.volume.member !== null) site.testbed.after(0, () => host.crash());
   };
   host.start();
   await site.until("it is admitted", () => !host.isRunning);
@@ -31,7 +31,7 @@ function hostOfLeader(site: SimSite): SimNode {
 test("joining: a wiped node replaces its old member only after that member has been silent for the timeout", async (t) => {
   const { site, n3 } = await founded(t);
   wipe(n3);
-  await site.stage.runFor(SIM_REPLACE_MS - 500);
+  await site.testbed.runFor(SIM_REPLACE_MS - 500);
   assert.match(
     n3.waiting()?.text ?? "",
     /replaces the member n3 once that has been silent for 3 s/u,
@@ -93,7 +93,7 @@ test("joining: a second machine with the name of a healthy member is not admitte
   const { site } = await founded(t);
   const twins = ["n1", "n2", "n3"].map((name) => site.addHost({ name, machine: `twin-${name}` }));
   site.startAll();
-  await site.stage.runFor(LONG_MS);
+  await site.testbed.runFor(LONG_MS);
   assert.deepEqual(memberIds(site), ["n1", "n2", "n3"]);
   for (const twin of twins) {
     assert.match(twin.waiting()?.text ?? "", /give this node another name/u);
@@ -106,7 +106,7 @@ test("joining: of two empty nodes with the same name, exactly one is admitted an
   wipe(n3, twin);
   await site.until("one votes", () => site.isVoter(n3) || site.isVoter(twin));
   const members = memberIds(site);
-  await site.stage.runFor(LONG_MS);
+  await site.testbed.runFor(LONG_MS);
   assert.deepEqual(memberIds(site), members);
   assert.equal([n3, twin].filter(({ volume }) => volume.member !== null).length, 1);
 });
@@ -119,7 +119,7 @@ test("joining: a member that comes back while it is being replaced stays a voter
   n3.start();
   await site.until("n3 follows", () => (n3.status()?.leaderId ?? null) !== null);
   twin.start();
-  await site.stage.runFor(LONG_MS);
+  await site.testbed.runFor(LONG_MS);
   assert.deepEqual([site.isVoter(n3), site.isVoter(twin)], [true, false]);
 });
 
@@ -127,9 +127,9 @@ test("joining: a new leader restarts the timeout for replacing an unresponsive m
   const { site, n1, n2, n3 } = await founded(t);
   site.addHost({ name: "n3", machine: "twin" });
   for (const host of [n1, n2, n3]) host.crash();
-  await site.stage.runFor(LONG_MS);
+  await site.testbed.runFor(LONG_MS);
   for (const host of site.hosts) if (host !== n3) host.start();
-  await site.stage.runFor(SIM_REPLACE_MS);
+  await site.testbed.runFor(SIM_REPLACE_MS);
   assert.deepEqual(memberIds(site), ["n1", "n2", "n3"]);
 });
 
@@ -156,7 +156,7 @@ test("joining: a removed member cannot rejoin with its old data, but joins as a 
   await site.untilVoters([n1, n2, n3]);
   n4.crash();
   n4.start();
-  await site.stage.runFor(LONG_MS);
+  await site.testbed.runFor(LONG_MS);
   assert.deepEqual(memberIds(site), ["n1", "n2", "n3"]);
   wipe(n4);
   await site.untilVoters();
@@ -170,7 +170,7 @@ test("joining: a node that replaces a learner stays a learner", async (t) => {
   for (let round = 0; round < 2; round++) {
     wipe(n4);
     await site.until("it has replaced the learner", () => memberIds(site)[3] === idOf(n4));
-    await site.stage.runFor(SIM_REPLACE_MS);
+    await site.testbed.runFor(SIM_REPLACE_MS);
     assert.deepEqual(
       site.committedMembers()?.map(({ role }) => role),
       ["voter", "voter", "voter", "learner"],
@@ -182,7 +182,7 @@ test("joining: a node that the leader cannot reach at its address is not added",
   const { site } = await founded(t);
   const n4 = site.addHost({ name: "n4", machine: "n4", advertised: "elsewhere:7001" });
   n4.start();
-  await site.stage.runFor(SIM_REPLACE_MS);
+  await site.testbed.runFor(SIM_REPLACE_MS);
   assert.deepEqual(memberIds(site), ["n1", "n2", "n3"]);
   assert.match(n4.waiting()?.text ?? "", /does not find it at its advertised address: elsewhere/u);
 });
@@ -209,7 +209,7 @@ for (const side of ["leader", "joiner"] as const) {
     }
     await founded(t, three);
     wipe(n3);
-    await site.stage.runFor(LONG_MS);
+    await site.testbed.runFor(LONG_MS);
     const text = n3.waiting()?.text ?? "";
     const [, withId = "", address = ""] =
       /quorate member replace n3 (\S+) (\S+)$/u.exec(text) ?? [];

@@ -11,8 +11,8 @@ const LONG_MS = 3 * SIM_REPLACE_MS;
 
 async function foundedWith(t: TestContext, size: number): Promise<SimSite> {
   const site = new SimSite(1, size);
-  site.stage.promises.start();
-  t.after(() => site.stage.promises.stop());
+  site.testbed.promises.start();
+  t.after(() => site.testbed.promises.stop());
   site.startAll();
   succeeded(await site.initialize());
   site.keepWriting();
@@ -27,7 +27,7 @@ function bootLate(host: SimNode): () => void {
   return () => host.mount(volume);
 }
 
-async function untilHeld(site: SimSite, host: SimNode): Promise<string> {
+async function untilNeedsOperator(site: SimSite, host: SimNode): Promise<string> {
   const text = (): string => host.waiting()?.text ?? "";
   await site.until("it waits for an operator", () => text().includes("an operator must confirm"));
   return text();
@@ -67,7 +67,7 @@ for (const [size, limit] of [
     assert.ok(next !== undefined);
     mounts.push(bootLate(next));
     assert.match(
-      await untilHeld(site, next),
+      await untilNeedsOperator(site, next),
       /n1\.\w+ is provisional.*mount it.*member replace n/u,
     );
     assert.equal(provisionalIds(site).length, limit);
@@ -84,9 +84,9 @@ test("late volume mounts: an unresponsive voter counts against the limit on auto
   wipe(n1);
   await site.untilVoters();
   n2.crash();
-  await site.stage.runFor(SIM_REPLACE_MS);
+  await site.testbed.runFor(SIM_REPLACE_MS);
   wipe(n3);
-  assert.match(await untilHeld(site, n3), /n2 is silent/u);
+  assert.match(await untilNeedsOperator(site, n3), /n2 is silent/u);
   n2.start();
   await site.untilVoters();
 });
@@ -124,7 +124,7 @@ test("late volume mounts: an operator can confirm a member replacement in advanc
   const id = n3.volume.member?.id ?? "";
   wipe(n2);
   const [, withId = "", address = ""] =
-    /quorate member replace n2 (\S+) (\S+)$/u.exec(await untilHeld(site, n2)) ?? [];
+    /quorate member replace n2 (\S+) (\S+)$/u.exec(await untilNeedsOperator(site, n2)) ?? [];
   await site.request((client) =>
     client.changeMembers({ kind: "replace", id: "n2", withId, address }),
   );
@@ -159,7 +159,7 @@ test("late volume mounts: a removed host that boots without data is subject to t
   wipe(n3);
   await site.untilVoters([n1, n2, n3]);
   wipe(n4);
-  assert.match(await untilHeld(site, n4), /quorate member add n4\.\w+ n4:/u);
+  assert.match(await untilNeedsOperator(site, n4), /quorate member add n4\.\w+ n4:/u);
   site.keepConfirming();
   await site.untilVoters();
 });
@@ -167,10 +167,10 @@ test("late volume mounts: a removed host that boots without data is subject to t
 test("late volume mounts: a waiting node resumes from its volume once mounted, without a membership change", async (t) => {
   const { site, n3 } = await founded(t);
   const mount = bootLate(n3);
-  await site.stage.runFor(SIM_REPLACE_MS / 2);
+  await site.testbed.runFor(SIM_REPLACE_MS / 2);
   const before = site.leader()?.configurationIndex;
   mount();
-  await site.stage.runFor(LONG_MS);
+  await site.testbed.runFor(LONG_MS);
   assert.equal(n3.status()?.nodeId, "n3");
   assert.equal(site.leader()?.configurationIndex, before);
 });
@@ -187,7 +187,7 @@ for (const isConfirmed of [false, true]) {
     const mount = bootLate(n3);
     site.onChange = () => {
       site.onChange = () => undefined;
-      site.stage.after(0, mount);
+      site.testbed.after(0, mount);
     };
     await site.until("the learner is added", () => memberIds(site).length === 4);
     await site.untilVoters();

@@ -27,7 +27,7 @@ function machineOf(hostname: string, ...addresses: string[]): Machine {
   };
 }
 
-async function found(machine: Machine, settings: RawSettings = {}): Promise<string> {
+async function detectName(machine: Machine, settings: RawSettings = {}): Promise<string> {
   const config = await withOwnName(parseNodeConfig({ ...SETTINGS, ...settings }), machine);
   return `${config.nodeId} ${config.listenAddress} ${config.advertiseAddress}`;
 }
@@ -35,24 +35,30 @@ async function found(machine: Machine, settings: RawSettings = {}): Promise<stri
 test("name detection: a node without data finds its initial-cluster entry by host name or by address", async () => {
   const n2 = "n2 b.example:7001 b.example:7001";
   for (const hostname of ["b.example", "B", "n2", "n2.internal"]) {
-    assert.equal(await found(machineOf(hostname)), n2);
+    assert.equal(await detectName(machineOf(hostname)), n2);
   }
-  assert.equal(await found(machineOf("box", "127.0.0.1", "10.0.0.2")), n2);
-  assert.equal(await found(machineOf("a"), { advertise: "b.example:7001" }), n2);
-  const everywhere = await found(machineOf("b"), { listen: "0.0.0.0:7001" });
+  assert.equal(await detectName(machineOf("box", "127.0.0.1", "10.0.0.2")), n2);
+  assert.equal(await detectName(machineOf("a"), { advertise: "b.example:7001" }), n2);
+  const everywhere = await detectName(machineOf("b"), { listen: "0.0.0.0:7001" });
   assert.equal(everywhere, "n2 0.0.0.0:7001 b.example:7001");
 });
 
 test("name detection: a pod that is not in initial-cluster derives its address from the StatefulSet's pattern", async () => {
   const pods = { "initial-cluster": "db-0=db-0.db.svc:7001,db-1=db-1.db.svc:7001" };
-  assert.equal(await found(machineOf("db-4"), pods), "db-4 db-4.db.svc:7001 db-4.db.svc:7001");
+  assert.equal(await detectName(machineOf("db-4"), pods), "db-4 db-4.db.svc:7001 db-4.db.svc:7001");
 });
 
 test("name detection: fails with an explanation if no entry or several entries match the machine", async () => {
-  await assert.rejects(found(machineOf("b.other", "10.0.0.9")), /lists neither .* \(b\.other\)/u);
-  await assert.rejects(found(machineOf("box", "10.0.0.1", "10.0.0.2")), /n1, n2 are all on this/u);
+  await assert.rejects(
+    detectName(machineOf("b.other", "10.0.0.9")),
+    /lists neither .* \(b\.other\)/u,
+  );
+  await assert.rejects(
+    detectName(machineOf("box", "10.0.0.1", "10.0.0.2")),
+    /n1, n2 are all on this/u,
+  );
   const unresolved = { "initial-cluster": "n1=later.example:7001" };
-  await assert.rejects(found(machineOf("box"), unresolved), NoNameYetError);
+  await assert.rejects(detectName(machineOf("box"), unresolved), NoNameYetError);
 });
 
 test("name detection: a node with data takes its name from the data directory, not from the machine", async (t) => {
@@ -60,7 +66,7 @@ test("name detection: a node with data takes its name from the data directory, n
   const configuration = configurationOf({ voters: [] });
   const nodeId = "n2.0a1b2c";
   bootstrapDirectory({ directory, clusterId: "prod", nodeId, configuration, addresses: new Map() });
-  const own = await found(machineOf("a.example"), { "data-dir": directory });
+  const own = await detectName(machineOf("a.example"), { "data-dir": directory });
   assert.equal(own, "n2 b.example:7001 b.example:7001");
 });
 

@@ -9,7 +9,7 @@ import type { Application, NodeOptions } from "../../src/embedding/index.ts";
 import { startCluster, startNode } from "../../src/embedding/index.ts";
 import { simBackup } from "../../../sim/src/founding/sim-backup.ts";
 
-const PATIENT = { timeoutMs: GENEROUS_MS };
+const LONG_TIMEOUT = { timeoutMs: GENEROUS_MS };
 
 /** Appends each command to a text, and replies with all of it. */
 class Journal implements Application {
@@ -47,41 +47,41 @@ test("restoreFrom: restores keys, leases and application state, but not key hist
     return journal;
   };
   await using old = await startCluster({ size: 1, application });
-  await old.client.apply("saved", PATIENT);
-  const lease = await old.client.grantLease(600_000, PATIENT);
-  await old.client.put("leased", "1", { lease, ...PATIENT });
-  await old.client.put("gone", "1", PATIENT);
-  await old.client.delete("gone", PATIENT);
-  await old.client.put("kept", "1", PATIENT);
-  await old.client.put("kept", "2", PATIENT);
-  const before = await old.client.list({ prefix: "" }, PATIENT);
-  const { header } = await old.client.saveBackup(restoreFrom, PATIENT);
+  await old.client.apply("saved", LONG_TIMEOUT);
+  const lease = await old.client.grantLease(600_000, LONG_TIMEOUT);
+  await old.client.put("leased", "1", { lease, ...LONG_TIMEOUT });
+  await old.client.put("gone", "1", LONG_TIMEOUT);
+  await old.client.delete("gone", LONG_TIMEOUT);
+  await old.client.put("kept", "1", LONG_TIMEOUT);
+  await old.client.put("kept", "2", LONG_TIMEOUT);
+  const before = await old.client.list({ prefix: "" }, LONG_TIMEOUT);
+  const { header } = await old.client.saveBackup(restoreFrom, LONG_TIMEOUT);
 
   await using restored = await startCluster({ application, restoreFrom });
   const { client, nodes } = restored;
   const { revision, sessions, compactRevision } = nodes[0]?.status() ?? assert.fail();
   assert.ok(revision >= header.timeMs * 1000);
   assert.deepEqual({ sessions, compactRevision }, { sessions: 0, compactRevision: revision });
-  assert.deepEqual((await client.list({ prefix: "" }, PATIENT)).kvs, before.kvs);
-  await assert.rejects(client.list("kept", { revision: header.revision, ...PATIENT }), {
+  assert.deepEqual((await client.list({ prefix: "" }, LONG_TIMEOUT)).kvs, before.kvs);
+  await assert.rejects(client.list("kept", { revision: header.revision, ...LONG_TIMEOUT }), {
     code: "compacted",
   });
-  assert.equal(Buffer.from(await client.apply("+", PATIENT)).toString(), "saved+");
+  assert.equal(Buffer.from(await client.apply("+", LONG_TIMEOUT)).toString(), "saved+");
   // An id that is taken from the index stays unique.
   assert.deepEqual(
     [...indexes].map((index) => index > header.index),
     [false, true],
   );
-  await client.revokeLease(lease.id, PATIENT);
-  assert.equal((await client.get("leased", PATIENT)).found, null);
+  await client.revokeLease(lease.id, LONG_TIMEOUT);
+  assert.equal((await client.get("leased", LONG_TIMEOUT)).found, null);
 });
 
 test("restoreFrom: a node that lacks the application or the cluster key that the backup needs fails to start", async (t) => {
   const folder = temporaryFolder(t);
   const restoreFrom = join(folder, "backup.snap");
   await using old = await startCluster({ size: 1, secure: true, application: () => new Journal() });
-  await old.client.apply("saved", PATIENT);
-  await old.client.saveBackup(restoreFrom, PATIENT);
+  await old.client.apply("saved", LONG_TIMEOUT);
+  await old.client.saveBackup(restoreFrom, LONG_TIMEOUT);
   const options = { ...(await soleMember(folder)), restoreFrom };
   const settings = { "cluster-key": old.credentials };
   const fussy = new Journal();
@@ -114,7 +114,7 @@ test("restoreFrom: a restart keeps later writes, and a different backup or an in
   );
   assert.ok(!fs.existsSync(options.dataDirectory));
   await using first = await startNode({ ...options, restoreFrom: monday });
-  await first.client.put("later", "1", PATIENT);
+  await first.client.put("later", "1", LONG_TIMEOUT);
   await first.stop();
 
   await assert.rejects(startNode({ ...options, restoreFrom: tuesday }), /not from this backup/u);
@@ -126,7 +126,7 @@ test("restoreFrom: a restart keeps later writes, and a different backup or an in
     join(staged, "a1.b2.40-3.snap"),
   );
   await using second = await startNode({ ...options, restoreFrom: monday });
-  assert.notEqual((await second.client.get("later", PATIENT)).found, null);
+  assert.notEqual((await second.client.get("later", LONG_TIMEOUT)).found, null);
   assert.ok(!fs.existsSync(staged));
 });
 
@@ -145,6 +145,6 @@ test("restoreFrom: a backup must fit in the memory limit, but may be above the q
   // The quota under this limit is 8 MiB.
   limitMib = 300;
   await using node = await startNode(options);
-  assert.equal((await node.client.get("k8", PATIENT)).found?.value.length, value.length);
-  assert.equal((await node.client.delete("k0", PATIENT)).deleted, true);
+  assert.equal((await node.client.get("k8", LONG_TIMEOUT)).found?.value.length, value.length);
+  assert.equal((await node.client.delete("k0", LONG_TIMEOUT)).deleted, true);
 });

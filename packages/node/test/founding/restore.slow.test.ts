@@ -12,7 +12,7 @@ import type { SimInit, SimSite } from "../../../sim/src/founding/sim-site.ts";
 import { SIM_REPLACE_MS } from "../../../sim/src/founding/host-group.ts";
 import { SimProcess } from "../../../sim/src/machine/sim-process.ts";
 import { SimStack } from "../../../sim/src/network/sim-stack.ts";
-import type { Three } from "./sites.ts";
+import type { ThreeHosts } from "./sites.ts";
 import { failed, founded, memberIds, succeeded, threeHosts } from "./sites.ts";
 
 const MONDAY = simBackup({ day: "monday", other: "x".repeat(2000) }, { replaces: ["older"] });
@@ -25,7 +25,7 @@ const STEPS: Readonly<Record<string, (host: SimNode) => boolean>> = {
   created: ({ volume }) => volume.member !== null,
 };
 
-function blankHosts(t: TestContext, backup: UploadSource | null, seed = 1): Three {
+function blankHosts(t: TestContext, backup: UploadSource | null, seed = 1): ThreeHosts {
   const three = threeHosts(t, seed);
   three.site.chooseBackup = () => backup;
   three.site.startAll();
@@ -42,7 +42,7 @@ function originOf({ volume }: SimNode) {
 }
 
 /** Runs a restore, and calls `strike` once, just after a node has made `step` durable. */
-async function strikeAt(
+async function injectFaultAt(
   site: SimSite,
   step: string,
   strike: (host: SimNode, run: SimInit) => void,
@@ -60,7 +60,7 @@ async function strikeAt(
 
 function kill(site: SimSite, { process, machine }: SimInit): void {
   process.kill();
-  site.stage.streams.down(machine, true);
+  site.testbed.streams.down(machine, true);
 }
 
 test("restore: the restored cluster has the backup's keys and higher revisions, and records the clusters it replaces", async (t) => {
@@ -94,14 +94,14 @@ test("restore: fails on a cluster that already has data, even data from another 
     assert.equal(failed(await site.initialize()).code, "hasData");
     assert.notEqual(await dayOf(site), "monday");
     await site.checkWrites();
-    await site.stage.promises.stop();
+    await site.testbed.promises.stop();
   }
 });
 
 for (const step of Object.keys(STEPS)) {
   test(`restore: if the command is killed once a node is ${step}, a later init does not create an empty cluster`, async (t) => {
     const { site } = blankHosts(t, MONDAY);
-    await strikeAt(site, step, (_host, run) => kill(site, run));
+    await injectFaultAt(site, step, (_host, run) => kill(site, run));
     site.chooseBackup = () => null;
     const plain = await site.initialize();
     if (step === "created") assert.equal(succeeded(plain).isNew, false);
@@ -114,9 +114,9 @@ for (const step of Object.keys(STEPS)) {
 
   test(`restore: completes even if a node crashes right after the "${step}" step`, async (t) => {
     const { site } = blankHosts(t, MONDAY);
-    const run = await strikeAt(site, step, (host) => {
+    const run = await injectFaultAt(site, step, (host) => {
       host.crash();
-      site.stage.after(2000, () => host.start());
+      site.testbed.after(2000, () => host.start());
     });
     await site.until("the restore ends", () => run.outcome !== null);
     succeeded(run.outcome);
@@ -135,7 +135,7 @@ test("restore: a node that crashes during the upload gets the backup again", asy
   crash = () => {
     crash = null;
     n2.crash();
-    site.stage.after(500, () => n2.start());
+    site.testbed.after(500, () => n2.start());
   };
   succeeded(await site.initialize());
   assert.equal(crash, null);
@@ -144,7 +144,7 @@ test("restore: a node that crashes during the upload gets the backup again", asy
 
 test("restore: a different backup can be restored after an interrupted restore", async (t) => {
   const { site } = blankHosts(t, MONDAY);
-  await strikeAt(site, "prepared", (_host, run) => kill(site, run));
+  await injectFaultAt(site, "prepared", (_host, run) => kill(site, run));
   site.chooseBackup = () => TUESDAY;
   succeeded(await site.initialize());
   assert.equal(await dayOf(site), "tuesday");
@@ -152,10 +152,10 @@ test("restore: a different backup can be restored after an interrupted restore",
 
 test("restore: a restore that is resumed much later derives its start revision from the current time", async (t) => {
   const { site, n1 } = blankHosts(t, MONDAY);
-  await strikeAt(site, "prepared", (_host, run) => kill(site, run));
+  await injectFaultAt(site, "prepared", (_host, run) => kill(site, run));
   const planned = n1.waiting()?.reservation?.restore?.revision ?? Infinity;
   for (const host of site.hosts) host.crash();
-  await site.stage.runFor(3_600_000);
+  await site.testbed.runFor(3_600_000);
   site.startAll();
   assert.ok(succeeded(await site.initialize()).leader.revision >= planned + 3600e6);
 });
@@ -163,13 +163,13 @@ test("restore: a restore that is resumed much later derives its start revision f
 test("restore: two concurrent restores of the same backup both succeed", async (t) => {
   for (let seed = 0; seed < sampled(4); seed++) {
     const { site, n3 } = blankHosts(t, MONDAY, seed);
-    await site.stage.runFor(100);
+    await site.testbed.runFor(100);
     const runs = [site.init(10_000)];
-    site.stage.after(1 + seed * 0.7, () => runs.push(site.init(10_000, n3.address)));
+    site.testbed.after(1 + seed * 0.7, () => runs.push(site.init(10_000, n3.address)));
     await site.until("both end", () => runs.filter(({ outcome }) => outcome !== null).length === 2);
     for (const { outcome } of runs) succeeded(outcome);
     assert.equal(await dayOf(site), "monday");
-    await site.stage.promises.stop();
+    await site.testbed.promises.stop();
   }
 });
 
@@ -198,7 +198,7 @@ test("restore: nodes reject an upload that does not match the announced backup, 
 test("restore: a node that lost its staged backup joins as a new member instead of bootstrapping an empty log", async (t) => {
   const { site, n1, n3 } = blankHosts(t, MONDAY);
   let victim = n1;
-  const run = await strikeAt(site, "created", (first) => {
+  const run = await injectFaultAt(site, "created", (first) => {
     victim = first === n1 ? n3 : n1;
     victim.crash();
     victim.volume.stage.state = null;
@@ -212,7 +212,7 @@ test("restore: a node that lost its staged backup joins as a new member instead 
 
 test("restore: can run on a subset of the listed nodes, and the other nodes join afterwards", async (t) => {
   const { site, n1, n2, n3 } = threeHosts(t);
-  const { scheduler, streams } = site.stage;
+  const { scheduler, streams } = site.testbed;
   n1.start();
   n3.start();
   const stack = new SimStack(streams, "recover", new SimProcess(scheduler, 1, () => undefined));
@@ -241,12 +241,12 @@ test("restore: a node that is being restored does not join the old cluster when 
   const old = site.hosts.map((host) => host.swapDisk());
   site.startAll();
   site.chooseBackup = () => backup;
-  await strikeAt(site, "prepared", (_host, run) => kill(site, run));
+  await injectFaultAt(site, "prepared", (_host, run) => kill(site, run));
   for (const [at, host] of [n1, n2].entries()) {
     host.swapDisk(old[at]);
     host.start();
   }
-  await site.stage.runFor(4 * SIM_REPLACE_MS);
+  await site.testbed.runFor(4 * SIM_REPLACE_MS);
   assert.notEqual(site.leader(), null);
   assert.equal(n3.volume.member, null);
   assert.match(n3.waiting()?.text ?? "", /is being restored/u);
@@ -254,7 +254,7 @@ test("restore: a node that is being restored does not join the old cluster when 
 
 test("restore: an archive restore starts above the revisions of later archived clusters, and marks them replaced", async (t) => {
   const { site, n1 } = blankHosts(t, MONDAY);
-  await strikeAt(site, "prepared", (_, init) => kill(site, init));
+  await injectFaultAt(site, "prepared", (_, init) => kill(site, init));
   // Ahead of the clock, but near enough to the abandoned revision for that to be resumed.
   const begun = site.hosts.flatMap(({ volume }) => volume.record?.reservations ?? []);
   const revision = Math.max(...begun.map(({ restore }) => restore?.revision ?? 0)) + 3e8;

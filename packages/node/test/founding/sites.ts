@@ -5,7 +5,7 @@ import { InitError } from "@quorate/wire/founding";
 import type { SimNode } from "../../../sim/src/machine/sim-node.ts";
 import { SimSite } from "../../../sim/src/founding/sim-site.ts";
 
-export interface Three {
+export interface ThreeHosts {
   readonly site: SimSite;
   readonly n1: SimNode;
   readonly n2: SimNode;
@@ -13,17 +13,20 @@ export interface Three {
 }
 
 /** Three simulated hosts with blank disks, not started yet. */
-export function threeHosts(t: TestContext, seed = 1): Three {
+export function threeHosts(t: TestContext, seed = 1): ThreeHosts {
   const site = new SimSite(seed, 3);
-  site.stage.promises.start();
-  t.after(() => site.stage.promises.stop());
+  site.testbed.promises.start();
+  t.after(() => site.testbed.promises.stop());
   const [n1, n2, n3] = site.hosts;
   assert.ok(n1 !== undefined && n2 !== undefined && n3 !== undefined);
   return { site, n1, n2, n3 };
 }
 
-/** The same as a cluster, under a client that keeps writing. */
-export async function founded(t: TestContext, three: Three = threeHosts(t)): Promise<Three> {
+/** Initializes the three hosts as a cluster, and starts a client that keeps writing. */
+export async function founded(
+  t: TestContext,
+  three: ThreeHosts = threeHosts(t),
+): Promise<ThreeHosts> {
   const { site } = three;
   site.startAll();
   succeeded(await site.initialize());

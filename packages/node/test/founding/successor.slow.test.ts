@@ -42,7 +42,7 @@ function startSuccessor(t: TestContext, address: string, origin: string): Promis
   return startOne(t, parseNodeConfig({ ...flags, "initial-cluster": `m1=${address}` }));
 }
 
-function clientOf(t: TestContext, ...endpoints: string[]): QuorateClient {
+function createClient(t: TestContext, ...endpoints: string[]): QuorateClient {
   const client = new QuorateClient({ endpoints, timeoutMs: GENEROUS_MS });
   t.after(() => client.close());
   return client;
@@ -61,11 +61,11 @@ test("cluster replacement: old daemons exit and refuse to restart, even as a maj
   const cluster = await Daemons.start(t, { size: 3 });
   const [first, ...others] = cluster.nodes;
   assert.ok(first !== undefined);
-  const client = clientOf(t, ...others.map(({ address }) => address));
+  const client = createClient(t, ...others.map(({ address }) => address));
   await client.put("colour", "old");
   const origin = await originAt(client, first.address);
   for (const node of others) await originAt(client, node.address);
-  for (const node of cluster.nodes) node.allowEnd();
+  for (const node of cluster.nodes) node.allowExit();
   await first.end();
 
   const successor = await startSuccessor(t, first.address, origin);
@@ -83,7 +83,7 @@ test("cluster replacement: old daemons exit and refuse to restart, even as a maj
     rmSync(join(node.dataDirectory, REPLACED_FILE));
     node.launch();
   }
-  const restarted = clientOf(t, ...others.map(({ address }) => address));
+  const restarted = createClient(t, ...others.map(({ address }) => address));
   assert.notEqual((await restarted.get("colour")).found, null);
   await assert.rejects(client.get("colour", { timeoutMs: 1000 }));
 });
@@ -129,7 +129,7 @@ test("cluster replacement: under TLS, only a peer with the cluster's node certif
 test("cluster replacement: a client switches to the new cluster only through its configured endpoints", async (t) => {
   const [old, other] = await startServers(t, 2);
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
-  const tool = clientOf(t, old.listenAddress);
+  const tool = createClient(t, old.listenAddress);
   await tool.put("colour", "old");
   await startSuccessor(t, address, await originAt(tool, old.listenAddress));
   await tool.status(address);
@@ -138,7 +138,7 @@ test("cluster replacement: a client switches to the new cluster only through its
   // This one has read nothing and seen no leader, so there is nothing to report.
   await other.stop();
   await until("no leader", () => old.status().leaderId === null);
-  const both = clientOf(t, old.listenAddress, address);
+  const both = createClient(t, old.listenAddress, address);
   await both.status(old.listenAddress);
   await both.status(address);
   assert.equal((await both.get("colour")).found, null);

@@ -17,7 +17,7 @@ import {
   StoreUnderTest,
 } from "./store-under-test.ts";
 
-/** Its state is all that it was told. */
+/** Its state is the concatenation of all commands. */
 class Journal implements Application {
   text = "";
 

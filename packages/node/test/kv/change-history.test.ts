@@ -38,7 +38,7 @@ function txn(keys: readonly string[], lease: string | null = null): KvCommand {
 }
 
 /** Applies a command `second` seconds after noon, in the smallest parts. */
-function at(
+function applyAt(
   store: StoreUnderTest,
   second: number,
   command: KvCommand,
@@ -53,7 +53,7 @@ function at(
 
 function timedStore(): StoreUnderTest {
   const store = storeAt(7);
-  at(store, 0, { kind: "upgrade", level: 8 });
+  applyAt(store, 0, { kind: "upgrade", level: 8 });
   return store;
 }
 
@@ -75,11 +75,11 @@ function linesOf(store: StoreUnderTest, selection: Partial<ChangeSelection> = {}
 test("history: every kind of change keeps its time and user, across snapshots and compaction", () => {
   const store = storeAt(7);
   store.put("old", "v");
-  at(store, 0, { kind: "upgrade", level: 8 });
+  applyAt(store, 0, { kind: "upgrade", level: 8 });
   const changes = ["ann", "bob"].map(
     (name) => ({ kind: "addUser", user: name, password: "h" }) as const,
   );
-  at(store, 0, { kind: "changeAccess", changes });
+  applyAt(store, 0, { kind: "changeAccess", changes });
   const [ann, bob] = [userIn(store, "ann"), userIn(store, "bob")];
   const listed = [ann, null, bob].map((principal, number) => ({
     ...put(`l${number}`),
@@ -87,13 +87,13 @@ test("history: every kind of change keeps its time and user, across snapshots an
     session: null,
     principal,
   }));
-  at(store, 1, { kind: "changes", changes: listed });
-  for (const leaseId of ["a", "b"]) at(store, 2, { kind: "leaseGrant", leaseId, ttlMs: 5000 });
-  at(store, 3, txn(["a1", "a2"], "a"), ann);
-  at(store, 4, txn(["b1"], "b"), { kind: "admin" });
-  at(store, 5, { kind: "leaseRevoke", leaseId: "a" }, bob);
-  at(store, 9, { kind: "maintain", compactRevision: 0, check: null });
-  at(store, 10, { kind: "changeAccess", changes: [{ kind: "deleteUser", user: "ann" }] });
+  applyAt(store, 1, { kind: "changes", changes: listed });
+  for (const leaseId of ["a", "b"]) applyAt(store, 2, { kind: "leaseGrant", leaseId, ttlMs: 5000 });
+  applyAt(store, 3, txn(["a1", "a2"], "a"), ann);
+  applyAt(store, 4, txn(["b1"], "b"), { kind: "admin" });
+  applyAt(store, 5, { kind: "leaseRevoke", leaseId: "a" }, bob);
+  applyAt(store, 9, { kind: "maintain", compactRevision: 0, check: null });
+  applyAt(store, 10, { kind: "changeAccess", changes: [{ kind: "deleteUser", user: "ann" }] });
   const kept = ["+l0 1 ann", "+l1 1 null", "+l2 1 bob"];
   const leased = [
     "+a1 3 ann",
@@ -105,8 +105,8 @@ test("history: every kind of change keeps its time and user, across snapshots an
   ];
   for (const one of [store, copyOf(store)]) {
     assert.deepEqual(linesOf(one), ["+old null null", ...kept, ...leased]);
-    at(one, 11, put("new"), bob);
-    at(one, 12, { kind: "compact", revision: one.machine.revision });
+    applyAt(one, 11, put("new"), bob);
+    applyAt(one, 12, { kind: "compact", revision: one.machine.revision });
     assert.deepEqual(linesOf(copyOf(one)), [...kept, "+old null null", "+new 11 bob"]);
     assert.deepEqual(linesOf(one, only("l0")), ["+l0 1 ann"]);
   }
@@ -157,39 +157,39 @@ test("revisionAt: returns the revision at a given time, or an error that says ho
     return typeof result === "number" ? result : `${result.code}: ${result.message}`;
   };
   assert.match(String(found(0)), /^invalid: .*finish the upgrade/u);
-  at(store, 0, { kind: "upgrade", level: 8 });
-  for (const second of [10, 20, 20, 30]) at(store, second, put("a"));
+  applyAt(store, 0, { kind: "upgrade", level: 8 });
+  for (const second of [10, 20, 20, 30]) applyAt(store, second, put("a"));
   assert.deepEqual([0, 9, 10, 19, 20, 30, 99].map(found), [1, 1, 2, 2, 4, 5, 5]);
   assert.match(
     String(found(-1)),
     /^compacted: .* back to 2026-01-01T12:00:00.000Z \(revision 1\)/u,
   );
   assert.equal(store.machine.history.oldestTimeMs, null);
-  at(store, 31, { kind: "compact", revision: 2 });
+  applyAt(store, 31, { kind: "compact", revision: 2 });
   assert.equal(store.machine.history.oldestTimeMs, NOON + 10_000);
   assert.deepEqual([found(10), String(found(9)).slice(0, 9)], [2, "compacted"]);
   // A leader that has not applied the upgrade yet records no time.
   store.put("a", "v");
-  at(store, 50, put("a"));
+  applyAt(store, 50, put("a"));
   assert.match(String(found(40)), /revision 6 has no time/u);
 });
 
 test("revisionAt: the error distinguishes revisions without timestamps from compacted revisions", () => {
   const store = storeAt(7);
   for (const value of ["1", "2", "3"]) store.put("old", value);
-  at(store, 0, { kind: "upgrade", level: 8 });
+  applyAt(store, 0, { kind: "upgrade", level: 8 });
   const refusal = (): string => JSON.stringify(store.machine.history.revisionAt(NOON - 1));
-  at(store, 1, { kind: "compact", revision: 2 });
+  applyAt(store, 1, { kind: "compact", revision: 2 });
   assert.match(refusal(), /invalid.*times only since .*revision 3.*from 2 on/u);
-  at(store, 2, { kind: "compact", revision: 3 });
+  applyAt(store, 2, { kind: "compact", revision: 3 });
   assert.match(refusal(), /compacted/u);
 });
 
 test("history: each page takes bounded work, and a single-key query scans only that key's versions", () => {
   const store = timedStore();
-  at(store, 1, put("a"));
+  applyAt(store, 1, put("a"));
   for (let count = 0; count < 20_000; count++) store.put("hot", "v");
-  at(store, 2, put("a"));
+  applyAt(store, 2, put("a"));
   const walk = (selection: Partial<ChangeSelection>) => {
     const [works, revisions] = [[] as number[], [] as number[]];
     let cursor: HistoryCursor | null = null;
@@ -224,10 +224,12 @@ test("history: each page takes bounded work, and a single-key query scans only t
 
 test("history: a compaction between pages shortens a newest-first listing and fails an oldest-first listing", () => {
   const store = timedStore();
-  for (const [second, key] of ["c", "b", "b", "a", "d", "e"].entries()) at(store, second, put(key));
+  for (const [second, key] of ["c", "b", "b", "a", "d", "e"].entries()) {
+    applyAt(store, second, put(key));
+  }
   const backwards = partOf(store, { limit: 3 });
   const forwards = partOf(store, { limit: 1, isOldestFirst: true });
-  at(store, 9, { kind: "compact", revision: 6 });
+  applyAt(store, 9, { kind: "compact", revision: 6 });
   while (store.machine.sweep());
   assert.deepEqual(linesOf(store, { cursor: backwards.rest, isOldestFirst: false }), [
     "+b 2 null",
@@ -239,8 +241,8 @@ test("history: a compaction between pages shortens a newest-first listing and fa
 
 test("history: an arbitrary cursor returns no keys outside the requested range", () => {
   const store = timedStore();
-  for (const key of ["a", "m", "z", "zz"]) at(store, 1, put(key));
-  at(store, 2, { kind: "compact", revision: 4 });
+  for (const key of ["a", "m", "z", "zz"]) applyAt(store, 1, put(key));
+  applyAt(store, 2, { kind: "compact", revision: 4 });
   for (const range of [only("m"), { key: bytes("m"), rangeEnd: bytes("n") }]) {
     for (const key of [null, NO_BYTES, bytes("a"), bytes("z")]) {
       for (const isOldestFirst of [true, false]) {

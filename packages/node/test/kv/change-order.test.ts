@@ -7,7 +7,10 @@ import { NONE, VersionTable } from "../../src/kv/mvcc/version-table.ts";
 
 type Changes = readonly (readonly [revision: number, sub: number])[];
 
-/** What a log is told of versions in slots from 0 on; null: it is told nothing. */
+/**
+ * The version slots, numbered from 0, in the order in which they enter the change log; null if they
+ * are rejected.
+ */
 function order(changes: Changes, first: number, last: number): number[] | null {
   const versions = new VersionTable();
   const others = { createRevision: 1, version: 1, valueCrc: 0, keyDigest: 0, keySlot: 0 };

@@ -18,7 +18,7 @@ import {
 const KEYS: readonly string[] = "abcdefghijkl".split("");
 const PUT = { kind: "put", prevKv: false, ignoreValue: false, ignoreLease: false } as const;
 
-/** What a state can be asked, of every key that the tests use. */
+/** The observable state, for every key that the tests use. */
 function contentsOf(machine: KvStateMachine): unknown {
   const { revision, keyCount, sessionCount, clusterTimeMs, payloadBytes } = machine;
   const records = KEYS.map((key) => machine.get(bytes(key)));
@@ -46,7 +46,7 @@ test("KvSnapshot: a snapshot taken mid-compaction keeps the applied index and re
   const { revision } = store.machine;
   store.apply({ kind: "compact", revision });
   let snapshots = 0;
-  // Each time a little more of what is compacted is gone: a crash may come behind any of them.
+  // Each sweep frees a little more of the compacted history, and a crash may follow any of them.
   for (let isMore = true; isMore; isMore = store.machine.sweep()) {
     const restored = copyOf(store, undefined, 4000);
     snapshots += 1;
@@ -75,7 +75,7 @@ test("KvSnapshot: keeps all sessions last used by the same entry, even if they c
   store.apply({ kind: "changes", changes: ids.map(putIn) });
   const contents = contentsOf(store.machine);
   const snapshot = store.machine.snapshot();
-  // What it begins with, and the first session.
+  // The header and the first session.
   const pieces = [1, 2].map(() => snapshot.read(1)?.slice() ?? new Uint8Array(0));
   for (const sessionId of ids) store.apply({ kind: "keepSession", sessionId });
   checkRestored({ snapshot, contents, pieces });
@@ -335,7 +335,7 @@ test("KvSnapshot: read() returns chunks of about the requested size and reuses i
     memories.add(piece.buffer);
     pieces += 1;
   }
-  // The preamble's, the first one's, and what a last record made larger.
+  // The preamble's buffer, the first chunk's, and one that grew for a chunk's last record.
   assert.ok(pieces > 20 && memories.size <= 3, `${memories.size} buffers for ${pieces} pieces`);
 });
 

@@ -106,8 +106,8 @@ test("KvStateMachine: identical logs give identical state hashes, and a missing 
       assert.equal(a.stateHash(), b.stateHash());
       const lost = at % commands.length;
       applyAll(c, commands.toSpliced(lost, 1));
-      // Without a delete of an absent key nothing is missing, and two losses may make up in number:
-      // where the revisions differ, so do the states.
+      // Losing the delete of an absent key changes nothing, and two differences may cancel out in
+      // the revision. If the revisions differ, so do the states.
       if (a.revision !== c.revision) assert.notEqual(a.stateHash(), c.stateHash());
     }),
   );

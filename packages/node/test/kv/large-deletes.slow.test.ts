@@ -7,8 +7,8 @@ import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { TURN_WORK } from "../../src/ports/work.ts";
-import { StoreModel } from "../../src/sim/store/store-model.ts";
-import { doing, first, inBatches, keyAt, NO_BYTES, only } from "../limits/operations.ts";
+import { StoreModel } from "../../src/model/store/store-model.ts";
+import { unconditional, first, inBatches, keyAt, NO_BYTES, only } from "../limits/operations.ts";
 import { nested, put, read, remove, times } from "../limits/operations.ts";
 import { comparable } from "./generated/comparable.ts";
 import { readAll, restoreInto } from "./store-under-test.ts";
@@ -86,7 +86,7 @@ test("large deletes: a conditional range delete runs in bounded steps, and appea
     assert.equal(machine.leaseKeys("1").length, Math.ceil(KEYS / 7));
   };
   const transaction = {
-    ...doing(remove(ALL), put(keyAt("z", 0), NO_BYTES, { lease: "1" })),
+    ...unconditional(remove(ALL), put(keyAt("z", 0), NO_BYTES, { lease: "1" })),
     compare: [ALL_EXIST],
   };
   assert.deepEqual(outcomeOf(store.txn(transaction, session)), [KEYS, "put"]);
@@ -114,14 +114,14 @@ test("large deletes: a conditional range delete runs in bounded steps, and appea
 
 test("large deletes: are accepted only from store level 7 on, and never with too many prev_kv records", () => {
   const store = new Store(6).load(times(20_001, (at) => put(keyAt("k", at))));
-  assert.equal(outcomeOf(store.txn(doing(remove(ALL)))), "tooLarge");
-  const compares = { ...doing(), compare: times(5, () => ALL_EXIST) };
+  assert.equal(outcomeOf(store.txn(unconditional(remove(ALL)))), "tooLarge");
+  const compares = { ...unconditional(), compare: times(5, () => ALL_EXIST) };
   assert.equal(outcomeOf(store.txn(compares)), "tooLarge");
   store.apply({ kind: "upgrade", level: 7 });
   assert.deepEqual(outcomeOf(store.txn(compares)), []);
-  assert.match(JSON.stringify(store.txn(doing(remove(ALL, true)))), /"tooLarge".*prev_kv/u);
+  assert.match(JSON.stringify(store.txn(unconditional(remove(ALL, true)))), /"tooLarge".*prev_kv/u);
   assert.deepEqual(
-    outcomeOf(store.txn(doing(remove(first("k", 8000), true), remove(ALL)))),
+    outcomeOf(store.txn(unconditional(remove(first("k", 8000), true), remove(ALL)))),
     [8000, 12_001],
   );
 });
@@ -133,7 +133,7 @@ test("large deletes: a transaction that rescans the same keys many times is reje
   assert.equal(outcomeOf(store.txn(nested([...puts, ...openDeletes]))), "tooLarge");
   assert.equal(store.machine.keyCount, 0);
   store.load(puts);
-  const compares = { ...doing(), compare: times(4000, () => ALL_EXIST) };
+  const compares = { ...unconditional(), compare: times(4000, () => ALL_EXIST) };
   assert.equal(outcomeOf(store.txn(compares)), "tooLarge");
   assert.ok(store.machine.work < 6_000_000, `both stop at the limit: ${store.machine.work}`);
 });
@@ -142,7 +142,7 @@ test("large deletes: a retry of a delete at the scan limit gets the original res
   const store = new Store(7).load(times(10_000, (at) => put(keyAt("k", at))));
   const session = { sessionId: 2 ** 52 + 1, serial: 1, ackedBelow: 1 };
   store.apply({ kind: "openSession", ttlMs: 60_000, sessionId: session.sessionId });
-  const atLimit = { ...doing(remove(ALL)), compare: times(52, () => ALL_EXIST) };
+  const atLimit = { ...unconditional(remove(ALL)), compare: times(52, () => ALL_EXIST) };
   for (const turn of ["original", "retry"]) {
     assert.deepEqual(outcomeOf(store.txn(atLimit, session)), [10_000], turn);
   }
@@ -171,7 +171,7 @@ test("large deletes: generated long transactions match the model, with a pause a
         const key = keyAt("k", (at * 7 + round) % keys);
         return random.chance(0.1) ? remove(only(key)) : put(key, Uint8Array.of(round));
       });
-      const command: KvCommand = { kind: "txn", transaction: doing(...steps) };
+      const command: KvCommand = { kind: "txn", transaction: unconditional(...steps) };
       assert.equal(store.apply(command, null, 1).kind, "txnAnswer");
       mirror(command);
       const stored = times(keys, (at) => store.machine.get(keyAt("k", at))?.version ?? 0);

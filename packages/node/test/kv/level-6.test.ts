@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { VALUE_MAX_BYTES } from "@quorate/wire";
 import type { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { doing, filled, put } from "../limits/operations.ts";
+import { unconditional, filled, put } from "../limits/operations.ts";
 import { bytes, copyOf, rangeAt, storeAt, type StoreUnderTest } from "./store-under-test.ts";
 
 function reloaded(store: StoreUnderTest): KvStateMachine {
@@ -50,7 +50,9 @@ test("store level 6: maximum-size values and their history survive a snapshot", 
   const key = filled(4096);
   const values = [1, 2, 3].map((fill) => new Uint8Array(VALUE_MAX_BYTES).fill(fill));
   store.put("small", "x".repeat(60_000));
-  for (const value of values) store.apply({ kind: "txn", transaction: doing(put(key, value)) });
+  for (const value of values) {
+    store.apply({ kind: "txn", transaction: unconditional(put(key, value)) });
+  }
   store.put("z", values[0] ?? "");
   const copy = reloaded(store);
   const { kv, prevKv } = copy.eventAt(copy.changes.placeOf(4), true);

@@ -16,7 +16,7 @@ interface Version {
 const LONG = process.env["QUORATE_LONG_TESTS"] === "1";
 const KEYS = LONG ? 40_000 : 4000;
 const STEPS = LONG ? 400_000 : sampled(24_000);
-const LOOK_EVERY = LONG ? 2000 : 400;
+const CHECK_EVERY = LONG ? 2000 : 400;
 
 /** Keys of many lengths, many of which begin alike; all bytes occur. */
 function drawKeys(random: SeededRandom): string[] {
@@ -98,7 +98,7 @@ test("store: range reads at current and past revisions match a model, with thous
     store.apply(
       isPut ? { kind: "put", ...command, value: bytes("v") } : { kind: "delete", ...command },
     );
-    if (step % LOOK_EVERY > 0) continue;
+    if (step % CHECK_EVERY > 0) continue;
     assert.equal(machine.revision, plain.revision);
     if (random.chance(0.2)) {
       plain.compactRevision = random.between(plain.compactRevision, plain.revision);

@@ -5,7 +5,7 @@ import { unpackRecords } from "@quorate/wire";
 import { SeededRandom } from "@quorate/wire/random";
 import type { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import type { PartSelection, SelectedPart } from "../../src/kv/mvcc/range-reader.ts";
-import { doing, put } from "../limits/operations.ts";
+import { unconditional, put } from "../limits/operations.ts";
 import { bytes, copyOf, rangeAt, storeAt, type StoreUnderTest } from "./store-under-test.ts";
 
 const keyOf = (number: number): string => `key-${String(number).padStart(5, "0")}`;
@@ -88,7 +88,7 @@ test("paged ranges: packed records equal the plain records, and later writes do 
   const store = storeOf(3);
   store.apply({ kind: "leaseGrant", leaseId: "a0", ttlMs: 60_000 });
   const leased = put(bytes(keyOf(1)), new Uint8Array(0), { lease: "a0" });
-  store.apply({ kind: "txn", transaction: doing(leased) });
+  store.apply({ kind: "txn", transaction: unconditional(leased) });
   store.put(keyOf(3), new Uint8Array(100_000).fill(7));
   const parts = [false, true].map((keysOnly) => ({
     plain: partOf(store.machine, { ...ALL, keysOnly }),

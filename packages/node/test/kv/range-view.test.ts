@@ -19,7 +19,7 @@ import {
 } from "../../src/api/etcd/services/kv/reply-slices.ts";
 import { toJson } from "../../src/api/etcd/transport/encoding/json-codec.ts";
 import { KvState } from "../../src/kv/state/kv-state.ts";
-import { Pace } from "../../src/kv/mvcc/pace.ts";
+import { Pacer } from "../../src/kv/mvcc/pace.ts";
 import { selectAll } from "../../src/kv/mvcc/range-reader.ts";
 import type { Steps } from "../../src/ports/work.ts";
 import { RangeView, type ViewListener } from "../../src/kv/mvcc/range-view.ts";
@@ -74,7 +74,7 @@ class Store {
   expected(selection: RangeSelection): Omit<RangeResponse, "header"> {
     const { versions } = this;
     const revision = selection.revision === 0 ? this.revision : selection.revision;
-    const [pace, moment] = [new Pace(versions), { revision, sub: Infinity }];
+    const [pace, moment] = [new Pacer(versions), { revision, sub: Infinity }];
     const { found, more, count } = finish(
       selectAll(versions, selection, (visit) => pace.visit(selection, moment, visit), pace),
     );

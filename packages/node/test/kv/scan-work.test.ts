@@ -6,10 +6,10 @@ import { SeededRandom } from "@quorate/wire/random";
 import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import { NEWEST_LEVEL } from "../../src/kv/primitives/features.ts";
 import { firstSorted } from "../../src/kv/mvcc/sort-versions.ts";
-import { refuseTransaction } from "../../src/kv/transaction/transaction-check.ts";
-import { faultInRequest } from "../../src/sim/store/model-checks.ts";
+import { checkTransaction } from "../../src/kv/transaction/transaction-check.ts";
+import { validateTransaction } from "../../src/model/store/model-checks.ts";
 import {
-  doing,
+  unconditional,
   first,
   inBatches,
   keyAt,
@@ -30,7 +30,7 @@ class Store extends StoreUnderTest {
   }
 
   run(...steps: readonly Operation[]): readonly OperationAnswer[] {
-    const result = this.apply({ kind: "txn", transaction: doing(...steps) });
+    const result = this.apply({ kind: "txn", transaction: unconditional(...steps) });
     assert.ok(result.kind === "txnAnswer");
     return result.answer.responses;
   }
@@ -136,8 +136,8 @@ test("duplicate keys: the transaction check agrees with the etcd model on random
   let refused = 0;
   for (let round = 0; round < 5000; round++) {
     const transaction = draw(3);
-    const code = refuseTransaction(transaction)?.code;
-    assert.equal(code === undefined, faultInRequest(transaction) === null, `round ${round}`);
+    const code = checkTransaction(transaction)?.code;
+    assert.equal(code === undefined, validateTransaction(transaction) === null, `round ${round}`);
     if (code === "duplicateKey") refused += 1;
   }
   assert.ok(refused > 500 && refused < 4500, `${refused}`);
@@ -154,7 +154,7 @@ test("duplicate keys: the transaction check reads each key a constant number of 
     };
     return Object.defineProperty(step, "key", { get });
   });
-  assert.equal(refuseTransaction(nested(steps)), null);
+  assert.equal(checkTransaction(nested(steps)), null);
   assert.ok(reads < 5 * steps.length, `${reads}`);
 });
 
@@ -174,7 +174,10 @@ test("scan cost: a lease's keys are listed in order without a sort, even during 
     assert.deepEqual(machine.leaseKeys("1", keys[15_000]), keys.slice(15_001));
   };
   check();
-  const transaction = doing(remove(first("k", 15_000)), put(bytes("a"), NO_BYTES, { lease: "1" }));
+  const transaction = unconditional(
+    remove(first("k", 15_000)),
+    put(bytes("a"), NO_BYTES, { lease: "1" }),
+  );
   const data = encodeCommand({ kind: "txn", transaction }, { clusterTimeMs: 0, session: null });
   const entry = { index: 1000, term: 1, kind: "command", data } as const;
   while (machine.prepare(entry));

@@ -11,7 +11,7 @@ import { NEWEST_LEVEL, type StoreLevel } from "../../src/kv/primitives/features.
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { TURN_WORK } from "../../src/ports/work.ts";
 import {
-  doing,
+  unconditional,
   first,
   inBatches,
   keyAt,
@@ -32,7 +32,7 @@ const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";
 const EVERYTHING: KeyRange = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 
 /** What readers, watches, the status and a backup learn from a store. */
-function seenIn(store: KvStateMachine): unknown {
+function visibleState(store: KvStateMachine): unknown {
   const { revision, keyCount, payloadBytes, changes } = store;
   const part = store.readRange(read(EVERYTHING));
   const kvs = "kvs" in part ? part.kvs : [];
@@ -50,7 +50,7 @@ function seenIn(store: KvStateMachine): unknown {
 }
 
 /** Two stores with one log. One applies each entry whole, and the other in parts. */
-class Twins {
+class StorePair {
   readonly whole = new StoreNode({ below: () => 0 }).store;
   readonly parts = new StoreNode({ below: () => 0 }).store;
   partWork: number | undefined;
@@ -74,7 +74,7 @@ class Twins {
       assert.equal(parts.stateHash(), hash);
       // Each lease that expires is a revision of its own.
       if (this.isObserved && parts.leaseCount === leaseCount) {
-        assert.deepEqual(seenIn(parts), (before ??= seenIn(whole)));
+        assert.deepEqual(visibleState(parts), (before ??= visibleState(whole)));
       }
       this.between();
       work = parts.work;
@@ -100,8 +100,8 @@ class Twins {
   }
 }
 
-function upgraded(): Twins {
-  const twins = new Twins();
+function upgraded(): StorePair {
+  const twins = new StorePair();
   twins.apply({ kind: "upgrade", level: NEWEST_LEVEL });
   return twins;
 }
@@ -111,7 +111,7 @@ test("incremental apply: random logs give the same results and hashes with a pau
   for (let seed = 1; seed <= (IS_LONG ? 300 : 10); seed++) {
     const random = new SeededRandom(`split ${seed}`);
     const level = random.pick<StoreLevel>([2, 3, NEWEST_LEVEL, NEWEST_LEVEL]);
-    const twins = new Twins();
+    const twins = new StorePair();
     twins.partWork = 1;
     twins.isObserved = seed % 3 === 0;
     twins.between = () => {
@@ -179,7 +179,7 @@ test("incremental apply: a sort by value stays stable while compaction moves the
     ["ascend", 1],
   ] as const) {
     const sorted = read(first("k", 200), { sortTarget: "value", sortOrder, limit, keysOnly: true });
-    const result = twins.apply({ kind: "txn", transaction: doing(sorted) });
+    const result = twins.apply({ kind: "txn", transaction: unconditional(sorted) });
     const [answer] = result.kind === "txnAnswer" ? result.answer.responses : [];
     assert.ok(answer?.kind === "range");
     const direction = sortOrder === "ascend" ? 1 : -1;
@@ -195,7 +195,11 @@ test("incremental apply: a snapshot omits a partly applied transaction, and a re
   const twins = upgraded();
   const { parts } = twins;
   twins.load(times(100, (at) => put(keyAt("k", at))));
-  const transaction = doing(put(keyAt("k", 1)), remove(first("j", 1)), read(first("k", 100)));
+  const transaction = unconditional(
+    put(keyAt("k", 1)),
+    remove(first("j", 1)),
+    read(first("k", 100)),
+  );
   const entry = twins.entryOf({ kind: "txn", transaction });
   for (let count = 0; count < 20; count++) assert.ok(parts.prepare(entry, 1));
   assert.ok(!parts.isMidEntry);
@@ -204,13 +208,16 @@ test("incremental apply: a snapshot omits a partly applied transaction, and a re
 });
 
 const REMOVALS: Readonly<Record<string, KvCommand>> = {
-  delete: { kind: "txn", transaction: doing(put(keyAt("a", 0)), remove(first("k", 20_000))) },
+  delete: {
+    kind: "txn",
+    transaction: unconditional(put(keyAt("a", 0)), remove(first("k", 20_000))),
+  },
   revocation: { kind: "leaseRevoke", leaseId: "1" },
   expiry: { kind: "maintain", compactRevision: 0, check: null },
 };
 
 /** A store whose keys belong to one lease, which has expired. */
-function leased(count: number, keyBytes?: number): Twins {
+function leased(count: number, keyBytes?: number): StorePair {
   const twins = upgraded();
   twins.apply({ kind: "leaseGrant", leaseId: "1", ttlMs: 5000 });
   const keyOf = (at: number): Uint8Array => keyAt("k", (at * 7919) % count, keyBytes);
@@ -243,7 +250,7 @@ for (const [name, command] of Object.entries(REMOVALS)) {
     twins.isObserved = true;
     twins.play(entry);
     assert.ok(twins.works.length > 5);
-    assert.deepEqual(seenIn(parts), seenIn(whole));
+    assert.deepEqual(visibleState(parts), visibleState(whole));
   });
 }
 
@@ -254,7 +261,7 @@ test("incremental apply: a change that fails its session check writes nothing", 
   twins.apply({ kind: "openSession", ttlMs: 60_000, sessionId });
   const kindOf = (command: KvCommand, serial: number, ackedBelow: number): string =>
     twins.apply(command, { sessionId, serial, ackedBelow }).kind;
-  const write: KvCommand = { kind: "txn", transaction: doing(put(keyAt("a", 0))) };
+  const write: KvCommand = { kind: "txn", transaction: unconditional(put(keyAt("a", 0))) };
   const revocation: KvCommand = { kind: "leaseRevoke", leaseId: "1" };
   const full = 5 + LIMITS.sessionWrites.value;
   for (let serial = 5; serial < full; serial++) assert.equal(kindOf(write, serial, 5), "txnAnswer");

@@ -3,7 +3,15 @@ import { test } from "node:test";
 import type { Operation, SessionOperation, Transaction } from "@quorate/wire";
 import { decodeBody, encodeFrame } from "@quorate/wire";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
-import { doing, filled, first, inBatches, keyAt, MIB, nested } from "../limits/operations.ts";
+import {
+  unconditional,
+  filled,
+  first,
+  inBatches,
+  keyAt,
+  MIB,
+  nested,
+} from "../limits/operations.ts";
 import { NO_BYTES, only, put, read, remove, times } from "../limits/operations.ts";
 import { bytes, StoreUnderTest } from "./store-under-test.ts";
 
@@ -15,7 +23,9 @@ class Store extends StoreUnderTest {
     super();
     this.apply({ kind: "upgrade", level });
     this.apply({ kind: "leaseGrant", leaseId: LEASE, ttlMs: 60_000 });
-    for (const batch of inBatches(operations)) assert.equal(verdictOf(this.txn(batch)), "answered");
+    for (const batch of inBatches(operations)) {
+      assert.equal(describeResult(this.txn(batch)), "answered");
+    }
   }
 
   txn(transaction: Transaction, session: SessionOperation | null = null): KvResult {
@@ -29,7 +39,7 @@ class Store extends StoreUnderTest {
   }
 }
 
-function verdictOf(result: KvResult): string {
+function describeResult(result: KvResult): string {
   if (result.kind !== "refusal") return result.kind === "txnAnswer" ? "answered" : result.kind;
   return `${result.refusal.code} ${result.refusal.outcome ?? "notApplied"}`;
 }
@@ -75,7 +85,7 @@ for (const [name, make] of Object.entries(UNDERESTIMATED)) {
     const [stored, steps] = make();
     const store = new Store(3, stored);
     const hash = store.machine.stateHash();
-    assert.equal(verdictOf(store.txn(nested([MARK, ...steps]))), "tooLarge notApplied");
+    assert.equal(describeResult(store.txn(nested([MARK, ...steps]))), "tooLarge notApplied");
     assert.equal(store.machine.stateHash(), hash);
   });
 
@@ -84,8 +94,8 @@ for (const [name, make] of Object.entries(UNDERESTIMATED)) {
     const store = new Store(2, stored);
     const session = store.newSession();
     const { revision } = store.machine;
-    assert.equal(verdictOf(store.txn(nested([MARK, ...steps]), session)), "tooLarge unknown");
-    assert.equal(verdictOf(store.txn(nested([MARK, ...steps]), session)), "invalid unknown");
+    assert.equal(describeResult(store.txn(nested([MARK, ...steps]), session)), "tooLarge unknown");
+    assert.equal(describeResult(store.txn(nested([MARK, ...steps]), session)), "invalid unknown");
     assert.equal(store.machine.revision, revision + 1);
   });
 }
@@ -111,9 +121,9 @@ for (const [name, make] of Object.entries(OVERESTIMATED)) {
   test(`transaction limits: a transaction with ${name} is accepted from store level 3 on`, () => {
     const [stored, steps] = make();
     const store = new Store(2, stored);
-    assert.equal(verdictOf(store.txn(doing(...steps))), "tooLarge notApplied");
+    assert.equal(describeResult(store.txn(unconditional(...steps))), "tooLarge notApplied");
     store.apply({ kind: "upgrade", level: 3 });
-    assert.equal(verdictOf(store.txn(doing(...steps))), "answered");
+    assert.equal(describeResult(store.txn(unconditional(...steps))), "answered");
   });
 }
 
@@ -123,7 +133,7 @@ test("transaction limits: the largest accepted reply still decodes within the wi
     store.txn(nested([read(first("k", 8000)), ...times(count, () => read(only(bytes("other"))))]));
   let count = 1850;
   while (withReads(count + 1).kind === "txnAnswer") count += 1;
-  assert.equal(verdictOf(withReads(count + 1)), "tooLarge notApplied");
+  assert.equal(describeResult(withReads(count + 1)), "tooLarge notApplied");
   const result = withReads(count);
   assert.ok(result.kind === "txnAnswer");
   const { at, revision, answer } = result;
@@ -134,7 +144,7 @@ test("transaction limits: the largest accepted reply still decodes within the wi
 test("a retried transaction is never answered from a compacted revision", () => {
   const store = new Store(3, [put(bytes("k"), bytes("old"))]);
   const session = store.newSession();
-  const transaction = doing(
+  const transaction = unconditional(
     read(only(bytes("k"))),
     put(bytes("k"), bytes("new")),
     read(only(bytes("k"))),
@@ -144,5 +154,5 @@ test("a retried transaction is never answered from a compacted revision", () => 
   assert.deepEqual(store.txn(transaction, session), original);
   // What the transaction read lies before its own revision. Members free that at different times.
   store.apply({ kind: "compact", revision: original.revision });
-  assert.equal(verdictOf(store.txn(transaction, session)), "invalid unknown");
+  assert.equal(describeResult(store.txn(transaction, session)), "invalid unknown");
 });

@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { SLAB_BYTES, ValueSlabs } from "../../src/kv/memory/value-slabs.ts";
 import { bytes, copyOf, StoreUnderTest } from "./store-under-test.ts";
 
-/** Pairs by slot, with what each must be. */
+/** Key-value pairs by slot, with their expected values. */
 class SlabsUnderTest {
   readonly locations = new Map<number, number>();
   readonly expected = new Map<number, Uint8Array>();
@@ -80,7 +80,7 @@ test("ValueSlabs: a returned value is not overwritten when slabs are reused, eve
     under.set(1, new Uint8Array(valueBytes).fill(1));
     under.hold(1);
     under.drop(1);
-    // Enough to use all memory again that is used again.
+    // Enough writes to reuse every recycled slab.
     for (let slot = 2; slot < 200; slot += 1) under.set(slot, new Uint8Array(30_000).fill(2));
     for (let slot = 2; slot < 200; slot += 1) under.drop(slot);
   }

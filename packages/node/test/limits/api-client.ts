@@ -1,4 +1,7 @@
-/* One connection to a node, through any of its three APIs. Every call resolves to a verdict. */
+/*
+ * One connection to a node, through any of its three APIs. Every call resolves to the name of its
+ * outcome.
+ */
 import { once } from "node:events";
 import type { ClientHttp2Session, ClientHttp2Stream, OutgoingHttpHeaders } from "node:http2";
 import { connect } from "node:http2";
@@ -21,19 +24,22 @@ import { watchOf } from "./request-limits.ts";
 export const APIS = ["native", "grpc", "json"] as const;
 export type Api = (typeof APIS)[number];
 
-/** The verdict on a request that succeeded. Any other is an outcome as the table of limits names it. */
+/**
+ * The outcome of a request that succeeded. Other outcomes have their names from the table of
+ * limits.
+ */
 export const ACCEPTED = "accepted";
 
 const ADMIN = adminOf(KEY);
-export const STRANGER: TlsMaterial = { ca: ADMIN.ca };
+export const ANONYMOUS: TlsMaterial = { ca: ADMIN.ca };
 const WATCH = { createRequest: { key: bytes("watched") } };
 
-export function verdictOf(reply: ClientReply): string {
+export function replyOutcome(reply: ClientReply): string {
   if (reply.type !== "ErrorReply") return ACCEPTED;
   return reply.outcome === "notApplied" ? reply.code : `${reply.code}, outcome unknown`;
 }
 
-function verdictOfCode(code: number): string {
+function statusOutcome(code: number): string {
   const name = Object.entries(Code).find(([, value]) => value === code)?.[0] ?? `code ${code}`;
   return code === 0 ? ACCEPTED : `${name.charAt(0).toUpperCase()}${name.slice(1)}`;
 }
@@ -76,7 +82,7 @@ export class ApiClient implements Disposable {
     if (this.api === "native") {
       const reply = await this.raw.ask(request, TIMEOUT_MS);
       this.raw.replies.length = 0;
-      return verdictOf(reply);
+      return replyOutcome(reply);
     }
     const [name, message] = etcdCallOf(request);
     return await this.post(name, this.encode(name, message));
@@ -91,8 +97,8 @@ export class ApiClient implements Disposable {
   /** Calls a unary method of etcd's API with these bytes. */
   async post(name: MethodName, body: Buffer, headers: OutgoingHttpHeaders = {}): Promise<string> {
     const stream = this.open(name, headers).end(body);
-    if (this.api === "grpc") return verdictOfCode(Number.parseInt(await statusOf(stream), 10));
-    return verdictOfCode((JSON.parse(await text(stream)) as { code?: number }).code ?? 0);
+    if (this.api === "grpc") return statusOutcome(Number.parseInt(await statusOf(stream), 10));
+    return statusOutcome((JSON.parse(await text(stream)) as { code?: number }).code ?? 0);
   }
 
   open(name: MethodName, headers: OutgoingHttpHeaders = {}): ClientHttp2Stream {
@@ -102,7 +108,7 @@ export class ApiClient implements Disposable {
     return rawCall(this.session, `/v3/${routes[0]}`, json);
   }
 
-  /** Opens `count` more watches. Returns the verdict on the first that fails. */
+  /** Opens `count` more watches. Returns the outcome of the first that fails. */
   async addWatches(count: number): Promise<string> {
     const watches = (this.#watches ??= this.#openWatches());
     for (let left = count; left > 0; left -= 500) {
@@ -130,7 +136,7 @@ export class ApiClient implements Disposable {
       return {
         send: () => void raw.send(watchOf(WATCH.createRequest.key)),
         next: async () =>
-          verdictOf(raw.replies.shift() ?? (await raw.until(() => raw.replies.shift()))),
+          replyOutcome(raw.replies.shift() ?? (await raw.until(() => raw.replies.shift()))),
       };
     }
     if (this.api === "grpc") {

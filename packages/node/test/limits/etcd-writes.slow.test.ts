@@ -9,7 +9,17 @@ import { withKey } from "../security/secure-servers.ts";
 import { bytes } from "../server/raw-client.ts";
 import { ACCEPTED, ApiClient } from "./api-client.ts";
 import type { Request } from "./limits-node.ts";
-import { doing, filled, keyAt, nested, only, put, read, remove, times } from "./operations.ts";
+import {
+  unconditional,
+  filled,
+  keyAt,
+  nested,
+  only,
+  put,
+  read,
+  remove,
+  times,
+} from "./operations.ts";
 import { txn } from "./trials/trial.ts";
 
 const REFUSALS = ["InvalidArgument", "NotFound", "FailedPrecondition", "OutOfRange"];
@@ -33,9 +43,9 @@ async function send(client: ApiClient, request: Request): Promise<string> {
 }
 
 /** The innermost operation returns a record, which makes the reply as deep as it can be. */
-function inLevels(depth: number): Transaction {
+function nestedToDepth(depth: number): Transaction {
   const innermost = put(bytes("deep"), bytes("v"), { prevKv: true });
-  return doing(depth === 1 ? innermost : { kind: "txn", ...inLevels(depth - 1) });
+  return unconditional(depth === 1 ? innermost : { kind: "txn", ...nestedToDepth(depth - 1) });
 }
 
 for (const [place, server] of Object.entries({ leader, follower })) {
@@ -43,10 +53,14 @@ for (const [place, server] of Object.entries({ leader, follower })) {
     test(`etcd writes through ${api} at a ${place}: transactions may nest up to 128 levels deep`, async () => {
       using client = await ApiClient.connect(server, api);
       for (const depth of [1, 49, 50, 51, 100, 128]) {
-        assert.equal(await send(client, txn(inLevels(depth))), ACCEPTED, `depth ${depth}`);
+        assert.equal(await send(client, txn(nestedToDepth(depth))), ACCEPTED, `depth ${depth}`);
       }
       for (const depth of [129, 131, 165, 250]) {
-        assert.equal(await send(client, txn(inLevels(depth))), "InvalidArgument", `depth ${depth}`);
+        assert.equal(
+          await send(client, txn(nestedToDepth(depth))),
+          "InvalidArgument",
+          `depth ${depth}`,
+        );
       }
     });
 

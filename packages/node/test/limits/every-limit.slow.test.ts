@@ -9,7 +9,7 @@ import { KEY, withKey } from "../security/secure-servers.ts";
 import type { Api } from "./api-client.ts";
 import { ACCEPTED, ApiClient, APIS, connectRaw } from "./api-client.ts";
 import { ACCESS_TRIALS } from "./trials/access-trials.ts";
-import { CONNECTION_TRIALS, STRANGER_TRIALS } from "./trials/connection-trials.ts";
+import { CONNECTION_TRIALS, ANONYMOUS_TRIALS } from "./trials/connection-trials.ts";
 import { SIZE_TRIALS } from "./trials/size-trials.ts";
 import { LEASE_TRIALS, SESSION_TRIALS, TRANSACTION_TRIALS } from "./trials/store-trials.ts";
 import { LONG_TRANSACTION_TRIALS } from "./trials/store-trials.ts";
@@ -25,7 +25,7 @@ const GROUPS: Readonly<Record<string, Trials>> = {
   sessions: SESSION_TRIALS,
   "users and roles": ACCESS_TRIALS,
   connections: CONNECTION_TRIALS,
-  strangers: STRANGER_TRIALS,
+  strangers: ANONYMOUS_TRIALS,
 };
 
 /** Each of these takes several seconds, so they run only with `--long`. */
@@ -85,7 +85,7 @@ for (const [group, trials] of Object.entries(GROUPS)) {
             ...(trials === LONG_TRANSACTION_TRIALS ? LONGEST : {}),
           },
           KEY,
-          trials === STRANGER_TRIALS,
+          trials === ANONYMOUS_TRIALS,
         ),
     });
     const server = cluster.servers[0] ?? assert.fail();

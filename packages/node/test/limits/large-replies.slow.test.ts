@@ -8,7 +8,7 @@ import { until } from "@quorate/testkit/eventually";
 import { releasedPrograms } from "@quorate/testkit/released-programs";
 import { bytes } from "../server/raw-client.ts";
 import { commandFor, LimitsNode, TIMEOUT_MS } from "./limits-node.ts";
-import { doing, filled, first, keyAt, MIB, only, put, read, times } from "./operations.ts";
+import { unconditional, filled, first, keyAt, MIB, only, put, read, times } from "./operations.ts";
 
 const TOO_LARGE = { code: "tooLarge", outcome: "notApplied" };
 
@@ -104,7 +104,7 @@ test("large replies: transactions whose replies together overflow a connection a
     times(5, (at) => put(keyAt("b", at), filled(MIB))),
     1,
   );
-  const transaction = doing(read(first("b", 5)));
+  const transaction = unconditional(read(first("b", 5)));
   const results = await Promise.all(
     times(12, (at) =>
       node.client.txn({ success: [op.list({ prefix: "b/" }), op.put(`k${at}`, "v")] }),

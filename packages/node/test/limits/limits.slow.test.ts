@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { ClientReply } from "@quorate/wire";
 import { RequestError } from "@quorate/client/lib";
 import { bytes, RawClient } from "../server/raw-client.ts";
-import type { Amounts, Way } from "./request-limits.ts";
+import type { Amounts, SendMethod } from "./request-limits.ts";
 import {
   LIMITS,
   readOnlyKeys,
@@ -17,18 +17,18 @@ import { times } from "./operations.ts";
 import { callLibrary } from "./through-library.ts";
 
 const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";
-const WAYS: readonly Way[] = ["raw frames", "the library"];
+const SEND_METHODS: readonly SendMethod[] = ["raw frames", "the library"];
 
-function verdictOf(reply: ClientReply): string {
+function replyOutcome(reply: ClientReply): string {
   return reply.type === "ErrorReply" ? `${reply.code} ${reply.outcome}` : "accepted";
 }
 
-async function send(node: LimitsNode, way: Way, request: Request): Promise<string> {
+async function send(node: LimitsNode, way: SendMethod, request: Request): Promise<string> {
   if (way === "raw frames") {
     const reply = await node.ask(request);
     const { type, requestId } = reply;
     if (type === "WatchCreated") node.raw.connection.send({ type: "Cancel", requestId });
-    return verdictOf(reply);
+    return replyOutcome(reply);
   }
   try {
     await callLibrary(node, request);
@@ -41,7 +41,7 @@ async function send(node: LimitsNode, way: Way, request: Request): Promise<strin
 
 async function assertRefused(
   node: LimitsNode,
-  way: Way,
+  way: SendMethod,
   request: Request,
   code: string,
 ): Promise<void> {
@@ -53,7 +53,7 @@ async function assertRefused(
 test("limits: a request is accepted up to each limit, and refused without effect beyond it", async (t) => {
   const node = await LimitsNode.start(t);
   for (const keys of readOnlyKeys()) await node.load(keys);
-  for (const way of WAYS) {
+  for (const way of SEND_METHODS) {
     for (const limit of LIMITS) {
       const { name, value, direction = 1, refusal } = limit;
       await t.test(
@@ -108,14 +108,16 @@ const SUBSCRIBE = { type: "Subscribe", resume: null, stateRateMaxHz: 1 } as cons
 test("limits: a connection may have at most 50,000 watches and 16 subscriptions", async (t) => {
   const node = await LimitsNode.start(t);
   await node.askAll(times(50_000, () => watchOf(bytes("k"))));
-  assert.equal(verdictOf(await node.ask(watchOf(bytes("k")))), "overloaded notApplied");
+  assert.equal(replyOutcome(await node.ask(watchOf(bytes("k")))), "overloaded notApplied");
   node.raw.connection.send({ type: "Cancel", requestId: 1 });
-  assert.equal(verdictOf(await node.ask(watchOf(bytes("k")))), "accepted");
+  assert.equal(replyOutcome(await node.ask(watchOf(bytes("k")))), "accepted");
 
   const other = await RawClient.connect(node.address);
   t.after(() => other.close());
-  for (let at = 0; at < 16; at++) assert.equal(verdictOf(await other.ask(SUBSCRIBE)), "accepted");
-  assert.equal(verdictOf(await other.ask(SUBSCRIBE)), "invalid notApplied");
+  for (let at = 0; at < 16; at++) {
+    assert.equal(replyOutcome(await other.ask(SUBSCRIBE)), "accepted");
+  }
+  assert.equal(replyOutcome(await other.ask(SUBSCRIBE)), "invalid notApplied");
 });
 
 test("limits: ReadLog returns 100 entries at most, and Measure takes 10 s at most", async (t) => {
@@ -132,6 +134,6 @@ test("limits: ReadLog returns 100 entries at most, and Measure takes 10 s at mos
   }
   const measure = (durationMs: number): Promise<ClientReply> =>
     node.ask({ type: "Measure", durationMs });
-  assert.equal(verdictOf(await measure(10_001)), "invalid notApplied");
-  assert.equal(verdictOf(await measure(IS_LONG ? 10_000 : 0)), "accepted");
+  assert.equal(replyOutcome(await measure(10_001)), "invalid notApplied");
+  assert.equal(replyOutcome(await measure(IS_LONG ? 10_000 : 0)), "accepted");
 });

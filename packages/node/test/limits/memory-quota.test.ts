@@ -7,7 +7,7 @@ import { op, QuorateClient } from "@quorate/client/lib";
 import { eventually } from "@quorate/testkit/eventually";
 import { QUORATED } from "@quorate/testkit/quorated";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
-import { memoryNotice, quotaWithin } from "../../src/config/memory-quota.ts";
+import { memoryNotice, defaultQuotaFor } from "../../src/config/memory-quota.ts";
 import { parseNodeConfig } from "../../src/config/node-config.ts";
 import type { NodeConfig } from "../../src/config/node-config.ts";
 import { STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
@@ -21,7 +21,7 @@ const SETTINGS = { name: "n1", "data-dir": "/d", "cluster-id": "c", "initial-clu
 
 const within = (config: NodeConfig, limitBytes: number): NodeConfig => ({
   ...config,
-  storeLimits: { ...STORE_LIMITS, ...quotaWithin(limitBytes) },
+  storeLimits: { ...STORE_LIMITS, ...defaultQuotaFor(limitBytes) },
 });
 
 /** Without the library, which retries at a full store. */

@@ -54,17 +54,17 @@ export function isAbsent(key: Uint8Array): Compare {
   return { ...only(key), target: "version", result: "equal", operand: 0 };
 }
 
-export function doing(...success: readonly Operation[]): Transaction {
+export function unconditional(...success: readonly Operation[]): Transaction {
   return { compare: [], success, failure: [] };
 }
 
 /** Any number of operations up to 64,000 in one transaction, nested in groups of 40. */
 export function nested(operations: readonly Operation[]): Transaction {
-  if (operations.length <= 40) return doing(...operations);
+  if (operations.length <= 40) return unconditional(...operations);
   return nested(
     times(Math.ceil(operations.length / 40), (at) => ({
       kind: "txn",
-      ...doing(...operations.slice(40 * at, 40 * at + 40)),
+      ...unconditional(...operations.slice(40 * at, 40 * at + 40)),
     })),
   );
 }

@@ -1,12 +1,15 @@
-/* The limits in every place of a request. The numbers are those of the releases, not read from the table. */
+/*
+ * The limits on each part of a request. The numbers are the released values, deliberately not read
+ * from the table.
+ */
 import type { LinkFault, Operation, RequestErrorCode, Transaction } from "@quorate/wire";
 import { encodeTransaction } from "@quorate/wire";
 import { bytes } from "../kv/store-under-test.ts";
 import type { LimitsNode, Request } from "./limits-node.ts";
-import { doing, filled, first, isAbsent, keyAt, MIB, NO_BYTES } from "./operations.ts";
+import { unconditional, filled, first, isAbsent, keyAt, MIB, NO_BYTES } from "./operations.ts";
 import { only, put, read, remove, times } from "./operations.ts";
 
-export type Way = "raw frames" | "the library";
+export type SendMethod = "raw frames" | "the library";
 
 export interface Limit {
   readonly name: string;
@@ -15,7 +18,7 @@ export interface Limit {
   readonly direction?: 1 | -1;
   readonly refusal: RequestErrorCode;
   /** Prepares the store, and returns a request in which the limited quantity is `amount`. */
-  request(amount: number, node: LimitsNode, way: Way): Request | Promise<Request>;
+  request(amount: number, node: LimitsNode, way: SendMethod): Request | Promise<Request>;
 }
 
 const txn = (transaction: Transaction): Request => ({ type: "Txn", session: null, transaction });
@@ -35,18 +38,18 @@ const WITH_KEY: Readonly<Record<string, (key: Uint8Array) => Request>> = {
   Delete: (key) => ({ type: "Delete", key }),
   Range: (key) => ({ type: "Range", ...read(only(key)), ...NOW }),
   Watch: watchOf,
-  "a condition": (key) => txn({ ...doing(), compare: [isAbsent(key)] }),
-  "a transaction's put": (key) => txn(doing(put(key, filled(1.5 * MIB)))),
-  "a transaction's read": (key) => txn(doing(read(only(key)))),
-  "a transaction's delete": (key) => txn(doing(remove(only(key), true))),
+  "a condition": (key) => txn({ ...unconditional(), compare: [isAbsent(key)] }),
+  "a transaction's put": (key) => txn(unconditional(put(key, filled(1.5 * MIB)))),
+  "a transaction's read": (key) => txn(unconditional(read(only(key)))),
+  "a transaction's delete": (key) => txn(unconditional(remove(only(key), true))),
   "a nested branch that is not taken": (key) =>
-    txn({ ...doing(), failure: [{ kind: "txn", ...doing(put(key)) }] }),
+    txn({ ...unconditional(), failure: [{ kind: "txn", ...unconditional(put(key)) }] }),
 };
 
 const WITH_VALUE: Readonly<Record<string, (value: Uint8Array) => Request>> = {
   Put: (value) => ({ type: "Put", key: bytes("v"), value }),
   "Put with the longest key": (value) => ({ type: "Put", key: filled(4096), value }),
-  "a transaction's put": (value) => txn(doing(put(filled(4096), value))),
+  "a transaction's put": (value) => txn(unconditional(put(filled(4096), value))),
 };
 
 const SIZE_LIMITS: readonly Limit[] = [
@@ -63,7 +66,7 @@ const SIZE_LIMITS: readonly Limit[] = [
   }),
 ];
 
-/** What a transaction is limited in. */
+/** The limited quantities of a transaction. */
 export const TRANSACTION_MAX = {
   conditions: 128,
   operations: 128,
@@ -86,7 +89,7 @@ export function readOnlyKeys(): Operation[][] {
 export async function transactionOf(
   amounts: Partial<Amounts>,
   node: LimitsNode,
-  way: Way,
+  way: SendMethod,
 ): Promise<Request> {
   const { conditions = 0, operations = 0, recordBytes } = amounts;
   // Deleted keys do not count as scanned.
@@ -123,8 +126,10 @@ export function refusalOf(name: keyof Amounts): RequestErrorCode {
   return name === "conditions" || name === "operations" ? "tooManyOperations" : "tooLarge";
 }
 
-function inLevels(depth: number): Transaction {
-  return doing(depth === 1 ? put(bytes("deep")) : { kind: "txn", ...inLevels(depth - 1) });
+function nestedToDepth(depth: number): Transaction {
+  return unconditional(
+    depth === 1 ? put(bytes("deep")) : { kind: "txn", ...nestedToDepth(depth - 1) },
+  );
 }
 
 const TRANSACTION_LIMITS: readonly Limit[] = [
@@ -138,17 +143,18 @@ const TRANSACTION_LIMITS: readonly Limit[] = [
     name: "operations of the failure branch",
     value: 128,
     refusal: "tooManyOperations",
-    request: (amount) => txn({ ...doing(), failure: times(amount, () => read(only(ABSENT))) }),
+    request: (amount) =>
+      txn({ ...unconditional(), failure: times(amount, () => read(only(ABSENT))) }),
   },
   {
     name: "nesting of transactions",
     value: 128,
     refusal: "tooManyOperations",
-    request: (depth) => txn(inLevels(depth)),
+    request: (depth) => txn(nestedToDepth(depth)),
   },
 ];
 
-const slowLine = (peer: string, delayMs = 1): LinkFault => ({
+const slowLink = (peer: string, delayMs = 1): LinkFault => ({
   peer,
   direction: "to",
   dropRate: 0,
@@ -170,7 +176,7 @@ const OTHER_LIMITS: readonly Limit[] = [
       const lease = await node.newLease();
       const puts = times(amount, (at) => put(keyAt("l", at), NO_BYTES, { lease }));
       await node.load(puts.slice(0, -100));
-      return txn(doing(...puts.slice(-100)));
+      return txn(unconditional(...puts.slice(-100)));
     },
   },
   {
@@ -189,7 +195,7 @@ const OTHER_LIMITS: readonly Limit[] = [
     refusal: "invalid",
     request: (count) => ({
       type: "SetFaults",
-      rules: times(count, (at) => slowLine(`p${at}`)),
+      rules: times(count, (at) => slowLink(`p${at}`)),
       ttlMs: 1,
     }),
   },
@@ -197,13 +203,13 @@ const OTHER_LIMITS: readonly Limit[] = [
     name: "delay of SetFaults",
     value: 60_000,
     refusal: "invalid",
-    request: (delayMs) => ({ type: "SetFaults", rules: [slowLine("p", delayMs)], ttlMs: 1 }),
+    request: (delayMs) => ({ type: "SetFaults", rules: [slowLink("p", delayMs)], ttlMs: 1 }),
   },
   {
     name: "time of SetFaults",
     value: 86_400_000,
     refusal: "invalid",
-    request: (ttlMs) => ({ type: "SetFaults", rules: [slowLine("p")], ttlMs }),
+    request: (ttlMs) => ({ type: "SetFaults", rules: [slowLink("p")], ttlMs }),
   },
   {
     name: "time of AimFault",
@@ -211,7 +217,7 @@ const OTHER_LIMITS: readonly Limit[] = [
     refusal: "invalid",
     request: (ttlMs) => ({
       type: "AimFault",
-      fault: { kind: "link", ...slowLine("p"), jitterMs: 0 },
+      fault: { kind: "link", ...slowLink("p"), jitterMs: 0 },
       ttlMs,
     }),
   },

@@ -2,7 +2,7 @@ import type { ClientRequest } from "@quorate/wire";
 import { bytes } from "../server/raw-client.ts";
 import { watchOf } from "./request-limits.ts";
 import { type Request } from "./limits-node.ts";
-import { doing, isAbsent, only, read } from "./operations.ts";
+import { unconditional, isAbsent, only, read } from "./operations.ts";
 
 const KEY = bytes("k");
 const SESSION = { sessionId: 1, serial: 1, ackedBelow: 1 };
@@ -27,7 +27,10 @@ export const SAMPLES: {
     cursor: { revision: 1, sub: 1, key: KEY },
   },
   RevisionAt: { timeMs: 2 ** 42 },
-  Txn: { session: null, transaction: { ...doing(read(only(KEY))), compare: [isAbsent(KEY)] } },
+  Txn: {
+    session: null,
+    transaction: { ...unconditional(read(only(KEY))), compare: [isAbsent(KEY)] },
+  },
   Compact: { session: null, compactRevision: 1 },
   Watch: watchOf(KEY),
   LeaseGrant: { ...LEASE, session: null, ttlMs: 60_000 },

@@ -7,12 +7,12 @@ import type { ProposalOutcome } from "../../src/driver/driver-outcomes.ts";
 import type { SimNode } from "../../../sim/src/machine/sim-node.ts";
 import type { RaftGroup } from "./raft-group.ts";
 
-/** A clerk asks another server when it heard nothing for so long. */
-const PATIENCE_US = 150_000;
-/** No test lasts so long without a word. */
+/** A clerk tries another server after this long without a reply. */
+const TIMEOUT_US = 150_000;
+/** No session of a test is idle for this long. */
 const TTL_MS = 600_000;
 
-/** What a put came to. */
+/** The result of a put. */
 export interface PutAnswer {
   /** False: the key was at another revision, and is as it was. */
   readonly isApplied: boolean;
@@ -22,7 +22,7 @@ export interface PutAnswer {
 
 export interface ClerkOptions {
   readonly name: string;
-  /** Servers that it reaches; not told: all. */
+  /** The servers that it can reach. Default: all. */
   readonly servers?: readonly number[];
   /** On an unreliable network one request of ten is lost, and one answer of ten. */
   readonly isReliable: boolean;
@@ -41,7 +41,7 @@ interface Request {
  * answered. Puts are in a session, so each takes effect once. Everything is recorded.
  */
 export class Clerk {
-  /** What was asked, and what came of it. */
+  /** The completed operations, with their results. */
   readonly operations: Operation[] = [];
   readonly #group: RaftGroup;
   readonly #options: ClerkOptions;
@@ -69,7 +69,7 @@ export class Clerk {
     this.#reach = this.#group.servers;
   }
 
-  /** All operations, the one under way as one of which nobody knows. */
+  /** All operations, including the one in flight, whose outcome is unknown. */
   recorded(): Operation[] {
     return this.#pending === null ? this.operations : [...this.operations, this.#pending()];
   }
@@ -147,7 +147,10 @@ export class Clerk {
     });
   }
 
-  /** `take` says whether the result is an answer; what is none is asked for again. */
+  /**
+   * `take` handles the result, and returns false if it is of an unexpected kind, which fails the
+   * test.
+   */
   #propose(
     command: KvCommand,
     session: SessionOperation | null,
@@ -182,7 +185,7 @@ export class Clerk {
         if (!request.isOver) request.ask(this.#group.node(server));
       });
     }
-    scheduler.schedule(PATIENCE_US, () => {
+    scheduler.schedule(TIMEOUT_US, () => {
       if (request.isOver || request.attempts !== attempt) return;
       this.#moveOn();
       this.#try(request);
@@ -197,7 +200,7 @@ export class Clerk {
     });
   }
 
-  /** This server cannot do it; it may know who leads. */
+  /** Retries after a rejection, at the leader if the server named one. */
   #retry(request: Request, leaderId: NodeId | null): void {
     const leader = this.#reach.find((server) => this.#group.node(server).id === leaderId);
     if (leader === undefined || leader === this.#server) this.#moveOn();

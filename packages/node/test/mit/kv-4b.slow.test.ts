@@ -17,7 +17,8 @@ const GENERIC: GenericTests = {
   TestManyPartitionsManyClients4B: [5, 5, "unreliable", "partitions"],
   TestPersistOneClient4B: [1, 5, "unreliable", "crashes"],
   TestPersistConcurrent4B: [5, 5, "unreliable", "crashes"],
-  // The course calls these two unreliable and runs them on a reliable network; here they are.
+  // The course calls these two unreliable but runs them on a reliable network. Here the network is
+  // unreliable.
   TestPersistConcurrentUnreliable4B: [5, 5, "unreliable", "crashes"],
   TestPersistPartition4B: [5, 5, "partitions", "crashes"],
   TestPersistPartitionUnreliable4B: [5, 5, "unreliable", "partitions", "crashes"],
@@ -42,7 +43,7 @@ test("TestOnePartition4B: only the majority makes progress, and the minority's r
   const clerk = group.clerk();
   const first = await group.put(clerk, "1", "13", 0);
 
-  // The leader of before is in the minority.
+  // The old leader is in the minority.
   const leader = await raft.checkOneLeader();
   const others = raft.servers.filter((server) => server !== leader);
   const [majority, minority] = [others.slice(1), [leader, ...others.slice(0, 1)]];

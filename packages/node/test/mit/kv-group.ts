@@ -14,7 +14,7 @@ export interface KvTest {
   readonly crashes?: boolean;
   /** The network is partitioned at random, about once a second. */
   readonly partitions?: boolean;
-  /** The course's `maxraftstate`; not told: no snapshots. */
+  /** The course's `maxraftstate`. Default: no snapshots. */
   readonly maxRaftState?: number;
   /** A hundred keys instead of one. */
   readonly hasRandomKeys?: boolean;
@@ -22,14 +22,20 @@ export interface KvTest {
 
 const ROUNDS = 3;
 const isLong = process.env["QUORATE_LONG_TESTS"] === "1";
-/** The course's one second; where messages get lost or servers are cut off, time for as much. */
+/**
+ * The course's round is one second. Rounds with message loss or partitions are longer, to get as
+ * much done.
+ */
 const ROUND_MS = isLong ? 1000 : 400;
 const HARD_ROUND_MS = isLong ? 6000 : 1500;
-/** What a client does between two operations: the course's are so slow by themselves. */
+/**
+ * A client's mean pause between operations, which matches the natural speed of the course's
+ * clients.
+ */
 const THINK_MEAN_US = 15_000;
 const KEYS = 100;
-/** Clients that are still at it then will never be served. */
-const PATIENCE_MS = 30_000;
+/** A client that is still waiting after this long will never be served. */
+const TIMEOUT_MS = 30_000;
 
 /** A key-value service and its clerks. */
 export class KvGroup {
@@ -55,7 +61,7 @@ export class KvGroup {
   async finish<Value>(start: (done: (value: Value) => void) => void): Promise<Value> {
     const found: Value[] = [];
     start((value) => found.push(value));
-    await this.raft.runUntil(() => found.length > 0, PATIENCE_MS);
+    await this.raft.runUntil(() => found.length > 0, TIMEOUT_MS);
     const [value] = found;
     assert(value !== undefined, "an operation was not served");
     return value;
@@ -70,7 +76,10 @@ export class KvGroup {
     assert.equal(found, value, `of ${key}`);
   }
 
-  /** What the course asks porcupine: by the answers alone, and again with the log's positions. */
+  /**
+   * Checks linearizability, as the course does with Porcupine: from the replies alone, and again
+   * with log positions.
+   */
   checkHistory(): void {
     const operations: Operation[] = this.#clerks.flatMap((clerk) => clerk.recorded());
     const history = { header: { history: 1 }, operations } as const;
@@ -98,7 +107,7 @@ export class KvGroup {
       if (crashes) await this.#crashAll();
       const areIdle = await this.raft.runUntil(
         () => this.#clerks.every((clerk) => clerk.isIdle),
-        PATIENCE_MS,
+        TIMEOUT_MS,
       );
       assert(areIdle, "clients were not served after the network healed");
       const done = this.#clerks.slice(first).flatMap(({ operations }) => operations).length;
@@ -155,14 +164,14 @@ export class KvGroup {
     const { maxRaftState } = this.#test;
     if (maxRaftState === undefined) return;
     // "Check maximum after the servers have processed all client requests and had time to checkpoint."
-    const areLevel = await this.raft.runUntil(() => this.#areLevel(), PATIENCE_MS);
+    const areLevel = await this.raft.runUntil(() => this.#areCaughtUp(), TIMEOUT_MS);
     assert(areLevel, "not all servers have processed all requests");
     await this.raft.run(ELECTION_TIMEOUT_MS);
     const size = this.raft.logSize();
     assert(size <= 8 * maxRaftState, `logs were not trimmed: ${size} bytes`);
   }
 
-  #areLevel(): boolean {
+  #areCaughtUp(): boolean {
     const views = this.raft.servers.map((server) => this.raft.node(server).view());
     const goal = Math.max(...views.map((view) => view?.lastLogIndex ?? 0));
     return views.every((view) => view?.lastApplied === goal);

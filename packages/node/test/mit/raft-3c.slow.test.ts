@@ -72,7 +72,7 @@ async function waitALittle(group: RaftGroup): Promise<void> {
 }
 
 test("TestFigure83C: servers agree after 1,000 rounds of leaders crashing, mostly before they commit", async (seed) => {
-  // Slow enough that a crash comes between the places of a commit.
+  // Slow enough for a crash to fall between the steps of a commit.
   const group = new RaftGroup(5, { seed, delayMeanUs: 30_000 });
   await group.one("0", 1, true);
   for (let iteration = 0; iteration < 1000; iteration += 1) {

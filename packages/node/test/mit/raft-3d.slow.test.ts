@@ -11,7 +11,7 @@ const SNAPSHOT_INTERVAL = 10;
 const SNAPSHOT_LOG_BYTES = 300;
 const MAX_LOG_SIZE = 2000;
 
-interface Trouble {
+interface FaultOptions {
   readonly isReliable: boolean;
   readonly disconnects?: boolean;
   readonly crashes?: boolean;
@@ -20,7 +20,7 @@ interface Trouble {
 /** Thirty rounds: a victim misses enough for a snapshot, and comes back. */
 async function snapCommon(
   seed: string,
-  { isReliable, disconnects = false, crashes = false }: Trouble,
+  { isReliable, disconnects = false, crashes = false }: FaultOptions,
 ): Promise<RaftGroup> {
   const group = new RaftGroup(3, { seed, isReliable, snapshotLogBytes: SNAPSHOT_LOG_BYTES });
   await group.one("0", 3, true);
@@ -50,7 +50,7 @@ test("TestSnapshotBasic3D: snapshots keep logs short, and no up-to-date follower
   assert.equal(group.cluster.coverage.count("snapshotsInstalled"), 0);
 });
 
-const TROUBLES: Readonly<Record<string, Trouble & { claim: string }>> = {
+const FAULT_CASES: Readonly<Record<string, FaultOptions & { claim: string }>> = {
   TestSnapshotInstall3D: {
     isReliable: true,
     disconnects: true,
@@ -69,7 +69,7 @@ const TROUBLES: Readonly<Record<string, Trouble & { claim: string }>> = {
   },
 };
 
-for (const [name, { claim, ...trouble }] of Object.entries(TROUBLES)) {
+for (const [name, { claim, ...trouble }] of Object.entries(FAULT_CASES)) {
   test(`${name}: ${claim} catches up from a snapshot when it returns`, async (seed) => {
     const group = await snapCommon(seed, trouble);
     assert.ok(group.cluster.coverage.count("snapshotsInstalled") > 5, "none was installed");

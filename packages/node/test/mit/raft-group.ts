@@ -37,18 +37,18 @@ const LONG_REORDERING: NetworkFaults = {
 };
 
 export interface GroupOptions {
-  /** Names the dice: a test's title. */
+  /** Seeds the random generator; derived from the test's name. */
   readonly seed: string;
   readonly isReliable?: boolean;
-  /** Mean delay of a message on the reliable network; not told: 0.15 ms. */
+  /** Mean delay of a message on the reliable network. Default: 0.15 ms. */
   readonly delayMeanUs?: number;
-  /** Bytes of log at which a snapshot is taken; not told: never. */
+  /** Bytes of log at which a snapshot is taken. Default: never. */
   readonly snapshotLogBytes?: number;
-  /** Leaders keep house: leases end, old revisions are forgotten. */
+  /** Whether leaders expire leases and compact old revisions. */
   readonly hasHousekeeping?: boolean;
 }
 
-/** A calm plan: what happens to the group is what a test does to it. */
+/** A plan without faults: only the test injects any. */
 function planOf(
   servers: number,
   random: SeededRandom,
@@ -145,7 +145,7 @@ export class RaftGroup {
     await this.cluster.runUntil(() => false, durationMs * 1000);
   }
 
-  /** Lets time pass until something is so; false: it was not within the limit. */
+  /** Runs until `isDone`. Returns false if the time limit comes first. */
   runUntil(isDone: () => boolean, limitMs: number): Promise<boolean> {
     return this.cluster.runUntil(isDone, limitMs * 1000);
   }
@@ -242,7 +242,7 @@ export class RaftGroup {
     return index > before ? { index, term } : null;
   }
 
-  /** Gives a command to one server, which says what came of it, unless it crashes. */
+  /** Submits a command to one server, which reports the outcome unless it crashes. */
   propose(
     server: number,
     command: string,
@@ -288,8 +288,8 @@ export class RaftGroup {
   }
 
   /**
-   * One agreement: gives the command to whoever takes it until `servers` have applied it, within
-   * ten seconds. Says where it is. Without `retries` the first leader has to do.
+   * The course's `one`: submits the command to any leader until `servers` have applied it, within
+   * ten seconds, and returns its index. Without `retries`, the first attempt must succeed.
    */
   async one(command: string, servers: number, retries: boolean): Promise<LogIndex> {
     const endMs = this.nowMs + 10_000;

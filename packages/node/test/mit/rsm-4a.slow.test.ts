@@ -9,11 +9,11 @@ import { ELECTION_TIMEOUT_MS, RaftGroup } from "./raft-group.ts";
 const SERVERS = 3;
 const MAX_RAFT_STATE = 1000;
 
-/** How a submission ended: `ok` with the counter, or without a promise. */
-type Submitted = { readonly kind: "ok"; readonly counter: number } | { readonly kind: "failed" };
+/** The outcome of a submission: `ok` with the counter, or `failed`, which guarantees nothing. */
+type SubmitResult = { readonly kind: "ok"; readonly counter: number } | { readonly kind: "failed" };
 
 /** Submits one increment to one server. */
-function submit(group: RaftGroup, server: number, done: (submitted: Submitted) => void): void {
+function submit(group: RaftGroup, server: number, done: (submitted: SubmitResult) => void): void {
   group.propose(server, "inc", (outcome) => {
     if (outcome.kind === "applied") done({ kind: "ok", counter: outcome.result.revision });
     else done({ kind: "failed" });
@@ -28,7 +28,7 @@ async function increment(
   const endMs = group.nowMs + 10_000;
   while (group.nowMs < endMs) {
     const leader = servers.find((server) => group.node(server).view()?.role === "leader");
-    const found: Submitted[] = [];
+    const found: SubmitResult[] = [];
     if (leader !== undefined) submit(group, leader, (submitted) => found.push(submitted));
     await group.runUntil(() => found.length > 0, leader === undefined ? 50 : 2000);
     const [submitted] = found;
@@ -53,8 +53,8 @@ async function countTo(group: RaftGroup, count: number): Promise<void> {
 }
 
 /** A hundred submissions at once; what came of each so far. */
-function submitMany(group: RaftGroup, server: number): (Submitted | null)[] {
-  const all: (Submitted | null)[] = Array.from({ length: 100 }, () => null);
+function submitMany(group: RaftGroup, server: number): (SubmitResult | null)[] {
+  const all: (SubmitResult | null)[] = Array.from({ length: 100 }, () => null);
   for (const at of all.keys()) {
     submit(group, server, (submitted) => {
       all[at] = submitted;
@@ -129,9 +129,9 @@ test("TestShutdown4A: submissions acknowledged before a shutdown survive the res
   const leader = await group.checkOneLeader();
   const submissions = submitMany(group, leader);
   await group.run(5);
-  // The course wants submissions to return on shutdown. Here a shutdown is a power cut: nobody is
-  // left to answer, so a client's own time limit ends them (TestPersistConcurrent4B), and what is
-  // asked for is that no answer was a lie.
+  // The course expects submissions to return on shutdown. Here a shutdown is a power cut, so no
+  // server is left to reply, and the client's own timeout ends them (TestPersistConcurrent4B). This
+  // test checks instead that every acknowledged submission survives.
   group.shutdown(...group.servers);
   const promised = submissions.filter((submitted) => submitted?.kind === "ok").length;
   await group.run(2000);

@@ -10,7 +10,7 @@ import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import type { ReadOutcome } from "../../src/driver/driver-outcomes.ts";
 import { startCluster, startNode } from "../../src/embedding/index.ts";
 import { BLANK_STATUS } from "../../src/founding/blank-status.ts";
-import type { MonitoredNode, Phase } from "../../src/monitoring/monitored-node.ts";
+import type { MonitoredNode, NodePhase } from "../../src/monitoring/monitored-node.ts";
 import { Probes, READ_DEADLINE_MS } from "../../src/monitoring/probes.ts";
 import { SimClock } from "../server/sim-clock.ts";
 import { get, scrape, untilSamples, untilStatus } from "./scrape.ts";
@@ -99,9 +99,9 @@ test("probes: a node with a full store stays ready", async () => {
 });
 
 test("Probes: loading, diverged and stopping nodes are live but not ready", async () => {
-  const run = async (phase: Phase, probe: "livez" | "readyz", only?: string): Promise<number> =>
+  const run = async (phase: NodePhase, probe: "livez" | "readyz", only?: string): Promise<number> =>
     (await new Probes(new SimClock(), () => phase).run(probe, only, new URLSearchParams())).status;
-  const cases: [Phase, string][] = [
+  const cases: [NodePhase, string][] = [
     [{ kind: "loading" }, "serializable_read"],
     [{ kind: "stopping", node: nodeWith([]) }, "serializable_read"],
     [{ kind: "serving", node: nodeWith([], "n2") }, "data_corruption"],

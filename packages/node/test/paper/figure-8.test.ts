@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Term } from "@quorate/wire";
-import type { Posted } from "../../src/sim/stepped/cluster.ts";
-import { Cluster } from "../../src/sim/stepped/cluster.ts";
+import type { InFlightMessage } from "../../src/model/stepped/cluster.ts";
+import { Cluster } from "../../src/model/stepped/cluster.ts";
 
-const hasEntryOf = ({ message }: Posted, term: Term): boolean =>
+const hasEntryOf = ({ message }: InFlightMessage, term: Term): boolean =>
   message.type === "AppendEntries" && message.entries.some((entry) => entry.term === term);
 
 function crash(cluster: Cluster, id: string): void {
@@ -18,17 +18,17 @@ function playToC(): Cluster {
   // Each message has one entry: the earlier one arrives, the later one does not.
   const cluster = new Cluster({ logs, config: { appendEntriesMaxBytes: 1 } });
   // (a) S1 leads term 2; its entry 2 reaches S2 only.
-  cluster.holds = (posted) => posted.to !== "s2" && hasEntryOf(posted, 2);
+  cluster.shouldHold = (posted) => posted.to !== "s2" && hasEntryOf(posted, 2);
   cluster.elect("s1");
   cluster.settle();
   // (b) S1 crashes; S3, S4 and itself elect S5 in term 3; its entry 2 reaches nobody.
   crash(cluster, "s1");
-  cluster.holds = (posted) => hasEntryOf(posted, 3);
+  cluster.shouldHold = (posted) => hasEntryOf(posted, 3);
   cluster.elect("s5");
   // (c) S5 crashes; S1 leads term 4 and brings entry 2 to S3, too, but not yet its entry 3.
   crash(cluster, "s5");
   cluster.restart("s1");
-  cluster.holds = (posted) => posted.to === "s4" || hasEntryOf(posted, 4);
+  cluster.shouldHold = (posted) => posted.to === "s4" || hasEntryOf(posted, 4);
   cluster.elect("s1");
   cluster.tick(4, ["s1"]);
   const terms = ["s1", "s2", "s3", "s4", "s5"].map((id) => cluster.logTerms(id));
@@ -51,7 +51,7 @@ test("Figure 8 (c): an entry from an earlier term is not committed by counting r
 test("Figure 8 (d): a later leader may overwrite an uncommitted entry that is on a majority (§5.4.2)", () => {
   const cluster = playToC();
   crash(cluster, "s1");
-  cluster.holds = () => false;
+  cluster.shouldHold = () => false;
   cluster.restart("s5");
   cluster.elect("s5");
   cluster.restart("s1");
@@ -62,11 +62,11 @@ test("Figure 8 (d): a later leader may overwrite an uncommitted entry that is on
 // Rules: 15, S15
 test("Figure 8 (e): replicating a current-term entry to a majority commits all earlier entries (§5.4.2)", () => {
   const cluster = playToC();
-  cluster.holds = ({ to }) => to === "s4";
+  cluster.shouldHold = ({ to }) => to === "s4";
   cluster.settle();
   assert.equal(cluster.view("s1").commitIndex, 3);
   crash(cluster, "s1");
-  cluster.holds = () => false;
+  cluster.shouldHold = () => false;
   cluster.restart("s5");
   assert.ok(!cluster.campaign("s5"), "S2 and S3 have an entry of a later term than S5");
   cluster.elect("s2");

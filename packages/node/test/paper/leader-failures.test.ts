@@ -5,14 +5,14 @@ import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { Cluster } from "../../src/sim/stepped/cluster.ts";
+import { Cluster } from "../../src/model/stepped/cluster.ts";
 import { TICKS } from "../harness/hand-driven/server-under-test.ts";
 
 const KEY = new TextEncoder().encode("k");
 const VALUE = new TextEncoder().encode("v");
 
 /** A cluster that n1 leads, a client with a session, and the one write that it asks for. */
-class Written {
+class WriteScenario {
   readonly cluster: Cluster;
   readonly #sessionId: number;
 
@@ -59,7 +59,7 @@ class Written {
     this.cluster.checkLogMatching();
   }
 
-  /** What each of the put commands that `id` has applied was answered, and how often it was done. */
+  /** The results of the put commands that `id` has applied, and how many of them took effect. */
   outcome(id: NodeId): { readonly answers: readonly KvResult[]; readonly version: number } {
     const machine = new KvStateMachine();
     const commands = this.cluster.applied(id).filter(({ kind }) => kind === "command");
@@ -78,7 +78,7 @@ class Written {
 }
 
 /** The client asks the new leader again: both times the answer is the first one's. */
-function assertOnceAfterRetry(written: Written, leader: NodeId): void {
+function assertOnceAfterRetry(written: WriteScenario, leader: NodeId): void {
   written.ask(leader);
   written.cluster.settle();
   const { answers, version } = written.outcome(leader);
@@ -89,7 +89,7 @@ function assertOnceAfterRetry(written: Written, leader: NodeId): void {
 
 // Rules: S8a
 test("Leader crash 1: a write that never reached the leader has no effect, and its retry succeeds (S8a)", () => {
-  const written = new Written(3);
+  const written = new WriteScenario(3);
   written.loseLeader();
   written.cluster.elect("n2");
   written.cluster.settle();
@@ -101,7 +101,7 @@ test("Leader crash 1: a write that never reached the leader has no effect, and i
 
 // Rules: S8b
 test("Leader crash 2: an entry stored only on the leader is overwritten, and the retry applies once (S8b)", () => {
-  const written = new Written(3);
+  const written = new WriteScenario(3);
   const index = written.ask("n1");
   written.store();
   assert.equal(written.outcome("n1").version, 0, "nobody was told that it is done");
@@ -118,7 +118,7 @@ test("Leader crash 2: an entry stored only on the leader is overwritten, and the
 
 // Rules: S8c
 test("Leader crash 3: an uncommitted entry on all followers gets committed, and the retry is deduplicated (S8c)", () => {
-  const written = new Written(3);
+  const written = new WriteScenario(3);
   const index = written.ask("n1");
   written.store("n2", "n3");
   assert.ok(written.cluster.view("n1").commitIndex < index);
@@ -131,7 +131,7 @@ test("Leader crash 3: an uncommitted entry on all followers gets committed, and 
 
 // Rules: S8d
 test("Leader crash 4: if an entry is on a majority, only a follower with that entry can win the election (S8d)", () => {
-  const written = new Written(5);
+  const written = new WriteScenario(5);
   written.ask("n1");
   written.store("n2", "n3");
   written.loseLeader();
@@ -143,7 +143,7 @@ test("Leader crash 4: if an entry is on a majority, only a follower with that en
 
 // Rules: S8e
 test("Leader crash 5: an entry that only the leader knew to be committed survives (S8e)", () => {
-  const written = new Written(3);
+  const written = new WriteScenario(3);
   const index = written.ask("n1");
   written.store("n2", "n3");
   written.answer();
@@ -157,7 +157,7 @@ test("Leader crash 5: an entry that only the leader knew to be committed survive
 
 // Rules: S8f
 test("Leader crash 6: if a committed write's reply is lost, the retry gets the original result (S8f)", () => {
-  const written = new Written(3);
+  const written = new WriteScenario(3);
   const index = written.ask("n1");
   written.cluster.settle();
   written.cluster.tick(TICKS.heartbeatTicks);
@@ -173,11 +173,11 @@ test("Leader crash 6: if a committed write's reply is lost, the retry gets the o
 
 // Rules: S9
 test("Split brain: the old leader commits nothing, and adopts the new leader's log after healing (S9)", () => {
-  const { cluster } = new Written(5);
+  const { cluster } = new WriteScenario(5);
   cluster.isolate("n1", "n2");
   const index = cluster.propose("n1", "lost");
   cluster.settle();
-  // n1's clock stands still: by it, it would step down for want of a majority.
+  // n1 gets no ticks, or it would step down for lack of a majority.
   cluster.tick(TICKS.electionTicks, ["n4", "n5"]);
   cluster.tick(2 * TICKS.electionTicks, ["n3"]);
   const kept = cluster.propose("n3", "kept");
@@ -195,7 +195,7 @@ test("Split brain: the old leader commits nothing, and adopts the new leader's l
 
 // Rules: S14
 test("Outdated candidate: a server with a stale log loses, and the winner overwrites uncommitted entries (S14)", () => {
-  const written = new Written(6);
+  const written = new WriteScenario(6);
   const { cluster } = written;
   // n6 misses what a majority stores and n1 commits. Then n1 is cut off, and takes one more write.
   cluster.isolate("n6");
@@ -225,22 +225,22 @@ test("Outdated candidate: a server with a stale log loses, and the winner overwr
 
 // Rules: S16
 test("Bad link: a follower that cannot hear the leader neither deposes the leader nor causes lost writes (S16)", () => {
-  const written = new Written(3);
+  const written = new WriteScenario(3);
   const { cluster } = written;
   const before = cluster.view("n1");
-  cluster.holds = ({ from, to }) => from === "n1" && to === "n3";
+  cluster.shouldHold = ({ from, to }) => from === "n1" && to === "n3";
   assert.ok(!cluster.campaign("n3"), "n2 hears the leader");
-  cluster.holds = () => false;
+  cluster.shouldHold = () => false;
   cluster.tick(3 * TICKS.heartbeatTicks);
   assert.equal(cluster.view("n1").role, "leader");
   assert.equal(cluster.view("n1").currentTerm, before.currentTerm);
 
-  cluster.holds = ({ from, to }) => from === "n1" && to === "n3";
+  cluster.shouldHold = ({ from, to }) => from === "n1" && to === "n3";
   written.ask("n1");
   cluster.settle();
   written.loseLeader();
   assert.ok(!cluster.campaign("n3"), "n2 has the write");
-  cluster.holds = () => false;
+  cluster.shouldHold = () => false;
   cluster.elect("n2");
   written.bringBack("n2");
   cluster.crash("n2");

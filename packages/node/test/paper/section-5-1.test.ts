@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { RaftMessage, Term } from "@quorate/wire";
-import type { Start } from "../harness/hand-driven/server-under-test.ts";
+import type { InitialState } from "../harness/hand-driven/server-under-test.ts";
 import {
   appendEntries,
   appendReply,
@@ -32,7 +32,7 @@ const ROLES: Readonly<Record<string, () => ServerUnderTest>> = {
   leader: () => new ServerUnderTest({ currentTerm: 4 }).lead(),
 };
 
-/** Every message that carries its sender's term; `leadershipTransfer` gets past loyalty. */
+/** Every message that carries its sender's term; `leadershipTransfer` bypasses leader stickiness. */
 function messagesOf(term: Term): RaftMessage[] {
   return [
     requestVote("n2", term, [0, 0], true),
@@ -128,7 +128,7 @@ for (const [role, make] of Object.entries(ROLES)) {
 
 // Rules: 4
 test("Terms: a higher term clears votedFor, and is persisted before the reply is sent (§5.1, Figure 2)", () => {
-  const start: Start = { currentTerm: 5, votedFor: "n3", log: [1, 5] };
+  const start: InitialState = { currentTerm: 5, votedFor: "n3", log: [1, 5] };
   const server = new ServerUnderTest(start);
   // This log is more up to date, so the vote is refused: the term is taken over all the same.
   const output = server.receive("n2", requestVote("n2", 6, [1, 1]));

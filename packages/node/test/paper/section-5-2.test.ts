@@ -261,7 +261,7 @@ test("Split vote: the candidate times out and tries again with the next term (§
 
 // Rules: 7, S3
 test("Election timeout: is chosen at random from [electionTicks, 2 x electionTicks) for each election (§5.2)", () => {
-  // The second roll names the first read.
+  // The second random value becomes the id of the first read.
   const dice = [9, 0, 3, 7, 0];
   const server = new ServerUnderTest({ dice });
   const timeouts = [server.core.view().electionTimeoutTicks];

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Cluster } from "../../src/sim/stepped/cluster.ts";
+import { Cluster } from "../../src/model/stepped/cluster.ts";
 import {
   appendAfter,
   appendEntries,
@@ -94,7 +94,8 @@ test("Commitment: committing a current-term entry also commits all entries of ea
 // Rules: S11
 test("Commitment: the leader sends its commit index in later AppendEntries, including heartbeats (§5.3)", () => {
   const server = new ServerUnderTest().lead();
-  // A heartbeat has just left: what tells the commit is not the next one.
+  // A heartbeat was just sent, so the message that carries the commit index is not a regular
+  // heartbeat.
   assert.equal(server.tick().messages.length, 2);
   server.step((core) => core.propose(command("x")));
   server.persist();
@@ -261,7 +262,8 @@ test("Leader: uses a rejection's conflictTerm to move nextIndex back by a whole 
   const other = { term: 5, success: false, prevLogIndex: 6, conflictTerm: 3, conflictIndex: 3 };
   server.receive("n2", appendReply(other));
   assert.equal(server.core.view().peers[0]?.nextIndex, 3);
-  // The follower has term 2 up to where it was asked: behind the leader's last of it they may meet.
+  // The follower has term 2 up to prevLogIndex, so the logs may match up to the leader's last entry
+  // of term 2.
   const shared = { term: 5, success: false, prevLogIndex: 6, conflictTerm: 2, conflictIndex: 2 };
   server.receive("n3", appendReply(shared));
   assert.equal(server.core.view().peers[1]?.nextIndex, 4);

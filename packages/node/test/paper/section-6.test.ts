@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Cluster } from "../../src/sim/stepped/cluster.ts";
+import { Cluster } from "../../src/model/stepped/cluster.ts";
 import {
   appendEntries,
   command,
@@ -171,7 +171,8 @@ test("Leader crash: once C_new is committed, a server that knows only C_old cann
   cluster.changeMembers("n1", { voters }, { force: true });
   cluster.tick(TICKS.electionTicks);
   cluster.crash("n1");
-  // After a start n2 is loyal to nobody. With its vote n3 would have a majority of C_old.
+  // After a restart n2 knows no leader, and is free to vote. With its vote n3 would have a majority
+  // of C_old.
   cluster.crash("n2");
   for (const id of ["n2", "n3"]) cluster.restart(id);
   cluster.campaign("n3");

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogIndex, RaftMessage } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
-import { Cluster } from "../../src/sim/stepped/cluster.ts";
+import { Cluster } from "../../src/model/stepped/cluster.ts";
 import {
   appendAfter,
   appendReply,
@@ -24,7 +24,7 @@ function compacted(index: LogIndex): ServerUnderTest {
   return server;
 }
 
-function installed(server: ServerUnderTest, message: ReturnType<typeof installSnapshot>): boolean {
+function tryInstall(server: ServerUnderTest, message: ReturnType<typeof installSnapshot>): boolean {
   const results: boolean[] = [];
   server.step((core) => {
     core.receive(message.leaderId, message);
@@ -101,14 +101,14 @@ test("Leader: sends a snapshot only when it has discarded the next entry that a 
 // Rules: S20
 test("Follower: discards its entire log when a snapshot extends beyond the log (§7)", () => {
   const server = new ServerUnderTest({ log: [1, 1, 1], currentTerm: 2 });
-  assert.equal(installed(server, installSnapshot({ term: 2, lastIncludedIndex: 9 })), true);
+  assert.equal(tryInstall(server, installSnapshot({ term: 2, lastIncludedIndex: 9 })), true);
   assert.deepEqual(server.logTerms(), []);
   assert.equal(server.core.view().lastLogIndex, 9);
 });
 
 test("Follower: discards uncommitted entries that conflict with a snapshot (§7)", () => {
   const server = new ServerUnderTest({ log: [1, 1, 1, 1, 1], currentTerm: 2 });
-  assert.equal(installed(server, installSnapshot({ term: 2, lastIncludedIndex: 3 })), true);
+  assert.equal(tryInstall(server, installSnapshot({ term: 2, lastIncludedIndex: 3 })), true);
   assert.deepEqual(server.logTerms(), []);
   assert.equal(server.core.view().lastLogIndex, 3);
 });
@@ -117,7 +117,7 @@ test("Follower: discards uncommitted entries that conflict with a snapshot (§7)
 test("Follower: keeps its later entries when a snapshot covers only a prefix of its log (§7)", () => {
   const server = new ServerUnderTest({ log: [1, 1, 2, 2], currentTerm: 2 });
   const prefix = installSnapshot({ term: 2, lastIncludedIndex: 3, lastIncludedTerm: 2 });
-  assert.equal(installed(server, prefix), false);
+  assert.equal(tryInstall(server, prefix), false);
   assert.deepEqual(server.logTerms(), [1, 1, 2, 2]);
   assert.equal(server.core.view().commitIndex, 3);
 });
@@ -158,9 +158,9 @@ test("InstallSnapshot steps 2-4: each chunk is stored and acknowledged before an
 
 test("InstallSnapshot step 5: a snapshot replaces only a snapshot with a smaller index (Figure 13)", () => {
   const server = new ServerUnderTest({ currentTerm: 2 });
-  assert.equal(installed(server, installSnapshot({ term: 2, lastIncludedIndex: 5 })), true);
-  assert.equal(installed(server, installSnapshot({ term: 2, lastIncludedIndex: 9 })), true);
-  assert.equal(installed(server, installSnapshot({ term: 2, lastIncludedIndex: 7 })), false);
+  assert.equal(tryInstall(server, installSnapshot({ term: 2, lastIncludedIndex: 5 })), true);
+  assert.equal(tryInstall(server, installSnapshot({ term: 2, lastIncludedIndex: 9 })), true);
+  assert.equal(tryInstall(server, installSnapshot({ term: 2, lastIncludedIndex: 7 })), false);
   assert.equal(server.core.view().snapshotIndex, 9);
   const { output } = server.persist();
   assert.equal(output.persist?.snapshot?.point.lastIncludedIndex, 9);
@@ -178,7 +178,7 @@ test("InstallSnapshot step 6: the log is retained if it has the last included in
 // Rules: S6
 test("InstallSnapshot step 7: the log is discarded if its term at the last included index differs (Figure 13)", () => {
   const server = new ServerUnderTest({ log: [1, 1, 1, 1], currentTerm: 2 });
-  assert.equal(installed(server, installSnapshot({ term: 2, lastIncludedIndex: 3 })), true);
+  assert.equal(tryInstall(server, installSnapshot({ term: 2, lastIncludedIndex: 3 })), true);
   assert.deepEqual(server.logTerms(), []);
 });
 

@@ -16,7 +16,7 @@ import {
 const TEN = Array.from({ length: 10 }, () => 1);
 
 /** A follower whose log of ten entries is durable, committed and applied. */
-function applied(trailingEntries = 4): ServerUnderTest {
+function appliedFollower(trailingEntries = 4): ServerUnderTest {
   const server = new ServerUnderTest({ log: TEN, commitIndex: 10, config: { trailingEntries } });
   server.step(() => undefined);
   return server;
@@ -30,7 +30,7 @@ function take(server: ServerUnderTest, index: number): SnapshotPoint | null {
 
 // Rules: 41
 test("Compaction: one disk batch records the snapshot and trims the log, keeping trailingEntries (§7)", () => {
-  const server = applied();
+  const server = appliedFollower();
   const output = server.step((core) => core.snapshotTaken(9));
   const { snapshot } = output.persist ?? {};
   assert.equal(snapshot?.point.lastIncludedIndex, 9);
@@ -42,7 +42,7 @@ test("Compaction: one disk batch records the snapshot and trims the log, keeping
 });
 
 test("Compaction: a log shorter than trailingEntries is kept whole", () => {
-  const server = applied(100);
+  const server = appliedFollower(100);
   assert.equal(take(server, 9)?.lastIncludedIndex, 9);
   assert.equal(server.core.view().firstLogIndex, 1);
 });
@@ -61,7 +61,7 @@ test("Compaction: fewer trailing entries are kept if the entries are large", () 
 });
 
 test("Compaction: a snapshot that is not newer than the current snapshot is ignored", () => {
-  const server = applied();
+  const server = appliedFollower();
   assert.notEqual(take(server, 8), null);
   server.persistAll();
   assert.equal(take(server, 8), null);
@@ -87,7 +87,7 @@ test("Compaction: entries that are not yet durable locally stay in the log", () 
 });
 
 test("Compaction: of two snapshots taken before the next disk write, only the newer is recorded", () => {
-  const server = applied(1);
+  const server = appliedFollower(1);
   server.receive("n2", appendEntries({ term: 2 }));
   take(server, 5);
   take(server, 8);
@@ -139,7 +139,7 @@ test("Compaction: a server that joined later takes no snapshot before its first 
 });
 
 test("Compacted log: an AppendEntries that overlaps compacted entries passes the consistency check (§5.3, §7)", () => {
-  const server = applied(1);
+  const server = appliedFollower(1);
   take(server, 9);
   server.persistAll();
   const old = appendAfter(

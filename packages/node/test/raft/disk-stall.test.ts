@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Cluster } from "../../src/sim/stepped/cluster.ts";
+import { Cluster } from "../../src/model/stepped/cluster.ts";
 import {
   appendEntries,
   command,
@@ -9,8 +9,8 @@ import {
   TICKS,
 } from "../harness/hand-driven/server-under-test.ts";
 
-/** Time passes, and n2 and n3 are heard, having stored all. */
-function tickHeard(server: ServerUnderTest, count: number): void {
+/** Ticks while n2 and n3 keep acknowledging the whole log. */
+function tickWithAcks(server: ServerUnderTest, count: number): void {
   for (let ticks = 0; ticks < count; ticks += 1) {
     for (const id of ["n2", "n3"]) {
       if (server.core.view().role === "leader") server.stored(id);
@@ -47,7 +47,7 @@ test("Disk stall: consecutive writes that each finish within the election timeou
 test("Disk stall: a stalled leader rejects proposals and transfers leadership to an up-to-date voter (Diss. §10.2.1)", () => {
   const server = new ServerUnderTest().lead();
   server.step((core) => core.propose(command("x")));
-  tickHeard(server, TICKS.electionTicks - 1);
+  tickWithAcks(server, TICKS.electionTicks - 1);
   assert.equal(server.core.view().transferTarget, null);
   const sent: string[] = [];
   server.stored("n2");
@@ -61,7 +61,7 @@ test("Disk stall: a stalled leader rejects proposals and transfers leadership to
 test("Disk stall: a stalled leader whose transfer fails steps down and does not campaign (Diss. §10.2.1)", () => {
   const server = new ServerUnderTest().lead();
   server.step((core) => core.propose(command("x")));
-  tickHeard(server, 2 * TICKS.electionTicks + 1);
+  tickWithAcks(server, 2 * TICKS.electionTicks + 1);
   assert.equal(server.core.view().role, "follower");
   server.tick(5 * TICKS.electionTicks);
   assert.equal(server.core.view().role, "follower");
@@ -70,10 +70,10 @@ test("Disk stall: a stalled leader whose transfer fails steps down and does not 
 test("Disk stall: a leader whose disk recovers during an unsuccessful transfer stays leader", () => {
   const server = new ServerUnderTest().lead();
   server.step((core) => core.propose(command("x")));
-  tickHeard(server, TICKS.electionTicks);
+  tickWithAcks(server, TICKS.electionTicks);
   assert.notEqual(server.core.view().transferTarget, null);
   server.persistAll();
-  tickHeard(server, 2 * TICKS.electionTicks);
+  tickWithAcks(server, 2 * TICKS.electionTicks);
   assert.equal(server.core.view().role, "leader");
   assert.equal(server.core.propose(command("y")).kind, "accepted");
 });
@@ -97,7 +97,7 @@ test("Disk stall: a stalled server does not campaign, even on TimeoutNow (Diss. 
 test("Disk stall: a pre-candidate whose disk stalls abandons its campaign (Diss. §10.2.1)", () => {
   const server = new ServerUnderTest();
   server.tick();
-  // A batch that is one tick younger than the wait for the leader.
+  // Starts a disk write one tick after the election timer started.
   server.receive("n2", { type: "RequestVoteReply", term: 1, voteGranted: false });
   server.tick(TICKS.electionTicks - 1);
   assert.equal(server.core.view().role, "preCandidate");

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { configurationOf } from "@quorate/wire";
 import type { InstallSnapshot } from "@quorate/wire";
 import type { Output } from "../../src/raft/index.ts";
-import { Cluster } from "../../src/sim/stepped/cluster.ts";
+import { Cluster } from "../../src/model/stepped/cluster.ts";
 import {
   appendAfter,
   appendEntries,
@@ -22,7 +22,7 @@ import {
 
 const JOINED = configurationOf({ voters: ["n2", "n3", "n4"], retired: ["n1"] });
 
-function received(server: ServerUnderTest, message: InstallSnapshot): Output {
+function completeTransfer(server: ServerUnderTest, message: InstallSnapshot): Output {
   return server.step((core) => core.snapshotReceived({ from: message.leaderId, message }));
 }
 
@@ -122,7 +122,7 @@ for (const [name, log] of [
       configurationIndex: 4,
     });
     server.receive("n2", message);
-    const output = received(server, message);
+    const output = completeTransfer(server, message);
     const point = {
       lastIncludedIndex: 5,
       lastIncludedTerm: 2,
@@ -206,7 +206,7 @@ test("Snapshot install: discarded entries that were never written to disk are no
   server.receive("n3", appendAfter(2, [1, 1], [entry(2, 1), entry(3, 1)], { leaderId: "n3" }));
   const message = installSnapshot({ term: 3, lastIncludedIndex: 3 });
   server.receive("n2", message);
-  received(server, message);
+  completeTransfer(server, message);
   const first = server.persist();
   assert.equal(server.core.view().durableIndex, 0);
   assert.deepEqual(
@@ -228,7 +228,7 @@ test("Snapshot install: entries that arrive before the install is durable are pe
   server.receive("n2", appendAfter(2, [1, 1], [entry(2, 1)]));
   const message = installSnapshot({ term: 2, lastIncludedIndex: 7 });
   server.receive("n2", message);
-  received(server, message);
+  completeTransfer(server, message);
   const after = appendAfter(2, [7, 2], [entry(8, 2)], { leaderCommit: 8 });
   server.receive("n2", after);
   const { output } = server.persist();
@@ -244,7 +244,7 @@ test("Snapshot install: completes after a leader change, without a reply to the 
   server.receive("n2", message);
   server.receive("n3", appendEntries({ term: 3, leaderId: "n3" }));
   server.persistAll();
-  const output = received(server, message);
+  const output = completeTransfer(server, message);
   assert.equal(output.installed?.lastIncludedIndex, 5);
   assert.deepEqual([...output.messages, ...output.messagesAfterPersist], []);
   assert.equal(server.core.view().leaderId, "n3");
@@ -258,7 +258,7 @@ test("Snapshot install: aborts a campaign that was started with the discarded lo
     server[begin]();
     const reasons: string[] = [];
     server.core.observe({ refuses: () => undefined, changes: (why) => void reasons.push(why) });
-    received(server, message);
+    completeTransfer(server, message);
     assert.deepEqual(reasons, ["mayNotCampaign"]);
     assert.equal(server.core.view().role, "follower");
     const { currentTerm } = server.core.view();
@@ -278,7 +278,7 @@ test("Snapshot install: later entries are not applied until the state machine ha
   const server = new ServerUnderTest({ currentTerm: 2 });
   const message = installSnapshot({ term: 2, lastIncludedIndex: 5 });
   server.receive("n2", message);
-  assert.equal(received(server, message).installed?.lastIncludedIndex, 5);
+  assert.equal(completeTransfer(server, message).installed?.lastIncludedIndex, 5);
   server.core.pauseApplying(true);
   const append = appendAfter(2, [5, 2], [entry(6, 2)], { leaderCommit: 6 });
   assert.deepEqual(server.receive("n2", append).committedEntries, []);
@@ -307,7 +307,7 @@ test("Snapshot install: later votes compare the candidate's log with the snapsho
   const server = follower([1, 1, 1, 1, 1, 1, 1, 1], 2);
   const message = installSnapshot({ term: 2, lastIncludedIndex: 5 });
   server.receive("n2", message);
-  received(server, message);
+  completeTransfer(server, message);
   server.persistAll();
   server.tick(2 * TICKS.electionTicks);
   server.receive("n3", requestVote("n3", 9, [8, 1]));
@@ -322,7 +322,7 @@ test("Snapshot install: a joining server accepts a snapshot whose configuration 
   const configuration = configurationOf({ voters: ["n2", "n3"] });
   const message = installSnapshot({ term: 2, lastIncludedIndex: 5, configuration });
   server.receive("n2", message);
-  received(server, message);
+  completeTransfer(server, message);
   const adds = configurationEntry(6, 2, { voters: ["n2", "n3"], learners: ["n1"] });
   server.receive("n2", appendAfter(2, [5, 2], [adds]));
   assert.deepEqual(server.core.view().configuration.learners, ["n1"]);
@@ -342,7 +342,7 @@ function compactedLeader(): ServerUnderTest {
 test("Leader: a follower that needs a compacted entry is sent the snapshot, and no appends (§7)", () => {
   const server = compactedLeader();
   assert.equal(server.core.view().firstLogIndex, 6);
-  const output = lose(server);
+  const output = loseFollowerLog(server);
   assert.deepEqual(output.snapshotsToSend, ["n3"]);
   const peer = server.core.view().peers.find(({ id }) => id === "n3");
   assert.equal(peer?.state, "snapshot");
@@ -354,7 +354,7 @@ test("Leader: a follower that needs a compacted entry is sent the snapshot, and 
 });
 
 /** n3 has lost everything: its rejections lead the leader to its first entry. */
-function lose(server: ServerUnderTest): Output {
+function loseFollowerLog(server: ServerUnderTest): Output {
   const rejection = { success: false, prevLogIndex: 9, conflictIndex: 1 };
   const { currentTerm: term } = server.core.view();
   server.receive("n3", appendReply({ term, ...rejection }));
@@ -364,7 +364,7 @@ function lose(server: ServerUnderTest): Output {
 
 test("Leader: heartbeats during a snapshot transfer use prevLogIndex 0, and leave the follower's progress unchanged", () => {
   const server = compactedLeader();
-  lose(server);
+  loseFollowerLog(server);
   const seen = (): unknown => server.core.view().peers.map((peer) => ({ ...peer, silentTicks: 0 }));
   const before = seen();
   const { messages } = server.tick(TICKS.heartbeatTicks);
@@ -378,7 +378,7 @@ test("Leader: heartbeats during a snapshot transfer use prevLogIndex 0, and leav
 
 test("Leader: a delayed AppendEntries rejection does not restart a snapshot transfer", () => {
   const server = compactedLeader();
-  lose(server);
+  loseFollowerLog(server);
   const { currentTerm: term, round } = server.core.view();
   const late = { success: false, prevLogIndex: 8, conflictIndex: 1 };
   const output = server.receive("n3", appendReply({ term, ...late, round }));
@@ -387,7 +387,7 @@ test("Leader: a delayed AppendEntries rejection does not restart a snapshot tran
 
 test("Leader: accepts chunk acknowledgements only from the snapshot's recipient in the current term", () => {
   const server = compactedLeader();
-  lose(server);
+  loseFollowerLog(server);
   const { currentTerm: term } = server.core.view();
   const reply = installReply({ term, lastIncludedIndex: 9, nextOffset: 3, installed: false });
   assert.deepEqual(
@@ -401,7 +401,7 @@ test("Leader: accepts chunk acknowledgements only from the snapshot's recipient 
 
 test("Leader: resumes replication after the snapshot's index once the follower has installed the snapshot", () => {
   const server = compactedLeader();
-  lose(server);
+  loseFollowerLog(server);
   server.step((core) => core.propose(command("x")));
   const { currentTerm: term } = server.core.view();
   const output = server.receive("n3", installReply({ term, lastIncludedIndex: 9 }));
@@ -428,14 +428,14 @@ test("Leader: an InstallSnapshot reply counts toward a commit, unless its index 
 // Rules: 42
 test("Leader: resends the snapshot to a follower that crashed during the transfer", () => {
   const server = compactedLeader();
-  lose(server);
+  loseFollowerLog(server);
   const output = server.step((core) => core.peerDown("n3"));
   assert.deepEqual(output.snapshotsToSend, ["n3"]);
 });
 
 test("Leader: snapshot chunk replies count for CheckQuorum, so a long transfer does not make it step down", () => {
   const server = compactedLeader();
-  lose(server);
+  loseFollowerLog(server);
   const { currentTerm: term } = server.core.view();
   const reply = installReply({ term, lastIncludedIndex: 9, nextOffset: 3, installed: false });
   for (let ticks = 0; ticks < 3 * TICKS.electionTicks; ticks += 1) {
@@ -501,7 +501,7 @@ test("Snapshot install: discarding the log also reverts a configuration entry be
   assert.equal(server.core.view().configurationIndex, 7);
   const message = installSnapshot({ term: 2, lastIncludedIndex: 5 });
   server.receive("n2", message);
-  received(server, message);
+  completeTransfer(server, message);
   assert.equal(server.core.view().configurationIndex, 0);
   assert.deepEqual(server.core.view().configuration.voters, ["n1", "n2", "n3"]);
 });
@@ -523,7 +523,7 @@ test("Leader: sends no snapshot to a removed server", () => {
 test("Leader: a follower enters the replicate state after a snapshot, or probe when a 0.3 trace is replayed", () => {
   const states = [true, false].map((hasRevision) => {
     const server = compactedLeader();
-    lose(server);
+    loseFollowerLog(server);
     const image = server.core.image();
     if (!hasRevision) Reflect.deleteProperty(image.plain, "revision");
     server.core.load(image);

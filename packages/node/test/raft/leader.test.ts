@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Cluster } from "../../src/sim/stepped/cluster.ts";
+import { Cluster } from "../../src/model/stepped/cluster.ts";
 import {
   appendReply,
   command,
@@ -47,7 +47,7 @@ test("Commit: a single voter commits only after its own sync (Raft §5.3)", () =
   server.persistAll();
   const output = server.step((core) => core.propose(command("x")));
   assert.deepEqual(output.committedEntries, []);
-  // One that comes while the disk is at the first waits for a sync of its own.
+  // An entry that is proposed during the first write waits for its own sync.
   server.step((core) => core.propose(command("y")));
   assert.equal(server.persist().output.committedEntries.length, 1);
   assert.equal(server.persist().output.committedEntries.length, 1);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { NodeId } from "@quorate/wire";
-import { Cluster } from "../../src/sim/stepped/cluster.ts";
+import { Cluster } from "../../src/model/stepped/cluster.ts";
 import {
   appendEntries,
   appendReply,
@@ -15,7 +15,7 @@ import {
 
 const timeoutNow = { type: "TimeoutNow", term: 1, leaderId: "n1" } as const;
 
-function answer(server: ServerUnderTest, ...from: readonly NodeId[]): void {
+function acknowledgeLog(server: ServerUnderTest, ...from: readonly NodeId[]): void {
   const { currentTerm: term, lastLogIndex } = server.core.view();
   for (const id of from) {
     server.receive(id, appendReply({ term, prevLogIndex: lastLogIndex, matchIndex: lastLogIndex }));
@@ -59,7 +59,7 @@ test("Leadership transfer: is aborted after an election timeout, and proposals r
   server.step((core) => core.transferLeadership("n3"));
   for (let ticks = 0; ticks < TICKS.electionTicks; ticks += 1) {
     assert.equal(server.core.view().transferTarget, "n3");
-    answer(server, "n2");
+    acknowledgeLog(server, "n2");
     server.tick();
   }
   assert.equal(server.core.view().transferTarget, null);
@@ -68,7 +68,7 @@ test("Leadership transfer: is aborted after an election timeout, and proposals r
 
 test("Leadership transfer: the default target is the active voter with the longest log", () => {
   const server = new ServerUnderTest({ learners: ["n9"] }).lead();
-  answer(server, "n9");
+  acknowledgeLog(server, "n9");
   server.step((core) => core.propose(command("x")));
   server.receive("n3", appendReply({ term: 1, prevLogIndex: 1, matchIndex: 2 }));
   server.receive("n9", appendReply({ term: 1, prevLogIndex: 1, matchIndex: 2 }));
@@ -84,7 +84,7 @@ test("Leadership transfer: after a failed attempt, the default target is a diffe
       assert.deepEqual(core.transferLeadership(null), { kind: "started", target });
     });
     for (let ticks = 0; ticks < TICKS.electionTicks; ticks += 1) {
-      answer(server, "n2", "n3");
+      acknowledgeLog(server, "n2", "n3");
       server.tick();
     }
   }
@@ -94,14 +94,14 @@ test("Leadership transfer: a voter that lacks committed entries is the last choi
   const server = new ServerUnderTest().lead();
   server.step((core) => core.propose(command("x")));
   server.persistAll();
-  answer(server, "n2");
+  acknowledgeLog(server, "n2");
   assert.equal(server.core.view().commitIndex, 2);
   for (let times = 0; times < 2; times += 1) {
     server.step((core) => {
       assert.deepEqual(core.transferLeadership(null), { kind: "started", target: "n2" });
     });
     for (let ticks = 0; ticks < TICKS.electionTicks; ticks += 1) {
-      answer(server, "n2");
+      acknowledgeLog(server, "n2");
       server.receive("n3", appendReply({ term: 1, prevLogIndex: 0, matchIndex: 1 }));
       server.tick();
     }
@@ -112,7 +112,7 @@ test("Leadership transfer: a default target is found at any tick while the follo
   for (let ticks = 0; ticks <= 2 * TICKS.electionTicks; ticks += 1) {
     const server = new ServerUnderTest().lead();
     for (let passed = 0; passed < ticks; passed += 1) {
-      if (passed % TICKS.heartbeatTicks === 0) answer(server, "n2", "n3");
+      if (passed % TICKS.heartbeatTicks === 0) acknowledgeLog(server, "n2", "n3");
       server.tick();
     }
     assert.equal(server.core.transferLeadership(null).kind, "started", `after ${ticks} ticks`);

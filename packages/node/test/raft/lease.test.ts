@@ -22,7 +22,7 @@ test("Leader lease: a follower withholds its vote during the lease, even after s
     const server = new ServerUnderTest({ currentTerm: 1, config: { leaseReads } });
     server.tick(TICKS.electionTicks);
     server.receive("n2", appendEntries({ term: 1 }));
-    // A later term, of somebody who knows no leader: its leader is known no more.
+    // A later term from a server that knows no leader makes this server forget its own leader.
     server.receive("n3", { type: "RequestVoteReply", term: 2, voteGranted: false });
     assert.equal(server.core.view().leaderId, null);
     assert.equal(isGranted(server, requestVote("n3", 3)), !leaseReads);

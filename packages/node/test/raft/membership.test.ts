@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { decodeConfiguration } from "@quorate/wire";
 import type { LogIndex, NodeId } from "@quorate/wire";
 import type { ChangeResult } from "../../src/raft/index.ts";
-import { Cluster } from "../../src/sim/stepped/cluster.ts";
+import { Cluster } from "../../src/model/stepped/cluster.ts";
 import {
   appendAfter,
   appendEntries,
@@ -17,21 +17,21 @@ import {
   preVote,
   requestVote,
   ServerUnderTest,
-  targetOf,
+  createTarget,
   TICKS,
 } from "../harness/hand-driven/server-under-test.ts";
 
 const FIVE = ["n1", "n2", "n3", "n4", "n5"];
 
-function ask(
+function requestChange(
   server: ServerUnderTest,
-  parts: Parameters<typeof targetOf>[0],
+  parts: Parameters<typeof createTarget>[0],
   options: { force?: boolean; expectedIndex?: LogIndex | null } = {},
 ): ChangeResult {
   const results: ChangeResult[] = [];
   server.step((core) => {
     const all = { expectedIndex: null, force: false, ...options };
-    results.push(core.changeMembers(targetOf(parts), all));
+    results.push(core.changeMembers(createTarget(parts), all));
   });
   const [result] = results;
   assert(result !== undefined);
@@ -42,7 +42,7 @@ function refusal(result: ChangeResult): string {
   return result.kind === "refused" ? `${result.code}: ${result.reason}` : result.kind;
 }
 
-/** Four servers of which the first three vote; n4 waits to be added. */
+/** A cluster that the first of `voters` leads; `others` wait to be added. */
 function cluster(voters: readonly NodeId[], ...others: NodeId[]): Cluster {
   const logs = Object.fromEntries([...voters, ...others].map((id) => [id, []]));
   const made = new Cluster({ logs, voters });
@@ -101,7 +101,11 @@ test("Membership change: a malformed id or address is rejected", () => {
     ["n2", "x".repeat(10_000)],
   ] as const) {
     const addresses = [{ id, address }];
-    const result = ask(server, { voters: ["n1"], learners: [id], addresses }, { force: true });
+    const result = requestChange(
+      server,
+      { voters: ["n1"], learners: [id], addresses },
+      { force: true },
+    );
     assert.match(refusal(result), /^invalid: an id or an address is not well-formed/u);
   }
   assert.equal(server.core.view().configurationIndex, before);
@@ -111,46 +115,58 @@ test("Membership change: a malformed id or address is rejected", () => {
 test("Membership change: a second change is rejected until C_new is committed", () => {
   const server = leadJoint();
   const target = { voters: ["n1", "n2"] };
-  assert.match(refusal(ask(server, target, { force: true })), /^changeInProgress/u);
+  assert.match(refusal(requestChange(server, target, { force: true })), /^changeInProgress/u);
   server.persistAll();
   for (const id of ["n2", "n3", "n4"]) server.stored(id);
   assert.equal(server.core.view().configurationIndex, 3);
-  assert.match(refusal(ask(server, target, { force: true })), /^changeInProgress/u);
+  assert.match(refusal(requestChange(server, target, { force: true })), /^changeInProgress/u);
   server.persistAll();
   server.stored("n2");
-  assert.equal(ask(server, target, { force: true }).kind, "accepted");
+  assert.equal(requestChange(server, target, { force: true }).kind, "accepted");
 });
 
 test("Membership change: a second learner change is rejected while the first is uncommitted", () => {
   const server = new ServerUnderTest().lead();
   const voters = ["n1", "n2", "n3"];
   server.change({ voters, learners: ["n4"] });
-  assert.match(refusal(ask(server, { voters, learners: ["n4", "n5"] })), /^changeInProgress/u);
+  assert.match(
+    refusal(requestChange(server, { voters, learners: ["n4", "n5"] })),
+    /^changeInProgress/u,
+  );
 });
 
 // Rules: 30
 test("Membership change: is rejected until the leader commits an entry of its own term (the 2015 Raft bug)", () => {
   const server = new ServerUnderTest({ log: [1, 1] });
   server.win();
-  assert.match(refusal(ask(server, { voters: ["n1", "n2"] }, { force: true })), /^notReady/u);
+  assert.match(
+    refusal(requestChange(server, { voters: ["n1", "n2"] }, { force: true })),
+    /^notReady/u,
+  );
   server.persistAll();
   server.stored("n2");
-  assert.equal(ask(server, { voters: ["n1", "n2"] }).kind, "accepted");
+  assert.equal(requestChange(server, { voters: ["n1", "n2"] }).kind, "accepted");
 });
 
 test("Membership change: is rejected by a follower, and by a leader during a leadership transfer", () => {
   const server = new ServerUnderTest();
-  assert.deepEqual(ask(server, { voters: ["n1"] }), { kind: "notLeader", leaderId: null });
+  assert.deepEqual(requestChange(server, { voters: ["n1"] }), {
+    kind: "notLeader",
+    leaderId: null,
+  });
   const leader = new ServerUnderTest().lead();
   leader.step((core) => core.transferLeadership("n2"));
-  assert.match(refusal(ask(leader, { voters: ["n1", "n2"] })), /^changeInProgress: leadership/u);
+  assert.match(
+    refusal(requestChange(leader, { voters: ["n1", "n2"] })),
+    /^changeInProgress: leadership/u,
+  );
 });
 
 test("Membership change: is rejected if expectedIndex does not match the current configuration", () => {
   const server = new ServerUnderTest().lead();
   const target = { voters: ["n1", "n2"] };
-  assert.match(refusal(ask(server, target, { expectedIndex: 1 })), /^conflict/u);
-  assert.equal(ask(server, target, { expectedIndex: 0 }).kind, "accepted");
+  assert.match(refusal(requestChange(server, target, { expectedIndex: 1 })), /^conflict/u);
+  assert.equal(requestChange(server, target, { expectedIndex: 0 }).kind, "accepted");
 });
 
 test("Membership change: an invalid configuration, such as no voters or duplicate ids, is rejected", () => {
@@ -167,7 +183,11 @@ test("Membership change: an invalid configuration, such as no voters or duplicat
     { voters: ["n1", "n2", "n3"], addresses: [place] },
   ]) {
     const { lastLogIndex } = server.core.view();
-    assert.match(refusal(ask(server, parts, { force: true })), /^invalid/u, JSON.stringify(parts));
+    assert.match(
+      refusal(requestChange(server, parts, { force: true })),
+      /^invalid/u,
+      JSON.stringify(parts),
+    );
     assert.equal(server.core.view().lastLogIndex, lastLogIndex);
   }
 });
@@ -183,7 +203,7 @@ test("Membership change: the id of a removed voter or learner cannot be reused",
   assert.deepEqual(server.core.view().configuration.retired, ["n3", "n4"]);
   for (const id of ["n3", "n4"]) {
     const back = { voters: ["n1", "n2"], learners: [id] };
-    assert.match(refusal(ask(server, back)), /^invalid: n. was a member before/u);
+    assert.match(refusal(requestChange(server, back)), /^invalid: n. was a member before/u);
   }
 });
 
@@ -209,8 +229,8 @@ test("Membership change: is rejected if too few of the new voters respond, and t
   }
   const reason =
     "quorumAtRisk: only 1 of the 2 new voters are reachable, and 2 are needed; silent: n3";
-  assert.equal(refusal(ask(server, { voters: ["n1", "n3"] })), reason);
-  assert.equal(ask(server, { voters: ["n1", "n2"] }).kind, "accepted");
+  assert.equal(refusal(requestChange(server, { voters: ["n1", "n3"] })), reason);
+  assert.equal(requestChange(server, { voters: ["n1", "n2"] }).kind, "accepted");
 });
 
 // Rules: 63
@@ -218,18 +238,18 @@ test("Membership change: a new voter counts as unreachable until it has replied 
   const server = new ServerUnderTest({ voters: ["n1"] }).lead();
   const target = { voters: ["n1", "n2"] };
   assert.match(
-    refusal(ask(server, target)),
+    refusal(requestChange(server, target)),
     /only 1 of the 2 new voters are reachable, and 2 are needed/u,
   );
   server.change({ voters: ["n1"], learners: ["n2"] });
   server.persistAll();
   // It was asked a moment ago: nobody can know yet.
   const early = "notReady: n2 has not replied to this leader yet";
-  assert.equal(refusal(ask(server, target)), early);
+  assert.equal(refusal(requestChange(server, target)), early);
   for (let ticks = 0; ticks < TICKS.electionTicks; ticks += 1) server.tick();
-  assert.match(refusal(ask(server, target)), /^quorumAtRisk: .*silent: n2/u);
+  assert.match(refusal(requestChange(server, target)), /^quorumAtRisk: .*silent: n2/u);
   server.stored("n2");
-  assert.equal(ask(server, target).kind, "accepted");
+  assert.equal(requestChange(server, target).kind, "accepted");
 });
 
 // Rules: 28
@@ -643,7 +663,7 @@ test("Lost log: the leader resends entries that a follower acknowledged and then
   const rejected = (prevLogIndex: LogIndex, round: number) =>
     appendReply({ term: 1, success: false, prevLogIndex, conflictIndex: 2, round });
   const match = (): number | undefined => server.core.view().peers[0]?.matchIndex;
-  // A late rejection says nothing; a new round asks.
+  // A rejection may be stale, so the leader checks again in a new round.
   server.receive("n2", rejected(5, 0));
   server.receive("n2", rejected(5, 0));
   assert.equal(match(), 5);
@@ -670,7 +690,7 @@ for (const [how, storesMore] of [
     const rejection = { success: false, conflictIndex: 2 };
     server.receive("n2", appendReply({ term: 1, ...rejection, prevLogIndex: 2 }));
     server.receive("n2", storesMore);
-    // Sent after the doubt, and rejected before the follower had what it has now.
+    // Sent after the leader suspected a loss, and rejected before the follower had its current log.
     server.receive("n2", appendReply({ term: 1, ...rejection, prevLogIndex: 4, round: 1 }));
     assert.equal(server.core.view().peers[0]?.matchIndex, 5);
   });

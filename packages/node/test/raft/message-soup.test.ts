@@ -5,8 +5,8 @@ import fc from "fast-check";
 import { SeededRandom } from "@quorate/wire/random";
 import { IS_SAMPLE, sampled } from "@quorate/testkit/scale";
 import { allMembers } from "../../src/raft/index.ts";
-import type { Read } from "../../src/sim/stepped/cluster.ts";
-import { Cluster } from "../../src/sim/stepped/cluster.ts";
+import type { Read } from "../../src/model/stepped/cluster.ts";
+import { Cluster } from "../../src/model/stepped/cluster.ts";
 import { command, TICKS } from "../harness/hand-driven/server-under-test.ts";
 
 type Kind =
@@ -65,10 +65,10 @@ const action: fc.Arbitrary<Action> = fc.record({
 });
 
 /** A cluster, and what its clients may rely on. */
-class Soup {
+class FuzzedCluster {
   readonly cluster: Cluster;
   readonly #reads: Read[] = [];
-  /** Counts what really happened: a soup in which nothing does proves nothing. */
+  /** Coverage counters: a run in which nothing happens proves nothing. */
   leaders = 0;
   changes = 0;
 
@@ -112,7 +112,7 @@ class Soup {
 
   #network(kind: "deliver" | "drop" | "duplicate", other: number): void {
     const { cluster } = this;
-    // Mostly the oldest, at times any: pipelines have to get somewhere.
+    // Usually the oldest message, so that pipelines make progress; sometimes a random one.
     const at = other < 600 ? 0 : other % Math.max(1, cluster.network.length);
     const posted = cluster.network[at];
     if (posted === undefined) return;
@@ -144,7 +144,7 @@ class Soup {
     }
   }
 
-  /** Asks everybody who believes to lead: adds, promotes, removes or replaces `subject`. */
+  /** Asks every server that believes it is the leader to add, promote, remove or replace `subject`. */
   #change(subject: NodeId, dice: number): void {
     const { cluster } = this;
     for (const id of cluster.ids) {
@@ -174,7 +174,7 @@ class Soup {
 }
 
 /** With the faults over, the cluster elects a leader and all apply the same. */
-function recover(soup: Soup): void {
+function recover(soup: FuzzedCluster): void {
   const { cluster } = soup;
   for (const id of cluster.ids) if (!cluster.isUp(id)) cluster.restart(id);
   cluster.settle();
@@ -208,7 +208,7 @@ for (const [size, numRuns] of [
         fc.array(action, { minLength: 500, maxLength: 1000, size: "max" }),
         fc.nat(),
         (actions, seed) => {
-          const soup = new Soup(size, seed);
+          const soup = new FuzzedCluster(size, seed);
           for (const [at, one] of actions.entries()) {
             soup.do(one);
             if (at % 50 === 0) soup.cluster.checkLogMatching();
@@ -222,7 +222,7 @@ for (const [size, numRuns] of [
           soup.cluster.checkLogMatching();
         },
       ),
-      // In so few runs other seeds at times bring too little of what is counted below.
+      // With so few runs, some other seeds miss the coverage that is checked below.
       isLong ? { numRuns } : { numRuns, seed: size },
     );
     if (IS_SAMPLE) return;

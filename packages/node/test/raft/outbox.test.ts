@@ -11,8 +11,8 @@ function acknowledgement(
   return { to: "n2", message: appendReply({ term: 1, ...parts }), afterSequence };
 }
 
-/** What is left of two messages that wait, once their batches are handed out. */
-function kept(...envelopes: readonly DeferredEnvelope[]): DeferredEnvelope[] {
+/** The deferred messages that remain after coalescing, once their batches are handed out. */
+function coalesce(...envelopes: readonly DeferredEnvelope[]): DeferredEnvelope[] {
   const outbox = new Outbox();
   for (const envelope of envelopes) outbox.defer(envelope);
   return outbox.takeDeferred(Number.MAX_SAFE_INTEGER);
@@ -21,7 +21,7 @@ function kept(...envelopes: readonly DeferredEnvelope[]): DeferredEnvelope[] {
 test("Outbox: acknowledgements that wait for the same disk write are coalesced into the latest (Raft §5.3)", () => {
   const earlier = acknowledgement({ matchIndex: 4, round: 1 });
   const later = acknowledgement({ prevLogIndex: 4, matchIndex: 6, round: 1 });
-  assert.deepEqual(kept(earlier, later), [later]);
+  assert.deepEqual(coalesce(earlier, later), [later]);
 });
 
 test("Outbox: a queued reply is kept unless a later reply fully supersedes it (Raft §5.3, Diss. §6.4)", () => {
@@ -35,7 +35,7 @@ test("Outbox: a queued reply is kept unless a later reply fully supersedes it (R
     acknowledgement({ matchIndex: 4, round: 3 }, 2),
     { ...acknowledgement({ matchIndex: 4, round: 3 }), to: "n3" },
   ]) {
-    assert.deepEqual(kept(earlier, later), [earlier, later]);
+    assert.deepEqual(coalesce(earlier, later), [earlier, later]);
   }
 });
 
@@ -50,9 +50,13 @@ test("Outbox: repeated replies to a server are coalesced, so a stalled disk does
     acknowledgement({ ...refusal, round: at }),
     vote(at),
   ]).flat();
-  assert.deepEqual(kept(...waiting), waiting.slice(-2));
+  assert.deepEqual(coalesce(...waiting), waiting.slice(-2));
   const other = acknowledgement({ ...refusal, prevLogIndex: 4, conflictIndex: 3, round: 100 });
-  assert.deepEqual(kept(...waiting, other), [...waiting.slice(-2), other], "it has another hint");
+  assert.deepEqual(
+    coalesce(...waiting, other),
+    [...waiting.slice(-2), other],
+    "it has another hint",
+  );
 });
 
 test("Outbox: a deferred message is released exactly once, with the disk batch that it waits for", () => {

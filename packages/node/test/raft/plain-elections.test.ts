@@ -5,14 +5,14 @@ import {
   outputOf,
   requestVote,
   ServerUnderTest,
-  type Start,
+  type InitialState,
   TICKS,
 } from "../harness/hand-driven/server-under-test.ts";
 
 const PLAIN = { plainElections: true };
 
 /** n1, which has just heard from its leader n2 in term 1. */
-function follower(start: Start = {}): ServerUnderTest {
+function follower(start: InitialState = {}): ServerUnderTest {
   const server = new ServerUnderTest({ log: [1], config: PLAIN, ...start });
   server.receive("n2", appendEntries({ term: 1 }));
   return server;

@@ -8,7 +8,7 @@ import {
 
 // Rules: 46
 test("Forwarded read: a reply to a request from before a restart does not answer a new read (Diss. §6.4)", () => {
-  // Two processes of one server, one after the other: all that they differ in is their dice.
+  // Two successive processes of one server, which differ only in their random values.
   const [before, after] = [
     [0, 17],
     [0, 42],

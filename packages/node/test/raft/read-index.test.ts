@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { AppendEntries } from "@quorate/wire";
 import type { Output } from "../../src/raft/index.ts";
-import { Cluster } from "../../src/sim/stepped/cluster.ts";
+import { Cluster } from "../../src/model/stepped/cluster.ts";
 import {
   appendEntries,
   appendReply,
@@ -175,33 +175,33 @@ function afterFirstReads(): ServerUnderTest {
   return server;
 }
 
-const askedFor = (server: ServerUnderTest): string[] =>
+const readRecipients = (server: ServerUnderTest): string[] =>
   roundsOf(server.step((core) => core.readIndex())).map(([to]) => to);
 
 test("ReadIndex: back-to-back heartbeat rounds go only to the quorum that replied fastest", () => {
   const server = afterFirstReads();
   server.receive("n2", echo(server, 1));
-  assert.deepEqual(askedFor(server), ["n3", "n5"]);
+  assert.deepEqual(readRecipients(server), ["n3", "n5"]);
   assert.deepEqual(server.receive("n3", echo(server, 2)).readStates, []);
   assert.equal(server.receive("n5", echo(server, 2)).readStates.length, 1);
 });
 
 test("ReadIndex: a heartbeat round still unconfirmed at the next tick is sent to the remaining followers", () => {
   const server = afterFirstReads();
-  askedFor(server);
+  readRecipients(server);
   server.receive("n3", echo(server, 2));
   assert.deepEqual(roundsOf(server.tick(1)), [
     ["n2", 2],
     ["n4", 2],
   ]);
   assert.equal(server.receive("n4", echo(server, 2)).readStates.length, 1);
-  assert.deepEqual(askedFor(server), ["n3", "n4"]);
+  assert.deepEqual(readRecipients(server), ["n3", "n4"]);
 });
 
 test("ReadIndex: an unconfirmed round is retried with heartbeats, even to followers that were just sent entries", () => {
   const server = afterFirstReads();
   for (const from of ["n2", "n4"]) server.receive(from, echo(server, 1));
-  askedFor(server);
+  readRecipients(server);
   assert.equal(roundsOf(server.step((core) => core.propose(command("x")))).length, 4);
   assert.deepEqual(roundsOf(server.tick(1)), [
     ["n2", 2],
@@ -228,7 +228,7 @@ test("ReadIndex: a follower that forwards a read also gets the heartbeat if its 
 test("ReadIndex: after a tick without reads, the next heartbeat round goes to all followers", () => {
   const server = afterFirstReads();
   server.tick(1);
-  assert.deepEqual(askedFor(server), ["n2", "n3", "n4", "n5"]);
+  assert.deepEqual(readRecipients(server), ["n2", "n3", "n4", "n5"]);
 });
 
 test("ReadIndex: in joint consensus, a read needs a majority of both configurations (Raft §6)", () => {
@@ -276,7 +276,7 @@ test("ReadIndex: a stale leader in a minority partition answers no reads (Diss. 
   cluster.elect("n1");
   cluster.settle();
   cluster.isolate("n1", "n2");
-  // n1's clock stands still: by it, it would step down for want of a majority.
+  // n1 gets no ticks, or it would step down for lack of a majority.
   cluster.tick(TICKS.electionTicks, ["n4", "n5"]);
   cluster.tick(2 * TICKS.electionTicks, ["n3"]);
   cluster.propose("n3", "newer");

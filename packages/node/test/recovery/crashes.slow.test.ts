@@ -34,7 +34,7 @@ async function appendPut(directory: string, key: string): Promise<void> {
 async function loseHalf(t: TestContext, size: number) {
   const nodes: Daemon[] = [];
   t.after(async () => {
-    if (!t.passed) for (const node of nodes) t.diagnostic(node.lastWords);
+    if (!t.passed) for (const node of nodes) t.diagnostic(node.outputTail);
     await Promise.all(nodes.map((node) => node.end()));
   });
   const folder = temporaryFolder(t);

@@ -17,7 +17,7 @@ import type { Application } from "../../src/embedding/index.ts";
 import { startCluster, startNode } from "../../src/embedding/index.ts";
 import { replyTo } from "./operator.ts";
 
-const PATIENT = { timeoutMs: GENEROUS_MS };
+const LONG_TIMEOUT = { timeoutMs: GENEROUS_MS };
 const PASSWORD = "correct horse battery";
 
 function refusalIn(answer: Awaited<ReturnType<typeof askNode>>): string {
@@ -42,22 +42,22 @@ test("recovery: a secure embedded node keeps its application and users, through 
   const [n1, n2] = nodes;
   assert.ok(n1 !== undefined && n2 !== undefined);
   await until("the user", async () => {
-    if ((await client.auth.info(PATIENT)).users.length > 0) return true;
+    if ((await client.auth.info(LONG_TIMEOUT)).users.length > 0) return true;
     const changes = [
       { kind: "addUser", user: "boss", password: PASSWORD },
       { kind: "grantRole", user: "boss", role: "root" },
     ] as const;
-    return await client.auth.change(changes, PATIENT).then(
+    return await client.auth.change(changes, LONG_TIMEOUT).then(
       () => true,
       () => false,
     );
   });
-  for (const command of "abc") await client.apply(command, PATIENT);
-  const { revision } = await client.put("key", "old", PATIENT);
+  for (const command of "abc") await client.apply(command, LONG_TIMEOUT);
+  const { revision } = await client.put("key", "old", LONG_TIMEOUT);
   await n2.stop();
 
   const credentials = String(cluster.credentials);
-  const caller = { stack: systemStack, hello: clientHello("test", "test"), ...PATIENT };
+  const caller = { stack: systemStack, hello: clientHello("test", "test"), ...LONG_TIMEOUT };
   const admin = { ...caller, endpoints, dialer: dialerFor({ credentials }) };
   const { plan } = await eventually("a plan", () => planRecovery(admin).catch(() => null));
   const options = { ...admin, planId: plan.id, lost: ["n2"], wallMs: () => 0 };
@@ -105,12 +105,12 @@ test("recovery: a secure embedded node keeps its application and users, through 
   await interruptedAt("founding");
   await assert.rejects(cancelRecovery(admin), { code: "reserved" });
   await applyRecovery(options);
-  await assert.rejects(client.get("key", PATIENT), { code: "historyChanged" });
-  assert.equal(Buffer.from(await client.apply("d", PATIENT)).toString(), "4");
+  await assert.rejects(client.get("key", LONG_TIMEOUT), { code: "historyChanged" });
+  assert.equal(Buffer.from(await client.apply("d", LONG_TIMEOUT)).toString(), "4");
   await n1.caughtUp();
   assert.equal(counters[0]?.count, 4);
-  assert.ok((await client.put("key", "new", PATIENT)).revision > revision + 1e9);
-  assert.equal((await client.auth.info(PATIENT)).users.length, 1);
+  assert.ok((await client.put("key", "new", LONG_TIMEOUT)).revision > revision + 1e9);
+  assert.equal((await client.auth.info(LONG_TIMEOUT)).users.length, 1);
   assert.equal((await applyRecovery(options)).copy, null);
 });
 
@@ -129,13 +129,13 @@ test("recovery: a node restarted mid-recovery still requires TLS, and tolerates 
   await using n1 = await start("n1");
   await using n2 = await start("n2");
   await until("TLS to be required", async () => {
-    await n1.client.auth.change([{ kind: "requireTls" }], PATIENT).catch(() => null);
+    await n1.client.auth.change([{ kind: "requireTls" }], LONG_TIMEOUT).catch(() => null);
     return n1.status().security?.mode === "required";
   });
   await n2.stop();
   writeFileSync(join(folder, "n1", "notes.txt"), "");
 
-  const caller = { stack: systemStack, hello: clientHello("test", "test"), ...PATIENT };
+  const caller = { stack: systemStack, hello: clientHello("test", "test"), ...LONG_TIMEOUT };
   const admin = { ...caller, endpoints, dialer: dialerFor({ credentials }) };
   const { plan } = await eventually("a plan", () => planRecovery(admin).catch(() => null));
   const options = { ...admin, planId: plan.id, lost: ["n2"], wallMs: () => 0 };
@@ -159,7 +159,7 @@ test("recovery: a node restarted mid-recovery still requires TLS, and tolerates 
 test("recovery: a cancellation is refused if the endpoints lead to two clusters", async () => {
   await using one = await startCluster({ size: 1 });
   await using other = await startCluster({ size: 1 });
-  const caller = { stack: systemStack, hello: clientHello("test", "test"), ...PATIENT };
+  const caller = { stack: systemStack, hello: clientHello("test", "test"), ...LONG_TIMEOUT };
   const endpoints = [...one.endpoints, ...other.endpoints];
   const dialer = dialerFor({ credentials: false });
   await assert.rejects(cancelRecovery({ ...caller, endpoints, dialer }), { code: "mismatch" });

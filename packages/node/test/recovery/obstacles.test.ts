@@ -3,24 +3,28 @@ import { test } from "node:test";
 import type { RecoveryPlan } from "@quorate/wire";
 import { initCluster } from "@quorate/wire/founding";
 import { applyRecovery, cancelRecovery, planRecovery } from "@quorate/wire/recovery";
-import type { KeptData } from "../../src/storage/directory/seal.ts";
+import type { SealedData } from "../../src/storage/directory/seal.ts";
 import { damaged } from "../../src/storage/index.ts";
 import { operate, type Operator, replyTo } from "./operator.ts";
 
 type Options = Partial<Parameters<typeof applyRecovery>[0]>;
 
-interface Scene extends Operator {
+interface RecoveryFixture extends Operator {
   readonly plan: RecoveryPlan;
   readonly apply: (options?: Options) => Promise<unknown>;
   /** Seals n1, and returns what it has set aside. */
-  readonly seal: () => Promise<KeptData>;
+  readonly seal: () => Promise<SealedData>;
 }
 
 const SEAL = { type: "Recover", requestId: 1, step: "seal", plan: null } as const;
 const UNSEAL = { ...SEAL, step: "unseal" } as const;
 
 /** Tests a cluster that has lost the second half of its members. */
-function recoveryTest(title: string, script: (scene: Scene) => Promise<void>, size = 2): void {
+function recoveryTest(
+  title: string,
+  script: (scene: RecoveryFixture) => Promise<void>,
+  size = 2,
+): void {
   test(`recovery: ${title}`, () =>
     operate(size, async (operator) => {
       const { site, target, host, sleep } = operator;
@@ -35,7 +39,7 @@ function recoveryTest(title: string, script: (scene: Scene) => Promise<void>, si
         lost: plan.lost,
         wallMs: () => 1.9e12,
       };
-      const seal = async (): Promise<KeptData> => {
+      const seal = async (): Promise<SealedData> => {
         await replyTo(target, host(1).address, { ...SEAL, plan });
         await sleep(100);
         return host(1).volume.kept ?? assert.fail("not sealed");
@@ -118,7 +122,7 @@ recoveryTest(
   },
 );
 
-const DISK_FAULTS: readonly (readonly [string, Partial<KeptData>, object])[] = [
+const DISK_FAULTS: readonly (readonly [string, Partial<SealedData>, object])[] = [
   ["hangs", { read: () => new Promise(() => undefined) }, { why: ["it has made no progress"] }],
   [
     "fails",

@@ -18,10 +18,10 @@ export async function operate(
   script: (operator: Operator) => Promise<void>,
 ): Promise<void> {
   const site = new RecoverySite(1, size);
-  site.stage.promises.start();
+  site.testbed.promises.start();
   try {
     for (const host of site.hosts) host.start();
-    await site.stage.runFor(100);
+    await site.testbed.runFor(100);
     const command = site.command((target) =>
       script({
         site,
@@ -30,9 +30,9 @@ export async function operate(
         sleep: (durationMs) => new Promise((done) => target.stack.after(durationMs, done)),
       }),
     );
-    assert.equal(await site.finished(command), "ok");
+    assert.equal(await site.waitForOutcome(command), "ok");
   } finally {
-    await site.stage.promises.stop();
+    await site.testbed.promises.stop();
   }
 }
 

@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 const REPOSITORY = fileURLToPath(new URL("../../../..", import.meta.url));
 
 /** The entry points of the releases, and their sources. */
-const DOORS: ReadonlyMap<string, string> = new Map([
+const ENTRY_POINTS: ReadonlyMap<string, string> = new Map([
   ["@quorate/wire", "wire/src/index.ts"],
   ["@quorate/wire/net", "wire/src/net/index.ts"],
   ["@quorate/wire/client", "wire/src/client/index.ts"],
@@ -20,10 +20,10 @@ const DOORS: ReadonlyMap<string, string> = new Map([
 ]);
 
 /**
- * What a program gets from Quorate and hands back, or where it has to expect more values than there
- * were: of these it sees today's.
+ * Files whose types a program only receives from Quorate and passes back, or must expect to gain
+ * new values. For these, the released program sees today's declarations.
  */
-const GROWING: readonly string[] = [
+const EXTENSIBLE_FILES: readonly string[] = [
   "wire/src/hello.ts",
   "wire/src/software-version.ts",
   "node/src/kv/kv-state.ts",
@@ -41,10 +41,11 @@ const GROWING: readonly string[] = [
 ];
 
 /**
- * Lists of words that a node sends, and where each is declared today. A node sends a new word only to
- * a client that announces it, so a released client never gets one (protocol.md, on compatibility).
+ * Enumerations that a node sends, and where each is declared today. A node sends a new value only
+ * to a client that announces it, so a released client never gets one (protocol.md, on
+ * compatibility).
  */
-const WORD_LISTS: ReadonlyMap<string, string> = new Map([
+const ENUMERATIONS: ReadonlyMap<string, string> = new Map([
   ["REQUEST_ERROR_CODES", "wire/src/protocol/error-codes.ts"],
   ["NODE_EVENT_KINDS", "wire/src/protocol/node-event.ts"],
 ]);
@@ -74,14 +75,14 @@ const DECLARE = [
   .join(" ")
   .split(" ");
 
-/** What the compiler finds wrong; empty: nothing. */
+/** Returns the compiler's errors, or an empty string. */
 function compile(args: readonly string[]): string {
   try {
     execFileSync(join(REPOSITORY, "node_modules/.bin/tsc"), [...COMPILE, ...args]);
     return "";
   } catch (error) {
     const faults = error instanceof Error && "stdout" in error ? String(error.stdout) : "";
-    // A compiler that was killed found nothing wrong, and nothing right.
+    // A compiler that was killed prints no errors, which must not count as success.
     if (faults !== "") return faults;
     throw error;
   }
@@ -94,15 +95,15 @@ function compile(args: readonly string[]): string {
  * @param released Folder of the release's packages.
  * @param scratch An empty folder inside the repository.
  */
-export function faultsOfReleasedProgram(released: string, scratch: string): string {
+export function compileReleasedProgram(released: string, scratch: string): string {
   const today = join(scratch, "today");
   const then = join(scratch, "released");
   declare(join(REPOSITORY, "packages"), today, movedFolder);
   declare(released, then, (source) => source);
   for (const file of globSync("**/*.d.ts", { cwd: then })) pointToToday(then, today, file);
-  const programs = doorsOf(released, (source) => source).map((door, at) => {
+  const programs = findEntryPoints(released, (source) => source).map((door, at) => {
     const program = join(scratch, `program-${at}.ts`);
-    writeFileSync(program, useOf(then, door));
+    writeFileSync(program, usageProgram(then, door));
     return program;
   });
   return compile(["--noEmit", ...programs]);
@@ -117,14 +118,16 @@ function movedFolder(source: string): string {
     .replace(/^wire\/src\/(?=codec\/|requests\/|(?!index\.)[^/]+$)/u, "wire/src/protocol/");
 }
 
-/** An older release lacks some. */
-function doorsOf(packages: string, locate: (source: string) => string): string[] {
-  return [...DOORS.values()].map(locate).filter((source) => existsSync(join(packages, source)));
+/** The entry points that exist in `packages`. An older release lacks some. */
+function findEntryPoints(packages: string, locate: (source: string) => string): string[] {
+  return [...ENTRY_POINTS.values()]
+    .map(locate)
+    .filter((source) => existsSync(join(packages, source)));
 }
 
-/** Every type by its name, and every value as what it was. */
-function useOf(then: string, door: string): string {
-  const names = new Set(namesOf(join(then, door)));
+/** A program that imports every released type by name, and assigns every value to its released type. */
+function usageProgram(then: string, door: string): string {
+  const names = new Set(exportedNames(join(then, door)));
   return [
     `import type { ${[...names].join(", ")} } from "./today/${movedFolder(door)}";`,
     `import * as today from "./today/${movedFolder(door)}";`,
@@ -134,7 +137,7 @@ function useOf(then: string, door: string): string {
 }
 
 /** The names that a module exports, by its declarations. */
-function namesOf(source: string): string[] {
+function exportedNames(source: string): string[] {
   const text = readFileSync(source.replace(/\.ts$/u, ".d.ts"), "utf8");
   const listed = [...text.matchAll(/^export (?:type )?\{([^}]*)\}/gmu)].flatMap(([, names = ""]) =>
     names.split(",").map((name) => name.replace(/^\s*type /u, "").trim()),
@@ -143,7 +146,7 @@ function namesOf(source: string): string[] {
     ...text.matchAll(/^export (?:declare )?(?:class|const|function|interface|type) (\w+)/gmu),
   ].map(([, name = ""]) => name);
   const passedOn = [...text.matchAll(/^export (?:type )?\* from "(.*)"/gmu)].flatMap(
-    ([, path = ""]) => namesOf(join(dirname(source), path)),
+    ([, path = ""]) => exportedNames(join(dirname(source), path)),
   );
   return [...listed, ...declared, ...passedOn].filter((name) => name !== "");
 }
@@ -153,7 +156,7 @@ function declare(packages: string, target: string, locate: (source: string) => s
   // The compiler skips a file that it first reaches through node_modules, as node reaches wire's.
   const roots = [
     ...globSync("{wire,client,checker,node}/src/**/*.ts", { cwd: packages }),
-    ...doorsOf(packages, locate),
+    ...findEntryPoints(packages, locate),
   ];
   const sources = [...new Set(roots)].map((source) => join(packages, source));
   const faults = compile([...DECLARE, "--rootDir", packages, "--outDir", target, ...sources]);
@@ -161,9 +164,9 @@ function declare(packages: string, target: string, locate: (source: string) => s
   for (const file of globSync("**/*.d.ts", { cwd: target })) {
     const path = join(target, file);
     const text = readFileSync(path, "utf8").replaceAll(/"@quorate\/\w+(?:\/[\w-]+)*"/gu, (name) =>
-      wayTo(path, join(target, locate(entryPointOf(name.slice(1, -1))))),
+      importPath(path, join(target, locate(entryPointOf(name.slice(1, -1))))),
     );
-    writeFileSync(path, asUsed(text));
+    writeFileSync(path, strictDeclarations(text));
   }
 }
 
@@ -171,21 +174,24 @@ function entryPointOf(specifier: string): string {
   const [, internal] = specifier.split("@quorate/node/internal/");
   if (internal !== undefined) return `node/src/${internal}.ts`;
   const [, name, folder = ""] = specifier.replace(/\/lib$/u, "").split("/");
-  return DOORS.get(specifier) ?? join(name ?? "", "src", folder, "index.ts");
+  return ENTRY_POINTS.get(specifier) ?? join(name ?? "", "src", folder, "index.ts");
 }
 
-/** A module's name for the file `to` in the file `from`. */
-function wayTo(from: string, to: string): string {
+/** The quoted specifier with which the file `from` imports the file `to`. */
+function importPath(from: string, to: string): string {
   const way = relative(dirname(from), to);
   return JSON.stringify(way.startsWith(".") ? way : `./${way}`);
 }
 
-/** Of the release, what a file takes from behind another door is today's: a program has no other. */
+/**
+ * Redirects a released file's imports from other entry points to today's declarations, the only
+ * ones that a program has.
+ */
 function pointToToday(then: string, today: string, file: string): void {
   const path = join(then, file);
   const source = file.replace(/\.d\.ts$/u, ".ts");
-  if (GROWING.includes(source)) {
-    writeFileSync(path, `export * from ${wayTo(path, sourceOf(today, source))};\n`);
+  if (EXTENSIBLE_FILES.includes(source)) {
+    writeFileSync(path, `export * from ${importPath(path, sourceOf(today, source))};\n`);
     return;
   }
   const room = /^(?:node\/src\/testing|\w+)\//u.exec(file)?.[0] ?? "";
@@ -193,22 +199,22 @@ function pointToToday(then: string, today: string, file: string): void {
     /(?<=(?:from |import\())"(\..*?)"/gu,
     (name) => {
       const target = relative(then, join(dirname(path), name.slice(1, -1)));
-      return target.startsWith(room) ? name : wayTo(path, sourceOf(today, target));
+      return target.startsWith(room) ? name : importPath(path, sourceOf(today, target));
     },
   );
   if (UNIONS.has(source)) writeFileSync(path, withNewMembers(text, path, today));
   else if (source === CLIENT_CODES) writeFileSync(path, withNewClientCodes(text, path, today));
-  else writeFileSync(path, withNewWords(text, path, today));
+  else writeFileSync(path, withNewValues(text, path, today));
 }
 
 /** A program has to expect new error codes and kinds of events. Every released one must remain. */
-function withNewWords(text: string, from: string, today: string): string {
+function withNewValues(text: string, from: string, today: string): string {
   let result = text;
-  for (const [name, source] of WORD_LISTS) {
+  for (const [name, source] of ENUMERATIONS) {
     const declared = new RegExp(`(?<=declare const ${name}: ).*?(?=;)`, "su");
     const [released] = declared.exec(result) ?? [];
     if (released === undefined) continue;
-    const current = `typeof import(${wayTo(from, sourceOf(today, source))}).${name}`;
+    const current = `typeof import(${importPath(from, sourceOf(today, source))}).${name}`;
     const kept = `(${released})[number] extends (${current})[number] ? ${current} : never`;
     result = result.replace(declared, kept);
   }
@@ -218,7 +224,7 @@ function withNewWords(text: string, from: string, today: string): string {
 /** The same holds for the codes that the client library gives by itself. */
 function withNewClientCodes(text: string, from: string, today: string): string {
   const declared = "export type ClientErrorCode =";
-  const added = `import(${wayTo(from, sourceOf(today, CLIENT_CODES))}).ClientErrorCode`;
+  const added = `import(${importPath(from, sourceOf(today, CLIENT_CODES))}).ClientErrorCode`;
   return text.replace(declared, `${declared} ${added} |`);
 }
 
@@ -235,17 +241,17 @@ function withNewMembers(text: string, from: string, today: string): string {
   const [source = "", { name, key } = { name: "", key: "" }] =
     [...UNIONS].find(([path]) => from.endsWith(path.replace(/\.ts$/u, ".d.ts"))) ?? [];
   const known = `{ readonly ${key}: Released["${key}"] }`;
-  const added = `Exclude<import(${wayTo(from, sourceOf(today, source))}).${name}, ${known}>`;
+  const added = `Exclude<import(${importPath(from, sourceOf(today, source))}).${name}, ${known}>`;
   return `${text.replace(`export type ${name} =`, "type Released =")}
 export type ${name} = Released | ${added};
 `;
 }
 
 /**
- * Declarations without what is private, and with methods and constructors as functions: of those
- * alone the compiler compares the parameters strictly, and sees a member that became required.
+ * Removes private members, and rewrites methods and constructors as function properties. Only for
+ * those does the compiler compare parameters strictly, and notice a member that became required.
  */
-function asUsed(declarations: string): string {
+function strictDeclarations(declarations: string): string {
   let name = "";
   let parameters = "";
   const lines = declarations.split("\n").map((line) => {

@@ -13,13 +13,13 @@ import {
   preVote,
   requestVote,
   ServerUnderTest,
-  type Start,
+  type InitialState,
   TICKS,
 } from "../harness/hand-driven/server-under-test.ts";
 import { SimClock } from "../server/sim-clock.ts";
 
 /** The events of a real core, n1. All inputs until `events()` are one step of the driver. */
-class Scene {
+class DecisionFixture {
   readonly clock = new SimClock();
   readonly core: RaftCore;
   readonly source: EventSource;
@@ -64,7 +64,7 @@ class Scene {
   }
 }
 
-const leader = (): Scene => new Scene(new ServerUnderTest().lead());
+const leader = (): DecisionFixture => new DecisionFixture(new ServerUnderTest().lead());
 const vote = (term: number, voteGranted = true): RaftMessage => ({
   type: "RequestVoteReply",
   term,
@@ -72,8 +72,8 @@ const vote = (term: number, voteGranted = true): RaftMessage => ({
 });
 
 /** It follows n2 in term 7. */
-function follower(start: Start = {}): Scene {
-  const scene = new Scene(new ServerUnderTest({ log: [7, 7, 7], ...start }));
+function follower(start: InitialState = {}): DecisionFixture {
+  const scene = new DecisionFixture(new ServerUnderTest({ log: [7, 7, 7], ...start }));
   scene.receive("n2", appendEntries({ term: 7 }));
   scene.events();
   return scene;
@@ -177,7 +177,7 @@ test("events: a truncation names the leader that caused it (§5.3)", () => {
 });
 
 test("events: a leadership transfer is reported as successful only if the target starts the next term (Diss. §3.10)", () => {
-  const endOf = (act: (scene: Scene) => void) => {
+  const endOf = (act: (scene: DecisionFixture) => void) => {
     const scene = leader();
     scene.core.transferLeadership("n2");
     assert.deepEqual(scene.texts(), ["transferStarted: started transferring leadership to n2"]);

@@ -19,7 +19,7 @@ const FOLLOWER: RaftView = viewOf({
   electionTimeoutTicks: 30,
 });
 
-class Scene {
+class EventFixture {
   readonly clock = new SimClock();
   readonly told: EventDraft[] = [];
   view: RaftView = FOLLOWER;
@@ -37,14 +37,14 @@ class Scene {
     this.source.onStep(before, this.view);
   }
 
-  /** What was told since the last call. */
+  /** The events emitted since the last call. */
   texts(): string[] {
     return this.told.splice(0).map(({ kind, text }) => `${kind}: ${text}`);
   }
 }
 
 test("events: the first commit is reported immediately, and later commits are merged into one event per second", () => {
-  const scene = new Scene();
+  const scene = new EventFixture();
   scene.step({ commitIndex: 1041 });
   assert.deepEqual(scene.texts(), ["committed: committed 1041"]);
   for (let index = 1042; index <= 1045; index += 1) {
@@ -57,7 +57,7 @@ test("events: the first commit is reported immediately, and later commits are me
 });
 
 test("events: slow disk writes are reported at most once a second", () => {
-  const scene = new Scene();
+  const scene = new EventFixture();
   const batch = { sequence: 1, hardState: null, entries: [] };
   for (const durationMs of [100, 340, 350]) scene.source.onPersisted(batch, durationMs);
   scene.clock.pass(1000);
@@ -69,7 +69,7 @@ test("events: slow disk writes are reported at most once a second", () => {
 });
 
 test("events: a membership change reports its log index and any promoted learner (§6)", () => {
-  const scene = new Scene();
+  const scene = new EventFixture();
   const { voters } = FOLLOWER.configuration;
   const learning = configurationOf({ voters, learners: ["n4"], staging: ["n4"] });
   scene.step({ configuration: learning, configurationIndex: 1050 });
@@ -86,7 +86,7 @@ test("events: a membership change reports its log index and any promoted learner
 });
 
 test("events: a node says that it is retired once its removal is committed", () => {
-  const scene = new Scene();
+  const scene = new EventFixture();
   const configuration = configurationOf({ voters: ["n2", "n3"], retired: ["n1"] });
   scene.step({ configuration, configurationIndex: 1046 });
   scene.texts();

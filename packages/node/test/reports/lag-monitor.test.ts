@@ -6,11 +6,11 @@ import { testNode } from "../server/test-node.ts";
 
 const STEP_MS = 100;
 
-type Moment = Partial<PeerView> &
+type ProgressSample = Partial<PeerView> &
   Pick<RaftView, "commitIndex"> & { readonly lastLogIndex?: number };
 
 /** Steps a leader with one follower through `durationMs`, and returns the times at which it was lagging. */
-function laggingTimes(durationMs: number, momentAt: (nowMs: number) => Moment): number[] {
+function laggingTimes(durationMs: number, momentAt: (nowMs: number) => ProgressSample): number[] {
   const clock = new SimClock();
   const watch = testNode({ clock }).lag;
   const times: number[] = [];
@@ -35,7 +35,7 @@ function everyStep(fromMs: number, toMs: number): number[] {
 }
 
 test("lag: a follower that is many entries but only 300 ms behind is not lagging", () => {
-  const busy = (nowMs: number): Moment => ({
+  const busy = (nowMs: number): ProgressSample => ({
     commitIndex: 100 * (nowMs + 300),
     matchIndex: 100 * nowMs,
   });
@@ -61,7 +61,7 @@ test("lag: a follower that lacks an uncommitted entry is lagging after ten secon
 });
 
 test("lag: a follower is lagging if it is unresponsive or needs a snapshot, even without writes", () => {
-  const silent = (nowMs: number): Moment => ({
+  const silent = (nowMs: number): ProgressSample => ({
     commitIndex: 5,
     matchIndex: 5,
     silentTicks: nowMs / 10,

@@ -58,7 +58,7 @@ test("LogFile: a file rotated by an external tool is not overwritten by the buil
   const file = new LogFile({ path, maxBytes: 1000 });
   const written = Array.from({ length: 100 }, (_, at) => `line ${at} of many`);
   for (const line of written.slice(0, 30)) file.write(`${line}\n`);
-  // As log rotation does, which says so later or not at all.
+  // As an external log rotation does, which signals the process later or not at all.
   fs.renameSync(path, `${path}.1`);
   fs.writeFileSync(path, "");
   for (const line of written.slice(30)) file.write(`${line}\n`);

@@ -7,7 +7,7 @@ import type { TestContext } from "node:test";
 import { START_PROGRESS_FILE, StartProgress } from "../../src/reports/start-progress.ts";
 import { SimClock } from "../server/sim-clock.ts";
 
-interface Told {
+interface ProgressReport {
   readonly pid: number;
   readonly percent: number;
   readonly doing: string;
@@ -15,7 +15,7 @@ interface Told {
 }
 
 /** A directory whose log has 1000 bytes and whose snapshot has 10,000, and a process at rest. */
-class Scene {
+class StartFixture {
   readonly clock = new SimClock();
   readonly directory = mkdtempSync(join(tmpdir(), "quorate-starting-"));
   readonly effort = { cpuMs: 0, diskReads: 0 };
@@ -30,13 +30,13 @@ class Scene {
     this.progress = new StartProgress(this.directory, this.clock, () => ({ ...this.effort }));
   }
 
-  told(): Told {
-    return JSON.parse(readFileSync(this.path, "utf8")) as Told;
+  told(): ProgressReport {
+    return JSON.parse(readFileSync(this.path, "utf8")) as ProgressReport;
   }
 }
 
 test("StartProgress: a fast start writes no progress file, and removes a stale file left by a killed process", (context) => {
-  const scene = new Scene(context);
+  const scene = new StartFixture(context);
   writeFileSync(scene.path, "{}");
   scene.progress.reached("log", 1000);
   scene.clock.pass(200);
@@ -46,7 +46,7 @@ test("StartProgress: a fast start writes no progress file, and removes a stale f
 });
 
 test("StartProgress: a slow start writes its phase and percentage to a file, and removes the file at the end", (context) => {
-  const scene = new Scene(context);
+  const scene = new StartFixture(context);
   scene.progress.reached("log", 500);
   scene.clock.pass(300);
   const first = scene.told();
@@ -64,7 +64,7 @@ test("StartProgress: a slow start writes its phase and percentage to a file, and
 });
 
 test("StartProgress: CPU use and disk reads count as progress, but elapsed time alone does not", (context) => {
-  const scene = new Scene(context);
+  const scene = new StartFixture(context);
   scene.progress.reached("log", 500);
   scene.clock.pass(300);
   const { moves } = scene.told();
@@ -79,7 +79,7 @@ test("StartProgress: CPU use and disk reads count as progress, but elapsed time 
 });
 
 test("StartProgress: a process that fails to lock the directory leaves the lock holder's progress file intact", (context) => {
-  const scene = new Scene(context);
+  const scene = new StartFixture(context);
   writeFileSync(scene.path, "the holder's");
   scene.progress.end(false);
   assert.equal(readFileSync(scene.path, "utf8"), "the holder's");

@@ -16,7 +16,7 @@ const EVENT: Omit<NodeEvent, "sequence"> = {
   details: {},
 };
 
-class Scene {
+class StreamFixture {
   readonly clock = new SimClock();
   readonly events: EventRing;
   readonly sent: StreamMessage[] = [];
@@ -65,7 +65,7 @@ class Scene {
 }
 
 test("Subscription: sends the full status first, then only changed fields, at most at the requested rate", () => {
-  const scene = new Scene();
+  const scene = new StreamFixture();
   scene.subscription.start();
   assert.deepEqual(scene.types(), ["StreamState"]);
   for (let at = 0; at < 20; at += 1) {
@@ -82,7 +82,7 @@ test("Subscription: sends the full status first, then only changed fields, at mo
 test("Subscription: events from the same event loop turn are sent as one ordered batch", () => {
   const events = new EventRing(100);
   for (let made = 0; made < 3; made += 1) events.append(EVENT);
-  const scene = new Scene(null, events);
+  const scene = new StreamFixture(null, events);
   scene.subscription.start();
   assert.deepEqual(scene.types(), ["StreamState"]);
   scene.emit(2);
@@ -102,7 +102,7 @@ test("Subscription: resumes after the requested event, unless the node has resta
   ] as const) {
     const events = new EventRing(100);
     for (let made = 0; made < 3; made += 1) events.append(EVENT);
-    const scene = new Scene({ bootId, sequence: 1 }, events);
+    const scene = new StreamFixture({ bootId, sequence: 1 }, events);
     scene.subscription.start();
     assert.deepEqual(scene.types(), expected);
   }
@@ -118,7 +118,7 @@ test("Subscription: starts with up to eventBacklogMax past events, unless it is 
   ] as const) {
     const events = new EventRing(4);
     for (let made = 0; made < 10; made += 1) events.append(EVENT);
-    const scene = new Scene(resume, events, eventBacklogMax);
+    const scene = new StreamFixture(resume, events, eventBacklogMax);
     scene.subscription.start();
     const [state, ...rest] = scene.sent;
     assert.equal(state?.type, "StreamState");
@@ -132,7 +132,7 @@ test("Subscription: starts with up to eventBacklogMax past events, unless it is 
 });
 
 test("Subscription: sending pauses for a slow subscriber, which gets a StreamGap if events were dropped", () => {
-  const scene = new Scene();
+  const scene = new StreamFixture();
   scene.subscription.start();
   scene.types();
   scene.queuedBytes = 300 * 1024;
@@ -159,7 +159,7 @@ test("Subscription: sending pauses for a slow subscriber, which gets a StreamGap
 });
 
 test("Subscription: sends a heartbeat every 500 ms, and nothing after it has ended", () => {
-  const scene = new Scene();
+  const scene = new StreamFixture();
   scene.subscription.start();
   scene.types();
   scene.clock.pass(1600);

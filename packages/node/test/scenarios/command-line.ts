@@ -50,7 +50,7 @@ export class CommandLine {
   }
 }
 
-/** `x=1` as an argument of propose is written as two options never are: its name is not known. */
+/** Only known names are options, so that `x=1` stays an argument of propose. */
 function isOption(word: string): boolean {
   return /^(log|term|voted|role|voters|learners|staging|expected|session|serial|acked|at|ttl|trailing|lease|batch)=/u.test(
     word,

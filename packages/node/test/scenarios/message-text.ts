@@ -46,7 +46,7 @@ export function messageText(message: RaftMessage): string {
   }
 }
 
-/** Who votes, in which halves, and who learns. */
+/** Lists the voters, of both configurations if joint, and the learners. */
 export function configurationText(configuration: Configuration): string {
   const { voters, votersOutgoing, learners, staging } = configuration;
   if (voters.length === 0) return "no members";

@@ -1,8 +1,8 @@
 import type { LogEntry, NodeId, RaftMessage } from "@quorate/wire";
 import { decodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
-import type { Posted } from "../../src/sim/stepped/cluster.ts";
-import { Cluster } from "../../src/sim/stepped/cluster.ts";
+import type { InFlightMessage } from "../../src/model/stepped/cluster.ts";
+import { Cluster } from "../../src/model/stepped/cluster.ts";
 import { TICKS } from "../harness/hand-driven/server-under-test.ts";
 import { messageText } from "./message-text.ts";
 import { diskText, serverText } from "./server-text.ts";
@@ -14,22 +14,22 @@ const ELECTION: ReadonlySet<RaftMessage["type"]> = new Set([
   "RequestVoteReply",
 ]);
 
-/** A cluster that tells what happens as lines. */
+/** A cluster that describes its events as lines of text. */
 export class ScenarioCluster extends Cluster {
   readonly #led = new Set<string>();
   readonly #shown = new Map<NodeId, string>();
   #lines: string[] = [];
   #lastTold = 0;
 
-  override say(line: string): void {
+  override report(line: string): void {
     this.#lines.push(line);
   }
 
-  /** What was told since the last call, and the servers that have changed. */
+  /** The lines since the last call, and the status of each server that has changed. */
   takeLines(): string[] {
     for (const id of this.ids) {
       const text = this.status(id);
-      if (text !== this.#shown.get(id)) this.say(text);
+      if (text !== this.#shown.get(id)) this.report(text);
       this.#shown.set(id, text);
     }
     const lines = this.#lines;
@@ -42,12 +42,12 @@ export class ScenarioCluster extends Cluster {
     return isUp ? serverText(id, core) : diskText(id, disk);
   }
 
-  /** Told once for each entry, of whoever applies it first. */
+  /** Reports each entry once, for the first server that applies it. */
   override entryApplied(id: NodeId, entry: LogEntry, result: KvResult | null): void {
     if (entry.index <= this.#lastTold) return;
     this.#lastTold = entry.index;
     if (result === null || isPlain(entry)) return;
-    this.say(`${id} applies ${entry.index}: ${resultText(result)}`);
+    this.report(`${id} applies ${entry.index}: ${resultText(result)}`);
   }
 
   override stepped(id: NodeId): void {
@@ -55,18 +55,18 @@ export class ScenarioCluster extends Cluster {
     const name = `${id} of term ${currentTerm}`;
     if (role !== "leader" || this.#led.has(name)) return;
     this.#led.add(name);
-    this.say(`${id} is elected in term ${currentTerm}`);
+    this.report(`${id} is elected in term ${currentTerm}`);
   }
 
-  /** Delivers a message, and tells it. */
-  show(posted: Posted): void {
+  /** Delivers a message, and reports it. */
+  show(posted: InFlightMessage): void {
     const { from, to, message } = posted;
-    this.say(`${from} -> ${to} ${messageText(message)}${this.isLost(posted) ? " (lost)" : ""}`);
+    this.report(`${from} -> ${to} ${messageText(message)}${this.isLost(posted) ? " (lost)" : ""}`);
     this.deliver(posted);
   }
 
   override elect(id: NodeId): void {
-    if (!this.campaign(id)) this.say(`${id} is not elected`);
+    if (!this.campaign(id)) this.report(`${id} is not elected`);
   }
 
   /** Lets time pass for `id` alone until it asks for pre-votes. */
@@ -78,7 +78,7 @@ export class ScenarioCluster extends Cluster {
       this.step(id, (core) => core.tick());
       if (asked() > askedBefore || this.view(id).currentTerm > currentTerm) return;
     }
-    this.say(`${id} does not campaign`);
+    this.report(`${id} does not campaign`);
   }
 
   /** `id` campaigns and wins; only elections' messages move. What else it sends stays on its way. */
@@ -86,16 +86,16 @@ export class ScenarioCluster extends Cluster {
     // A server that is behind learns the current term from its first try.
     for (let tries = 0; tries < 3; tries += 1) {
       this.startCampaign(id);
-      this.holds = ({ message }) => !ELECTION.has(message.type);
+      this.shouldHold = ({ message }) => !ELECTION.has(message.type);
       this.settle();
-      this.holds = () => false;
+      this.shouldHold = () => false;
       if (this.view(id).role === "leader") return;
     }
-    this.say(`${id} is not elected`);
+    this.report(`${id} is not elected`);
   }
 }
 
-/** A change in no session goes without saying. */
+/** A put or delete without a session, whose result is not reported. */
 function isPlain({ data }: LogEntry): boolean {
   const command = decodeCommand(data);
   return (command.kind === "put" || command.kind === "delete") && command.session === null;

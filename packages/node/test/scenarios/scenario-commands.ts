@@ -2,8 +2,8 @@ import type { NodeId, SessionOperation, Term } from "@quorate/wire";
 import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import type { RaftConfig } from "../../src/raft/index.ts";
-import type { Posted } from "../../src/sim/stepped/cluster.ts";
-import type { ClusterStart } from "../../src/sim/stepped/cluster-start.ts";
+import type { InFlightMessage } from "../../src/model/stepped/cluster.ts";
+import type { ClusterStart } from "../../src/model/stepped/cluster-start.ts";
 import { TICKS } from "../harness/hand-driven/server-under-test.ts";
 import { CommandLine } from "./command-line.ts";
 import { entryText, messageText } from "./message-text.ts";
@@ -36,7 +36,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   elect: (cluster, line) => cluster.elect(line.word(0, "a server")),
   stabilize: (cluster, line) => {
     const delivered = cluster.settle();
-    if (line.has("count")) cluster.say(`${delivered} messages`);
+    if (line.has("count")) cluster.report(`${delivered} messages`);
   },
   "deliver-all": (cluster) => cluster.settle((posted) => cluster.show(posted)),
   deliver: (cluster, line) => {
@@ -44,17 +44,17 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   },
   drop: (cluster, line) => {
     for (const posted of takeMessages(cluster, line)) {
-      cluster.say(`${postedText(posted)} (dropped)`);
+      cluster.report(`${postedText(posted)} (dropped)`);
     }
   },
   duplicate: (cluster, line) => {
     const wanted = findMessages(cluster, line.words);
     cluster.network.push(...wanted);
-    for (const posted of wanted) cluster.say(`${postedText(posted)} (twice)`);
+    for (const posted of wanted) cluster.report(`${postedText(posted)} (twice)`);
   },
   network: (cluster) => {
     for (const [at, posted] of cluster.network.entries()) {
-      cluster.say(`#${at + 1} ${postedText(posted)}`);
+      cluster.report(`#${at + 1} ${postedText(posted)}`);
     }
   },
   block: (cluster, line) => {
@@ -115,19 +115,19 @@ const COMMANDS: Readonly<Record<string, Command>> = {
     const [id, key] = [line.word(0, "a server"), line.word(1, "a key")];
     const found = cluster.server(id).machine.get(Buffer.from(key));
     const value = found === null ? "nothing" : Buffer.from(found.value).toString();
-    cluster.say(`${id} holds ${key}: ${value}`);
+    cluster.report(`${id} holds ${key}: ${value}`);
   },
   "change-members": (cluster, line) => changeMembers(cluster, line),
   transfer: (cluster, line) => {
     const id = line.word(0, "a server");
     const target = line.words[1] ?? null;
     const result = cluster.server(id).step((core) => core.transferLeadership(target));
-    if (result.kind === "refused") cluster.say(`${id} refuses: ${result.reason}`);
-    if (result.kind === "notLeader") cluster.say(`${id} does not lead`);
+    if (result.kind === "refused") cluster.report(`${id} refuses: ${result.reason}`);
+    if (result.kind === "notLeader") cluster.report(`${id} does not lead`);
   },
   read: (cluster, line) => {
     const id = line.word(0, "a server");
-    cluster.say(`${id} takes in ${cluster.read(id).name}`);
+    cluster.report(`${id} takes in ${cluster.read(id).name}`);
   },
   snapshot: (cluster, line) => {
     for (const id of line.words) cluster.server(id).takeSnapshot();
@@ -137,7 +137,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   },
   status: (cluster, line) => {
     for (const id of line.words.length > 0 ? line.words : cluster.ids) {
-      cluster.say(cluster.status(id));
+      cluster.report(cluster.status(id));
     }
   },
   log: (cluster, line) => {
@@ -149,7 +149,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
         const entry = core.entryAt(index);
         if (entry !== null) entries.push(entryText(entry));
       }
-      cluster.say(`${id}: ${entries.join(", ")}`);
+      cluster.report(`${id}: ${entries.join(", ")}`);
     }
   },
   progress: (cluster, line) => {
@@ -159,7 +159,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
       const silence = peer.recentlyActive ? "" : ", silent";
       const leaves = isDeparting ? ", leaving" : "";
       const places = `matchIndex ${matchIndex}, nextIndex ${nextIndex}`;
-      cluster.say(`${id}: ${places}, ${state}${flight}${silence}${leaves}`);
+      cluster.report(`${id}: ${places}, ${state}${flight}${silence}${leaves}`);
     }
   },
 };
@@ -167,9 +167,9 @@ const COMMANDS: Readonly<Record<string, Command>> = {
 /** A scenario's cluster and the messages that it keeps by name, between commands. */
 export class ScenarioRun {
   #cluster: ScenarioCluster | null = null;
-  readonly #kept = new Map<string, Posted>();
+  readonly #kept = new Map<string, InFlightMessage>();
 
-  /** Runs commands, each with the lines indented below it; says what they printed. */
+  /** Runs the commands, each with the lines indented below it, and returns their output. */
   run(commands: readonly (readonly string[])[]): readonly string[] {
     for (const lines of commands) this.#runOne(new CommandLine(lines));
     return this.#cluster?.takeLines() ?? [];
@@ -177,8 +177,8 @@ export class ScenarioRun {
 
   #runOne(line: CommandLine): void {
     if (line.name === "add-nodes") {
-      this.#cluster = new ScenarioCluster(startOf(line));
-      // How they begin is told by whoever made them.
+      this.#cluster = new ScenarioCluster(parseClusterStart(line));
+      // Discard the initial states: the add-nodes command already shows them.
       this.#cluster.takeLines();
       return;
     }
@@ -222,7 +222,7 @@ function configOf(line: CommandLine): Partial<RaftConfig> {
 }
 
 /** Servers named on the line are voters with empty logs; below it they have logs and terms. */
-function startOf(line: CommandLine): ClusterStart {
+function parseClusterStart(line: CommandLine): ClusterStart {
   const described = line.below.map((text) => new CommandLine([text]));
   const servers = [...line.words.map((id) => new CommandLine([id])), ...described];
   const each = <Value>(valueOf: (one: CommandLine) => Value): Record<string, Value> =>
@@ -230,7 +230,7 @@ function startOf(line: CommandLine): ClusterStart {
   const idsOf = (isWanted: (one: CommandLine) => boolean): string[] =>
     servers.filter(isWanted).map(({ name }) => name);
   const logOf = (one: CommandLine): Term[] =>
-    (one.list("log") ?? []).flatMap((text) => termsOf(one, text));
+    (one.list("log") ?? []).flatMap((text) => parseTerms(one, text));
   return {
     logs: each(logOf),
     currentTerms: each((one) => one.number("term") ?? logOf(one).at(-1) ?? 0),
@@ -243,7 +243,7 @@ function startOf(line: CommandLine): ClusterStart {
 }
 
 /** `3x2`: two entries of term 3. */
-function termsOf(line: CommandLine, text: string): Term[] {
+function parseTerms(line: CommandLine, text: string): Term[] {
   const [term = "", count = "1"] = text.split("x");
   return Array.from({ length: line.parse(count) }, () => line.parse(term));
 }
@@ -257,9 +257,11 @@ function propose(cluster: ScenarioCluster, line: CommandLine, command: KvCommand
     sessionId === null ? null : { sessionId, serial, ackedBelow };
   const data = encodeCommand(command, { clusterTimeMs: line.number("at") ?? 0, session });
   const result = cluster.server(id).step((core) => core.propose(data));
-  if (result.kind === "notLeader") cluster.say(`${id} refuses: not the leader`);
-  if (result.kind === "overloaded") cluster.say(`${id} refuses: overloaded`);
-  if (result.kind === "transferring") cluster.say(`${id} refuses: hands over to ${result.target}`);
+  if (result.kind === "notLeader") cluster.report(`${id} refuses: not the leader`);
+  if (result.kind === "overloaded") cluster.report(`${id} refuses: overloaded`);
+  if (result.kind === "transferring") {
+    cluster.report(`${id} refuses: hands over to ${result.target}`);
+  }
 }
 
 function changeMembers(cluster: ScenarioCluster, line: CommandLine): void {
@@ -272,13 +274,13 @@ function changeMembers(cluster: ScenarioCluster, line: CommandLine): void {
   };
   const options = { expectedIndex: line.number("expected"), force: line.has("force") };
   const result = cluster.changeMembers(id, target, options);
-  if (result.kind === "refused") cluster.say(`${id} refuses: ${result.code}, ${result.reason}`);
-  if (result.kind === "notLeader") cluster.say(`${id} refuses: not the leader`);
+  if (result.kind === "refused") cluster.report(`${id} refuses: ${result.code}, ${result.reason}`);
+  if (result.kind === "notLeader") cluster.report(`${id} refuses: not the leader`);
 }
 
-function takeMessages(cluster: ScenarioCluster, line: CommandLine): readonly Posted[] {
+function takeMessages(cluster: ScenarioCluster, line: CommandLine): readonly InFlightMessage[] {
   const wanted = findMessages(cluster, line.words);
-  if (wanted.length === 0) cluster.say("no such message");
+  if (wanted.length === 0) cluster.report("no such message");
   cluster.network = cluster.network.filter((posted) => !wanted.includes(posted));
   return wanted;
 }
@@ -287,7 +289,10 @@ function takeMessages(cluster: ScenarioCluster, line: CommandLine): readonly Pos
  * Words that name messages: `#2` the second on the network, `n1->n2` or `n1->*` those of a link,
  * `AppendEntries` those of a type, `first` only the oldest of them. Nothing: every message.
  */
-function findMessages(cluster: ScenarioCluster, words: readonly string[]): readonly Posted[] {
+function findMessages(
+  cluster: ScenarioCluster,
+  words: readonly string[],
+): readonly InFlightMessage[] {
   const numbers = words.filter((word) => word.startsWith("#")).map((word) => Number(word.slice(1)));
   if (numbers.length > 0) {
     return numbers.map((number) => {
@@ -301,13 +306,13 @@ function findMessages(cluster: ScenarioCluster, words: readonly string[]): reado
   return words.includes("first") ? named.slice(0, 1) : named;
 }
 
-function isNamed({ from, to, message }: Posted, word: string): boolean {
+function isNamed({ from, to, message }: InFlightMessage, word: string): boolean {
   if (!word.includes("->")) return message.type === word;
   const [sender, receiver] = word.split("->");
   const fits = (wanted: string | undefined, id: NodeId): boolean => wanted === "*" || wanted === id;
   return fits(sender, from) && fits(receiver, to);
 }
 
-function postedText({ from, to, message }: Posted): string {
+function postedText({ from, to, message }: InFlightMessage): string {
   return `${from} -> ${to} ${messageText(message)}`;
 }

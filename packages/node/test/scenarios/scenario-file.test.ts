@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { InvariantViolation } from "../../src/sim/checkers/invariant-violation.ts";
-import { Cluster } from "../../src/sim/stepped/cluster.ts";
+import { InvariantViolation } from "../../src/model/checkers/invariant-violation.ts";
+import { Cluster } from "../../src/model/stepped/cluster.ts";
 import { appendReply } from "../harness/hand-driven/server-under-test.ts";
 import { ScenarioRun } from "./scenario-commands.ts";
 import { formatScenario, parseScenario } from "./scenario-file.ts";
@@ -61,7 +61,8 @@ test("scenario cluster: an invariant violation throws, even in a step that print
   cluster.elect("n1");
   cluster.isolate("n1");
   cluster.server("n1").step((core) => core.propose(new Uint8Array(1)));
-  // Nobody has entry 2: an acknowledgement of it is a lie, and so is what the leader believes of it.
+  // No follower has entry 2, so this acknowledgement is false and makes the leader's matchIndex
+  // wrong.
   const lie = appendReply({ term: 1, prevLogIndex: 1, matchIndex: 2 });
   assert.throws(
     () => cluster.server("n1").step((core) => core.receive("n2", lie)),

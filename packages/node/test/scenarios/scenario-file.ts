@@ -12,7 +12,7 @@ interface ScenarioText {
   readonly lines: readonly string[];
 }
 
-/** A scenario as its file tells it. */
+/** A parsed scenario file. */
 export interface Scenario {
   /** The first comment line: the hazard, and where it is from. */
   readonly title: string;
@@ -34,13 +34,13 @@ export function parseScenario(source: string): Scenario {
   while (at < lines.length) {
     const end = isText(lines[at]) ? endOfText(lines, at) : endOfBlock(lines, at);
     const taken = lines.slice(at, end);
-    parts.push(isText(lines[at]) ? { kind: "text", lines: taken } : blockOf(taken, at));
+    parts.push(isText(lines[at]) ? { kind: "text", lines: taken } : parseBlock(taken, at));
     at = end;
   }
   return { title: first.slice(2).trim(), parts };
 }
 
-/** The file with what was printed in the place of what was expected. */
+/** Formats the file with the actual output in place of the expected output. */
 export function formatScenario(
   { parts }: Scenario,
   printed: ReadonlyMap<ScenarioBlock, readonly string[]>,
@@ -68,7 +68,7 @@ function endOfBlock(lines: readonly string[], start: number): number {
   return end;
 }
 
-function blockOf(lines: readonly string[], start: number): ScenarioBlock {
+function parseBlock(lines: readonly string[], start: number): ScenarioBlock {
   const separator = lines.indexOf(SEPARATOR);
   if (separator < 0) throw new SyntaxError(`line ${start + 1}: commands without "${SEPARATOR}"`);
   const commands: string[][] = [];

@@ -1,16 +1,16 @@
 import type { EntryId, LogEntry, LogIndex } from "@quorate/wire";
 import type { RaftCore, RaftView } from "../../src/raft/index.ts";
-import type { SimDisk } from "../../src/sim/disk/sim-disk.ts";
+import type { SimDisk } from "../../src/model/disk/sim-disk.ts";
 import { configurationText } from "./message-text.ts";
 
-/** Equal terms in a row from here on are told as `term x count`. */
+/** A run of at least this many equal terms is printed as `term x count`. */
 const RUN_MIN = 5;
-/** Of a longer log only the ends are told. */
+/** A log with more parts is printed with only its start and its end. */
 const PARTS_MAX = 20;
 
 /**
- * One server's state as one line: what it does, then the terms of its log. The bar stands behind
- * what it knows to be committed; what is not on its disk yet is in parentheses.
+ * One server's state as one line: its role, then the terms of its log. A bar follows the commit
+ * index, and entries that are not yet durable are in parentheses.
  */
 export function serverText(id: string, core: RaftCore): string {
   const view = core.view();
@@ -20,7 +20,7 @@ export function serverText(id: string, core: RaftCore): string {
     logText(core, view),
     configurationIndex > 0 ? configurationText(view.configuration) : null,
     snapshotIndex > 0 ? `snapshot ${snapshotIndex}` : null,
-    voteFloor === null ? null : `vote floor ${placeText(voteFloor)}`,
+    voteFloor === null ? null : `vote floor ${entryIdText(voteFloor)}`,
     view.isStalled ? "disk stalls" : null,
     view.transferTarget === null ? null : `hands over to ${view.transferTarget}`,
   ];
@@ -40,7 +40,7 @@ export function diskText(id: string, disk: SimDisk): string {
   return `${id} is down, on its disk: term ${currentTerm}${vote}, log${from} ${shown}${snapshot}`;
 }
 
-function placeText({ index, term }: EntryId): string {
+function entryIdText({ index, term }: EntryId): string {
   return `${index}@${term}`;
 }
 

@@ -15,7 +15,7 @@ import {
   rangeOf,
   SecuredStore,
   user,
-  verdictOf,
+  resultCode,
 } from "./secured-store.ts";
 
 function infoOf({ machine: { access } }: SecuredStore, viewer: Principal = ADMIN): AccessInfo {
@@ -96,7 +96,7 @@ test("access: a grant replaces the permission on the same range, and deleting a 
 test("access: authentication needs level 5 and TLS, and enabling it twice changes nothing", () => {
   const store = new StoreUnderTest();
   const change = (kind: "requireTls" | "enableAuth"): string =>
-    verdictOf(store.apply({ kind: "changeAccess", changes: [{ kind }] }));
+    resultCode(store.apply({ kind: "changeAccess", changes: [{ kind }] }));
   store.apply({ kind: "upgrade", level: 4 });
   assert.equal(change("requireTls"), "notUpgraded");
   store.apply({ kind: "upgrade", level: 5 });
@@ -136,7 +136,8 @@ test("access: a credential is invalidated only by revocation, a password change 
   assert.deepEqual(valid(), [false, true, false, true, false, true]);
   store.change({ kind: "deleteUser", user: "ann" });
   assert.ok(!valid().includes(true));
-  // The operator's CA vouches for the name, so only a certificate of its that was never revoked returns.
+  // The operator's CA vouches for the name, so only an unrevoked certificate from that CA becomes
+  // valid again.
   store.change(addUser("ann", "hash"));
   assert.deepEqual(valid(), [false, false, false, true, false, false]);
 });

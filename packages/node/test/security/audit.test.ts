@@ -6,16 +6,16 @@ import { ManualTime } from "@quorate/testkit/manual-time";
 import { until } from "@quorate/testkit/eventually";
 import type { EventDraft } from "../../src/reports/event-text.ts";
 import {
-  FOLD_DISTINCT_MAX,
-  FOLD_WINDOW_MS,
-  FoldedEvents,
-} from "../../src/reports/folded-events.ts";
+  DISTINCT_EVENTS_MAX,
+  COALESCE_WINDOW_MS,
+  EventCoalescer,
+} from "../../src/reports/event-coalescer.ts";
 import { RawClient } from "../server/raw-client.ts";
 import { KEY } from "./secure-servers.ts";
 import {
   ADMIN,
   ANONYMOUS,
-  answer,
+  finalReply,
   eventsOf,
   getOf,
   putOf,
@@ -27,13 +27,13 @@ import {
 test("audit: access changes, logins, admin requests and refusals appear in the event stream and the log", async (t) => {
   const cluster = await UsersCluster.start(t, 1);
   const subscriber = await cluster.connect(ADMIN);
-  await answer(subscriber, SUBSCRIBE);
+  await finalReply(subscriber, SUBSCRIBE);
   const shop = await cluster.addUser("shop", { prefixes: ["shop/"], password: "right" });
   const client = await cluster.connect(shop);
-  await answer(client, getOf("other/key"));
-  await answer(client, { type: "Authenticate", user: "shop", password: "wrong" });
-  await answer(client, { type: "Authenticate", user: "shop", password: "right" });
-  await answer(client, putOf("shop/a"));
+  await finalReply(client, getOf("other/key"));
+  await finalReply(client, { type: "Authenticate", user: "shop", password: "wrong" });
+  await finalReply(client, { type: "Authenticate", user: "shop", password: "right" });
+  await finalReply(client, putOf("shop/a"));
   await cluster.asAdmin({ type: "Compact", session: null, compactRevision: 1 });
 
   for (const expected of [
@@ -62,10 +62,10 @@ test("audit: a subscriber without the audit capability receives only non-audit e
   const released = await RawClient.connect(cluster.first.listenAddress);
   const current = await cluster.connect(ANONYMOUS);
   for (const client of [released, current]) {
-    await answer(client, { ...SUBSCRIBE, eventBacklogMax: 4096 });
+    await finalReply(client, { ...SUBSCRIBE, eventBacklogMax: 4096 });
   }
   const kindsOf = async (client: RawClient): Promise<Set<string>> => {
-    await answer(client, { type: "Status" });
+    await finalReply(client, { type: "Status" });
     return new Set(eventsOf(client).map(({ kind }) => kind));
   };
   const [few, all] = [await kindsOf(released), await kindsOf(current)];
@@ -85,15 +85,15 @@ test("audit: a flood of refusals is merged into a bounded number of events whose
     text,
     details: {},
   });
-  const events = new FoldedEvents(
+  const events = new EventCoalescer(
     time.stack,
     (draft) => void emitted.push(draft),
     draftOf("others"),
   );
   for (let at = 0; at < 10_000; at += 1) events.add(draftOf(`refusal ${at % 100}`));
-  assert.equal(emitted.length, FOLD_DISTINCT_MAX);
-  time.pass(FOLD_WINDOW_MS);
-  assert.equal(emitted.length, 2 * FOLD_DISTINCT_MAX + 1);
+  assert.equal(emitted.length, DISTINCT_EVENTS_MAX);
+  time.advance(COALESCE_WINDOW_MS);
+  assert.equal(emitted.length, 2 * DISTINCT_EVENTS_MAX + 1);
   assert.equal(
     emitted.reduce((sum, { details }) => sum + Number(details["count"]), 0),
     10_000,
@@ -113,7 +113,7 @@ test("Rule 10: no password, hash or private key is in a log, event, status, trac
   const cluster = await UsersCluster.start(t, 1, { hasKey: true, snapshotLogBytes: 16_384 });
   const password = "planted password";
   const admin = await cluster.connect(ADMIN);
-  await answer(admin, { ...SUBSCRIBE, eventBacklogMax: 4096 });
+  await finalReply(admin, { ...SUBSCRIBE, eventBacklogMax: 4096 });
   const shop = await cluster.addUser("shop", { roles: ["root"], password });
   const client = await cluster.connect(shop);
   const requests: Request[] = [
@@ -127,9 +127,9 @@ test("Rule 10: no password, hash or private key is in a log, event, status, trac
     { type: "Status" },
     { type: "ReadLog", lastIndex: null, count: 100 },
   ];
-  for (const request of requests) await answer(client, request);
+  for (const request of requests) await finalReply(client, request);
   await until("a snapshot", async () => {
-    await answer(admin, putOf("filler", "x".repeat(16_384)));
+    await finalReply(admin, putOf("filler", "x".repeat(16_384)));
     return cluster.first.status().snapshotIndex > 0;
   });
   const trace = Buffer.from(cluster.first.trace().lines).toString("latin1");

@@ -5,7 +5,7 @@ import { MemoryBudget } from "../../src/budget/memory-budget.ts";
 import type { QuorateServer } from "../../src/server/server.ts";
 import { AccessControl } from "../../src/service/access/access-control.ts";
 import { leaderOf } from "../server/local-servers.ts";
-import { ADMIN, ANONYMOUS, getOf, putOf, UsersCluster, verdict } from "./users-cluster.ts";
+import { ADMIN, ANONYMOUS, getOf, putOf, UsersCluster, finalReplyCode } from "./users-cluster.ts";
 
 const LOGIN = { type: "Authenticate", user: "ann", password: "right" } as const;
 
@@ -16,7 +16,7 @@ async function budgetOf(
   server: QuorateServer,
 ): Promise<MemoryBudget> {
   const { mock } = t.mock.method(MemoryBudget.prototype, "open");
-  await verdict(await cluster.connect(ADMIN, server), { type: "Status" });
+  await finalReplyCode(await cluster.connect(ADMIN, server), { type: "Status" });
   const budget = mock.calls.at(-1)?.this;
   mock.restore();
   assert.ok(budget instanceof MemoryBudget);
@@ -41,7 +41,7 @@ test("connection shares: a user's memory share applies to both logins and forwar
     "a login beyond the user's memory share is refused, and existing connections stay open",
     async () => {
       const early = await cluster.connect(ANONYMOUS, leader);
-      assert.equal(await verdict(early, LOGIN), "AuthenticateReply");
+      assert.equal(await finalReplyCode(early, LOGIN), "AuthenticateReply");
       const free = fillShare(budget);
       const late = await cluster.connect(ANONYMOUS, leader);
       const [refusal, again] = await Promise.all([late.ask(LOGIN), early.ask(LOGIN)]).finally(free);
@@ -49,8 +49,8 @@ test("connection shares: a user's memory share applies to both logins and forwar
       assert.ok(refusal.type === "ErrorReply");
       assert.equal(refusal.code, "overloaded");
       assert.match(refusal.message, /another connection of user ann/u);
-      assert.equal(await verdict(late, getOf("a/1")), "unauthenticated");
-      assert.equal(await verdict(late, LOGIN), "AuthenticateReply");
+      assert.equal(await finalReplyCode(late, getOf("a/1")), "unauthenticated");
+      assert.equal(await finalReplyCode(late, LOGIN), "AuthenticateReply");
     },
   );
 
@@ -59,7 +59,10 @@ test("connection shares: a user's memory share applies to both logins and forwar
     async () => {
       const client = await cluster.connect(ann, follower);
       client.send({ type: "EnableForwarding" });
-      assert.equal(await verdict(client, putOf("a/0")).finally(fillShare(budget)), "PutReply");
+      assert.equal(
+        await finalReplyCode(client, putOf("a/0")).finally(fillShare(budget)),
+        "PutReply",
+      );
     },
   );
 
@@ -92,7 +95,7 @@ test("connection shares: a user's memory share applies to both logins and forwar
             done(true);
           }),
       );
-      assert.equal(await verdict(client, putOf("forbidden", value)), "permissionDenied");
+      assert.equal(await finalReplyCode(client, putOf("forbidden", value)), "permissionDenied");
       assert.ok(heldBytes >= value.length, `${heldBytes} bytes`);
       await until("its release", () => usage.requests === 0);
     },

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { createPrivateKey } from "node:crypto";
 import { test } from "node:test";
 
-import type { Signed, Wanted } from "@quorate/testkit/outside-ca";
+import type { CertificateAndKey, CertificateOptions } from "@quorate/testkit/outside-ca";
 import { DAY_MS, revocationList, sign, TODAY_MS } from "@quorate/testkit/outside-ca";
 import { checkTlsMaterial } from "../../src/security/tls-material.ts";
 import { WatchedFiles } from "./watched-files.ts";
@@ -10,11 +10,11 @@ import { WatchedFiles } from "./watched-files.ts";
 const N1 = "quorate://prod/node/n1";
 const root = await sign({ name: "root", isCa: true });
 const middle = await sign({ name: "middle", isCa: true, issuer: root, days: [-1, 1000] });
-const nodeWith = (wanted: Partial<Wanted> = {}): Promise<Signed> =>
+const nodeWith = (wanted: Partial<CertificateOptions> = {}): Promise<CertificateAndKey> =>
   sign({ name: "n1", issuer: root, uris: [N1], days: [-1, 365], ...wanted });
 const node = await nodeWith();
 
-function filesOf({ cert, key }: Signed, more = {}): Record<string, string> {
+function filesOf({ cert, key }: CertificateAndKey, more = {}): Record<string, string> {
   return { "tls-cert": cert, "tls-key": key, "tls-ca": root.cert, ...more };
 }
 

@@ -8,13 +8,13 @@ import { KEY } from "./secure-servers.ts";
 import {
   ADMIN,
   ANONYMOUS,
-  answer,
+  finalReply,
   getOf,
   putOf,
   replyTo,
   UsersCluster,
-  verdict,
-  verdictOf,
+  finalReplyCode,
+  replyCode,
 } from "./users-cluster.ts";
 
 const AS_ADMIN = { type: "ActAs", principal: { kind: "admin" }, address: "10.0.0.1:1" } as const;
@@ -27,46 +27,49 @@ async function forwardsForItsCaller(cluster: UsersCluster): Promise<void> {
     follower,
   );
   client.send({ type: "EnableForwarding" });
-  assert.equal(await verdict(client, putOf("b/1")), "PutReply");
-  await answer(client, { type: "LeaseGrant", leaseId: "b", session: null, ttlMs: 3_600_000 });
-  assert.equal(await verdict(client, { type: "LeaseKeepAlive", leaseId: "b" }), "LeaseReply");
+  assert.equal(await finalReplyCode(client, putOf("b/1")), "PutReply");
+  await finalReply(client, { type: "LeaseGrant", leaseId: "b", session: null, ttlMs: 3_600_000 });
+  assert.equal(
+    await finalReplyCode(client, { type: "LeaseKeepAlive", leaseId: "b" }),
+    "LeaseReply",
+  );
 
-  await answer(client, { type: "Authenticate", user: "ann", password: "secret of ann" });
-  assert.equal(await verdict(client, putOf("a/1")), "PutReply");
-  assert.equal(await verdict(client, putOf("b/1")), "permissionDenied");
+  await finalReply(client, { type: "Authenticate", user: "ann", password: "secret of ann" });
+  assert.equal(await finalReplyCode(client, putOf("a/1")), "PutReply");
+  assert.equal(await finalReplyCode(client, putOf("b/1")), "permissionDenied");
   const all = { key: bytes("a"), rangeEnd: bytes("c"), fromRevision: 0, toRevision: 0, limit: 0 };
   const history = { type: "History", ...all, isOldestFirst: true, cursor: null } as const;
-  assert.equal(await verdict(client, history), "permissionDenied");
+  assert.equal(await finalReplyCode(client, history), "permissionDenied");
   const listed = await cluster.asAdmin(history);
   assert.ok(listed.type === "HistoryReply");
   assert.deepEqual([...new Set(listed.changes.map(({ user }) => user))], ["bob", "ann"]);
 
   const member = (await leaderOf(cluster.servers)).status().nodeId;
-  const reply = await answer(client, { type: "Status", member });
+  const reply = await finalReply(client, { type: "Status", member });
   assert.ok(reply.type === "StatusReply");
   assert.deepEqual([reply.status.nodeId, reply.status.keyCount], [member, 0]);
   const admin = await cluster.connect(ADMIN, follower);
-  const full = await answer(admin, { type: "Status", member });
+  const full = await finalReply(admin, { type: "Status", member });
   assert.ok(full.type === "StatusReply" && full.status.keyCount > 0);
 
   admin.send({ type: "EnableForwarding" });
-  await answer(admin, { type: "Compact", session: null, compactRevision: 1 });
+  await finalReply(admin, { type: "Compact", session: null, compactRevision: 1 });
   const audited = /accepted Compact .* from the admin at 127\.0\.0\.1 through n\d/u;
   assert.ok(cluster.log.some((line) => audited.test(line)));
 }
 
-async function lendsNoRights(cluster: UsersCluster): Promise<void> {
+async function keepsNodeAndUserRightsApart(cluster: UsersCluster): Promise<void> {
   const follower = await cluster.follower();
   const member = (await leaderOf(cluster.servers)).status().nodeId;
   const anonymous = await cluster.connect(ANONYMOUS, follower);
   anonymous.send({ type: "EnableForwarding" });
-  assert.equal(await verdict(anonymous, putOf("a/1")), "unauthenticated");
-  assert.equal(await verdict(anonymous, { type: "Status", member }), "unauthenticated");
+  assert.equal(await finalReplyCode(anonymous, putOf("a/1")), "unauthenticated");
+  assert.equal(await finalReplyCode(anonymous, { type: "Status", member }), "unauthenticated");
   // A user who has the name of a member is still no member, and the other way round.
   const user = await cluster.connect(await cluster.addUser(member, { roles: ["root"] }), follower);
-  assert.equal(await verdict(user, AS_ADMIN), "permissionDenied");
+  assert.equal(await finalReplyCode(user, AS_ADMIN), "permissionDenied");
   const node = await cluster.connect(await issueNodeCertificate(KEY, { name: member }), follower);
-  assert.equal(await verdict(node, getOf("a/1")), "permissionDenied");
+  assert.equal(await finalReplyCode(node, getOf("a/1")), "permissionDenied");
 }
 
 async function catchesUpInOrder(cluster: UsersCluster): Promise<void> {
@@ -79,16 +82,16 @@ async function catchesUpInOrder(cluster: UsersCluster): Promise<void> {
   await resume();
   // If the machine is slow, the catch-up or the leader may time out. A final refusal is never right.
   const replies = await Promise.all(ids.map((id) => replyTo(client, id)));
-  assert.doesNotMatch(replies.map(verdictOf).join(" "), /unauthenticated|permissionDenied/u);
+  assert.doesNotMatch(replies.map(replyCode).join(" "), /unauthenticated|permissionDenied/u);
   const revisions = replies.flatMap((reply) => (reply.type === "PutReply" ? [reply.revision] : []));
   assert.deepEqual(
     revisions,
     revisions.toSorted((a, b) => a - b),
   );
-  assert.equal(await verdict(client, putOf("n/1")), "PutReply");
+  assert.equal(await finalReplyCode(client, putOf("n/1")), "PutReply");
 }
 
-async function judgesReadsAfterTheBarrier(cluster: UsersCluster): Promise<void> {
+async function authorizesReadsAfterBarrier(cluster: UsersCluster): Promise<void> {
   const issued = await cluster.addUser("old", { prefixes: ["o/"] });
   await cluster.settled();
   const follower = await cluster.follower();
@@ -97,23 +100,23 @@ async function judgesReadsAfterTheBarrier(cluster: UsersCluster): Promise<void> 
   await cluster.change({ kind: "revokeRole", user: "old", role: "old-0" });
   await cluster.asAdmin(putOf("o/1"));
   const read = client.send({ type: "Get", key: bytes("o/1"), consistency: "linearizable" });
-  assert.equal(await verdict(client, { type: "Status" }), "StatusReply");
+  assert.equal(await finalReplyCode(client, { type: "Status" }), "StatusReply");
   await resume();
-  assert.notEqual(verdictOf(await replyTo(client, read)), "GetReply");
-  assert.equal(await verdict(client, getOf("o/1")), "permissionDenied");
+  assert.notEqual(replyCode(await replyTo(client, read)), "GetReply");
+  assert.equal(await finalReplyCode(client, getOf("o/1")), "permissionDenied");
 }
 
 async function endsWithMembership(cluster: UsersCluster): Promise<void> {
   const { nodeId: id } = (await cluster.follower()).status();
   const leader = await leaderOf(cluster.servers);
   const node = await cluster.connect(await issueNodeCertificate(KEY, { name: id }), leader);
-  assert.equal(await verdict(node, AS_ADMIN), "AuthenticateReply");
-  assert.equal(await verdict(node, getOf("a/1")), "GetReply");
+  assert.equal(await finalReplyCode(node, AS_ADMIN), "AuthenticateReply");
+  assert.equal(await finalReplyCode(node, getOf("a/1")), "GetReply");
   const options = { expectedConfigurationIndex: null, force: true, dryRun: false };
   await cluster.asAdmin({ type: "ChangeMembers", change: { kind: "remove", id }, ...options });
   await until("the removal", () => leader.status().members.length === 2);
-  assert.equal(await verdict(node, getOf("a/1")), "notMember");
-  assert.equal(await verdict(node, AS_ADMIN), "permissionDenied");
+  assert.equal(await finalReplyCode(node, getOf("a/1")), "notMember");
+  assert.equal(await finalReplyCode(node, AS_ADMIN), "permissionDenied");
 }
 
 test("followers: a request is authorized as its original caller, whichever node serves it", async (t: TestContext) => {
@@ -124,7 +127,7 @@ test("followers: a request is authorized as its original caller, whichever node 
   );
   await t.test(
     "Rule 9: a node certificate grants no user rights, and forwarded callers get no node rights",
-    () => lendsNoRights(cluster),
+    () => keepsNodeAndUserRightsApart(cluster),
   );
   await t.test(
     "a lagging follower accepts a newly added user's requests and keeps their order",
@@ -132,7 +135,7 @@ test("followers: a request is authorized as its original caller, whichever node 
   );
   await t.test(
     "Rule 5: a linearizable read is authorized against the state after its read barrier",
-    () => judgesReadsAfterTheBarrier(cluster),
+    () => authorizesReadsAfterBarrier(cluster),
   );
   await t.test("Rule 9: a removed member can no longer send requests on behalf of a user", () =>
     endsWithMembership(cluster),

@@ -19,7 +19,7 @@ import {
   SecuredStore,
   txn,
   user,
-  verdictOf,
+  resultCode,
 } from "./secured-store.ts";
 
 const SAMPLES: Readonly<Record<ClientCommand["kind"], ClientCommand>> = {
@@ -92,7 +92,7 @@ test("Rule 7: a retried command gets its original result despite role changes, b
   const ann = store.addUser("ann");
   const session = store.openSession(ann);
   const send = (sender: Principal, serial: number): string =>
-    verdictOf(store.apply(sender, SAMPLES.application, { ...session, serial }));
+    resultCode(store.apply(sender, SAMPLES.application, { ...session, serial }));
   assert.equal(send(ann, 1), "permissionDenied");
   store.change({ kind: "grantRole", user: "ann", role: "application" });
   assert.deepEqual([send(ann, 1), send(ann, 2)], ["permissionDenied", "applicationAnswer"]);
@@ -114,7 +114,7 @@ test("Rule 7: each write in a batched entry is authorized for its own user, and 
   const result = store.apply(ADMIN, list);
   assert.ok(result.kind === "changes");
   const [none, denied] = ["unauthenticated", "permissionDenied"];
-  assert.deepEqual(result.results.map(verdictOf), [none, "put", denied, "put", none, none, "put"]);
+  assert.deepEqual(result.results.map(resultCode), [none, "put", denied, "put", none, none, "put"]);
   assert.equal(Buffer.from(encodeCommand(list)).toString("latin1").split("ann").length, 2);
 });
 
@@ -194,8 +194,8 @@ test("Rule 7: a refused write stays refused when a duplicate arrives after permi
   assert.equal(outcomeOf(store.apply(ann, put("a"), session)), "notApplied");
   store.change(grant("ann", "write", "a"));
   store.reload();
-  assert.equal(verdictOf(store.apply(ann, put("a"), session)), "permissionDenied");
-  assert.equal(verdictOf(store.apply(ann, put("a"), { ...session, serial: 2 })), "put");
+  assert.equal(resultCode(store.apply(ann, put("a"), session)), "permissionDenied");
+  assert.equal(resultCode(store.apply(ann, put("a"), { ...session, serial: 2 })), "put");
 });
 
 test("Rule 7: the state hash covers users, roles, passwords, and the owners of sessions and leases", () => {

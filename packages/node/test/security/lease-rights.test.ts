@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Principal } from "@quorate/wire";
-import { refuseAction } from "../../src/kv/state/judge.ts";
+import { checkAction } from "../../src/kv/state/authorize.ts";
 import { NO_OWNER, keyRightsOf, Rights } from "../../src/kv/access/rights.ts";
 import { KvState } from "../../src/kv/state/kv-state.ts";
 import { KeyChecks } from "../../src/kv/access/key-checks.ts";
@@ -137,12 +137,12 @@ test("leases: a request is refused up front if its leases have too many keys to 
   }
   const codeFor = (leases: string[]): string | undefined => {
     const steps = leases.map((lease) => putStep(lease, { lease }));
-    return refuseAction(state, new Rights(2, "ann", [], keyRightsOf([], [])), txn(...steps))?.code;
+    return checkAction(state, new Rights(2, "ann", [], keyRightsOf([], [])), txn(...steps))?.code;
   };
   assert.equal(codeFor(ids), "tooLarge");
   assert.equal(codeFor([...ids.slice(1), "2"]), "permissionDenied");
   const listing = (roles: string[]): string | undefined =>
-    refuseAction(state, new Rights(2, "ann", [], keyRightsOf(roles, [])), { kind: "leases" })
+    checkAction(state, new Rights(2, "ann", [], keyRightsOf(roles, [])), { kind: "leases" })
       ?.message;
   assert.match(listing([]) ?? "", /needs permission to read every key/u);
   assert.equal(listing(["backup"]), undefined);

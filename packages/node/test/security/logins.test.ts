@@ -12,19 +12,19 @@ import { adminOf, connectWith, KEY, untilConnected, withCertificate } from "./se
 import {
   ADMIN,
   ANONYMOUS,
-  answer,
+  finalReply,
   getOf,
   putOf,
   replyTo,
   UsersCluster,
-  verdict,
-  verdictOf,
+  finalReplyCode,
+  replyCode,
 } from "./users-cluster.ts";
 
 const LOGIN = { type: "Authenticate", user: "ann", password: "right" } as const;
 
-async function assertExpelled(client: RawClient): Promise<void> {
-  assert.equal(verdictOf(await replyTo(client, CONNECTION_REQUEST_ID)), "unauthenticated");
+async function assertClosedAsUnauthenticated(client: RawClient): Promise<void> {
+  assert.equal(replyCode(await replyTo(client, CONNECTION_REQUEST_ID)), "unauthenticated");
   await client.until(() => client.closed ?? undefined);
 }
 
@@ -40,7 +40,7 @@ test("logins: pipelined requests wait for the login, and a failed login leaves t
     type: "ChangeAccess",
     changes: [{ kind: "grantRole", user: "ann", role: "root" }],
   });
-  assert.equal(verdictOf(grant), "ChangeAccessReply");
+  assert.equal(replyCode(grant), "ChangeAccessReply");
 
   const client = await cluster.connect(ANONYMOUS);
   const requests = [
@@ -52,7 +52,7 @@ test("logins: pipelined requests wait for the login, and a failed login leaves t
   ];
   const ids = requests.map((request) => client.send(request));
   const replies = await Promise.all(ids.map((id) => replyTo(client, id)));
-  assert.deepEqual(replies.map(verdictOf), [
+  assert.deepEqual(replies.map(replyCode), [
     "unauthenticated",
     "AuthenticateReply",
     "PutReply",
@@ -60,8 +60,8 @@ test("logins: pipelined requests wait for the login, and a failed login leaves t
     "unauthenticated",
   ]);
 
-  await answer(admin, { ...LOGIN, password: "wrong" });
-  assert.equal(await verdict(admin, getOf("a")), "unauthenticated");
+  await finalReply(admin, { ...LOGIN, password: "wrong" });
+  assert.equal(await finalReplyCode(admin, getOf("a")), "unauthenticated");
 });
 
 test("Rule 11: an unauthenticated connection is closed at the login deadline, or when it starts a large frame", async (t) => {
@@ -74,14 +74,14 @@ test("Rule 11: an unauthenticated connection is closed at the login deadline, or
     await cluster.connect(ANONYMOUS),
     await cluster.connect(ann),
   ];
-  assert.equal(await verdict(revoked, { type: "Status" }), "StatusReply");
-  await answer(loggedIn, LOGIN);
-  await answer(idle, { ...LOGIN, password: "wrong" });
+  assert.equal(await finalReplyCode(revoked, { type: "Status" }), "StatusReply");
+  await finalReply(loggedIn, LOGIN);
+  await finalReply(idle, { ...LOGIN, password: "wrong" });
   await cluster.change({ kind: "revokeCertificate", user: "ann", serial: ann.record.serial });
   cluster.passLoginDeadlines();
-  await assertExpelled(idle);
-  await assertExpelled(revoked);
-  assert.equal(await verdict(loggedIn, { type: "Status" }), "StatusReply");
+  await assertClosedAsUnauthenticated(idle);
+  await assertClosedAsUnauthenticated(revoked);
+  assert.equal(await finalReplyCode(loggedIn, { type: "Status" }), "StatusReply");
 
   const frame = encodeFrame(numbered(putOf("a", "x".repeat(1_000_000)), 1));
   const data = frame.subarray(0, 100);
@@ -108,13 +108,13 @@ test("Rule 11: a deleted user's large frame is refused at its first fragment", a
   const ann = await cluster.addUser("ann", { prefixes: ["a/"] });
   const client = await cluster.connect(ann);
   const large = putOf("a/1", "x".repeat(1_000_000));
-  assert.equal(await verdict(client, large), "PutReply");
+  assert.equal(await finalReplyCode(client, large), "PutReply");
   await cluster.change({ kind: "deleteUser", user: "ann" });
   const data = encodeFrame(numbered(large, 77)).subarray(0, 100);
   client.connection.send({ type: "Fragment", isFirst: true, roundTripMs: 0, data });
   const refusal = await replyTo(client, 77);
   assert.match(refusal.type === "ErrorReply" ? refusal.message : "", /user ann are not valid/u);
-  assert.equal(await verdict(client, { type: "Status" }), "unauthenticated");
+  assert.equal(await finalReplyCode(client, { type: "Status" }), "unauthenticated");
 });
 
 test("Rule 10: passwords are refused over plaintext, and requireTls is refused while a member lacks TLS", async (t) => {
@@ -145,7 +145,7 @@ test("Rule 10: passwords are refused over plaintext, and requireTls is refused w
       { type: "ChangeAccess", changes: [{ kind: "addUser", user: "ann", password: "right" }] },
       { type: "ChangeAccess", changes: [{ kind: "requireTls" }] },
     ] as const) {
-      const reply = await answer(client, request);
+      const reply = await finalReply(client, request);
       messages.push(reply.type === "ErrorReply" ? `${reply.code}: ${reply.message}` : reply.type);
     }
     const expected =
@@ -153,7 +153,7 @@ test("Rule 10: passwords are refused over plaintext, and requireTls is refused w
     assert.match(messages.join("\n"), expected);
     // A client without the capability could not decode `permissionDenied`.
     assert.equal(
-      await verdict(client, { type: "ActAs", principal: null, address: "h:1" }),
+      await finalReplyCode(client, { type: "ActAs", principal: null, address: "h:1" }),
       "invalid",
     );
   }
@@ -169,8 +169,11 @@ test("settings: a node restarted with `secure` refuses disableAuth and still rej
   await cluster.restart(cluster.first, security === undefined ? {} : { security });
   const revoked = await cluster.connect(shop);
   // It is refused with `behind` until the node has a leader to ask.
-  assert.equal(await cluster.hurry(verdict(revoked, getOf("a/1", "stale"))), "unauthenticated");
-  const reply = await answer(await cluster.connect(ADMIN), {
+  assert.equal(
+    await cluster.hurry(finalReplyCode(revoked, getOf("a/1", "stale"))),
+    "unauthenticated",
+  );
+  const reply = await finalReply(await cluster.connect(ADMIN), {
     type: "ChangeAccess",
     changes: [{ kind: "disableAuth" }],
   });

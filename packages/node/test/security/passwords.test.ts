@@ -9,7 +9,7 @@ import { FAILURE_INTERVAL_MS, FAILURES_BURST } from "../../src/service/access/fa
 import { HASHES_WAITING_MAX, HashQueue } from "../../src/service/access/hash-queue.ts";
 import { hashPassword, verifyPassword } from "../../src/service/access/password-hash.ts";
 import { Passwords } from "../../src/service/access/passwords.ts";
-import { sourceOf } from "../../src/service/access/source-of.ts";
+import { sourceKey } from "../../src/service/access/source-key.ts";
 import type { Refusal } from "../../src/service/refusal.ts";
 import { times } from "../limits/operations.ts";
 
@@ -104,7 +104,7 @@ test("Rule 11: repeated login failures rate-limit only the source address, befor
   ]);
   assert.equal(await codeOf("right"), "overloaded");
   assert.equal(await codeOf("right", "10.0.0.2:1"), "user");
-  time.pass(FAILURE_INTERVAL_MS);
+  time.advance(FAILURE_INTERVAL_MS);
   assert.deepEqual(
     [await codeOf("right"), await codeOf("wrong"), await codeOf("wrong")],
     ["user", "unauthenticated", "overloaded"],
@@ -150,8 +150,8 @@ test("Rule 11: the bounded password hash queue runs one job at a time and serves
 });
 
 test("Rule 11: login rate limits treat all addresses of an IPv6 /64 as one source", () => {
-  assert.equal(sourceOf("[2001:db8::1]:1"), sourceOf("[2001:db8:0:0:ffff::2]:2"));
-  assert.notEqual(sourceOf("[2001:db8::1]:1"), sourceOf("[2001:db8:0:1::1]:1"));
-  assert.equal(sourceOf("[::ffff:10.0.0.1]:1"), sourceOf("10.0.0.1:2"));
-  assert.notEqual(sourceOf("[::ffff:10.0.0.1]:1"), sourceOf("[::ffff:10.0.0.2]:1"));
+  assert.equal(sourceKey("[2001:db8::1]:1"), sourceKey("[2001:db8:0:0:ffff::2]:2"));
+  assert.notEqual(sourceKey("[2001:db8::1]:1"), sourceKey("[2001:db8:0:1::1]:1"));
+  assert.equal(sourceKey("[::ffff:10.0.0.1]:1"), sourceKey("10.0.0.1:2"));
+  assert.notEqual(sourceKey("[::ffff:10.0.0.1]:1"), sourceKey("[::ffff:10.0.0.2]:1"));
 });

@@ -3,11 +3,18 @@ import { test } from "node:test";
 import type { Principal } from "@quorate/wire";
 import { testNode } from "../server/test-node.ts";
 import { contextOf } from "../service/context-of.ts";
-import { doing, put } from "../limits/operations.ts";
+import { unconditional, put } from "../limits/operations.ts";
 import { SAMPLES } from "../limits/request-samples.ts";
 import { bytes } from "../server/raw-client.ts";
 import { ALLOWED, callersOf } from "./permission-table.ts";
-import { ANONYMOUS, answer, putOf, type Request, UsersCluster, verdict } from "./users-cluster.ts";
+import {
+  ANONYMOUS,
+  finalReply,
+  putOf,
+  type Request,
+  UsersCluster,
+  finalReplyCode,
+} from "./users-cluster.ts";
 import { entriesOf } from "../contracts/storage.ts";
 
 const TYPES = Object.keys(ALLOWED) as (keyof typeof ALLOWED)[];
@@ -21,7 +28,7 @@ test("Rule 1: every request is refused, unless the caller's role or certificate 
   const cluster = await UsersCluster.start(t, 1, { hasKey: true });
   const { leaseId } = SAMPLES.LeaseGrant;
   await cluster.asAdmin({ type: "LeaseGrant", leaseId, session: null, ttlMs: 3_600_000 });
-  const transaction = doing(put(bytes("k"), bytes("v"), { lease: leaseId }));
+  const transaction = unconditional(put(bytes("k"), bytes("v"), { lease: leaseId }));
   await cluster.asAdmin({ type: "Txn", session: null, transaction });
 
   for (const [name, material] of await callersOf(cluster)) {
@@ -30,7 +37,7 @@ test("Rule 1: every request is refused, unless the caller's role or certificate 
     for (const type of TYPES) {
       const isRoot = (name === "root" || name === "admin") && type !== "ActAs";
       const refusal = isValid || type === "ActAs" ? "permissionDenied" : "unauthenticated";
-      const found = await verdict(client, sampleOf(type, cluster));
+      const found = await finalReplyCode(client, sampleOf(type, cluster));
       assert.equal(
         found === "permissionDenied" || found === "unauthenticated" ? found : "allowed",
         isRoot || ALLOWED[type].includes(name) ? "allowed" : refusal,
@@ -47,10 +54,10 @@ test("Rule 1: a refused request has no effect, and does not reach the log", asyn
   const before = cluster.first.status().lastLogIndex;
   const harmless = new Set(["LeaseKeepAlive", "LeaseRevoke"]);
   for (const type of TYPES) {
-    await answer(anonymous, sampleOf(type, cluster));
+    await finalReply(anonymous, sampleOf(type, cluster));
     // Without a lease of that id, those two have nothing to refuse.
     if (!ALLOWED[type].includes("plain") && !harmless.has(type)) {
-      await answer(user, sampleOf(type, cluster));
+      await finalReply(user, sampleOf(type, cluster));
     }
   }
   const { subscribers, watches, faults, aimedFaults } = cluster.first.status();
@@ -71,8 +78,8 @@ test("Rule 1: an ordinary user sees a reduced Status, and only their own account
   await cluster.asAdmin(putOf("secret/a"));
 
   const [reduced, full] = [
-    await answer(shop, { type: "Status" }),
-    await answer(backup, { type: "Status" }),
+    await finalReply(shop, { type: "Status" }),
+    await finalReply(backup, { type: "Status" }),
   ];
   assert.ok(reduced.type === "StatusReply" && full.type === "StatusReply");
   const { leaderId, members, keyCount, storeBytes, stateHash, dataDirectory, pid } = reduced.status;
@@ -80,7 +87,7 @@ test("Rule 1: an ordinary user sees a reduced Status, and only their own account
   assert.deepEqual([keyCount, storeBytes, stateHash, dataDirectory, pid], [0, 0, "", "", 0]);
   assert.equal(full.status.keyCount, 1);
 
-  const access = await answer(shop, { type: "ReadAccess" });
+  const access = await finalReply(shop, { type: "ReadAccess" });
   assert.ok(access.type === "AccessReply");
   assert.deepEqual(
     [...access.users, ...access.roles].map(({ name }) => name),
@@ -92,14 +99,14 @@ test("leases: each keep-alive is authorized for its sender, and a refusal reveal
   const cluster = await UsersCluster.start(t, 1);
   const shop = await cluster.connect(await cluster.addUser("shop", { prefixes: ["shop/"] }));
   const mail = await cluster.connect(await cluster.addUser("mail", { prefixes: ["mail/"] }));
-  await answer(shop, { type: "LeaseGrant", leaseId: "a", session: null, ttlMs: 3_600_000 });
-  await answer(mail, { type: "LeaseGrant", leaseId: "b", session: null, ttlMs: 3_600_000 });
-  const transaction = doing(put(bytes("shop/hidden"), bytes("v"), { lease: "a" }));
-  await answer(shop, { type: "Txn", session: null, transaction });
+  await finalReply(shop, { type: "LeaseGrant", leaseId: "a", session: null, ttlMs: 3_600_000 });
+  await finalReply(mail, { type: "LeaseGrant", leaseId: "b", session: null, ttlMs: 3_600_000 });
+  const transaction = unconditional(put(bytes("shop/hidden"), bytes("v"), { lease: "a" }));
+  await finalReply(shop, { type: "Txn", session: null, transaction });
 
   const renewals = await Promise.all([
-    answer(shop, { type: "LeaseKeepAlive", leaseId: "a" }),
-    answer(mail, { type: "LeaseKeepAlive", leaseId: "b" }),
+    finalReply(shop, { type: "LeaseKeepAlive", leaseId: "a" }),
+    finalReply(mail, { type: "LeaseKeepAlive", leaseId: "b" }),
   ]);
   assert.deepEqual(
     renewals.map((reply) => reply.type === "LeaseReply" && reply.ttlMs),
@@ -112,12 +119,12 @@ test("leases: each keep-alive is authorized for its sender, and a refusal reveal
     { type: "Leases" },
   ];
   for (const request of refused) {
-    const reply = await answer(mail, request);
+    const reply = await finalReply(mail, request);
     assert.ok(reply.type === "ErrorReply" && reply.code === "permissionDenied", request.type);
     assert.doesNotMatch(reply.message, /shop|hidden/u);
   }
   const withoutKeys = { type: "LeaseTimeToLive", leaseId: "a", keys: false } as const;
-  assert.equal(await verdict(mail, withoutKeys), "LeaseTimeToLiveReply");
+  assert.equal(await finalReplyCode(mail, withoutKeys), "LeaseTimeToLiveReply");
 });
 
 test("Rule 1: while a restarted node replays its log, it accepts the admin but no user or anonymous caller", () => {

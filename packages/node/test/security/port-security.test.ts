@@ -6,7 +6,7 @@ import { systemStack } from "@quorate/wire/net";
 import { createClusterKey, issueNodeCertificate, issueUserCertificate } from "@quorate/wire/pki";
 import { TODAY_MS } from "@quorate/testkit/outside-ca";
 import { GENEROUS_MS, until } from "@quorate/testkit/eventually";
-import { DurableFlags, type RevisedFlags } from "../../src/security/durable-flags.ts";
+import { DurableFlags, type VersionedFlags } from "../../src/security/durable-flags.ts";
 import {
   type NodeTls,
   PortSecurity,
@@ -168,11 +168,11 @@ test("DurableFlags: a restart enforces the stored flags while older entries are 
     peerIdentity: (id: string) => rows.get(id) ?? null,
     rememberPeer: (id: string, row: PeerStart) => void rows.set(id, row),
   };
-  const history: RevisedFlags[] = [false, false, true, false, true, false].map(
+  const history: VersionedFlags[] = [false, false, true, false, true, false].map(
     (isAuthEnabled, revision) => ({ revision, isTlsRequired: revision > 0, isAuthEnabled }),
   );
   const replay = (count: number): string[] => {
-    let applied = history[0] as RevisedFlags;
+    let applied = history[0] as VersionedFlags;
     const flags = new DurableFlags(storage, () => applied);
     return history.slice(0, count).map((each) => {
       applied = each;

@@ -29,10 +29,10 @@ import { SealedDirectory, sealStoreOf } from "../../src/storage/index.ts";
 import { clientHello as rawHello, RawClient } from "../server/raw-client.ts";
 import { script, testNode } from "../server/test-node.ts";
 import { KEY } from "./secure-servers.ts";
-import { putOf, UsersCluster, verdict } from "./users-cluster.ts";
+import { putOf, UsersCluster, finalReplyCode } from "./users-cluster.ts";
 import { viewOf } from "../sim/checkers/view-of.ts";
 
-const PATIENT = { timeoutMs: GENEROUS_MS };
+const LONG_TIMEOUT = { timeoutMs: GENEROUS_MS };
 type Node = Awaited<ReturnType<typeof startNode>>;
 type UserChange = Extract<AccessChange, { readonly user: string }>;
 
@@ -44,7 +44,7 @@ function addUser(user: string): UserChange[] {
 }
 
 async function change({ client }: Node, ...changes: UserChange[]): Promise<void> {
-  await eventually("the change", () => client.auth.change(changes, PATIENT).catch(() => null));
+  await eventually("the change", () => client.auth.change(changes, LONG_TIMEOUT).catch(() => null));
 }
 
 async function issue(node: Node, user = "shop"): Promise<IssuedCertificate> {
@@ -63,7 +63,7 @@ async function connect(t: TestContext, { address }: Node, issued: IssuedCertific
   const client = await RawClient.connect(address, rawHello(), security);
   t.after(() => client.close());
   return async (): Promise<boolean> => {
-    const found = await verdict(client, putOf("key"));
+    const found = await finalReplyCode(client, putOf("key"));
     assert.match(found, /^(?:PutReply|unauthenticated)$/u);
     return found === "PutReply";
   };
@@ -97,7 +97,7 @@ test("restore: certificates issued after the backup work on the native and etcd 
   await change(old, ...addUser("shop"));
   const [kept, revoked] = [await issue(old), await issue(old)];
   await revoke(old, revoked.record.serial);
-  await old.client.saveBackup(first, PATIENT);
+  await old.client.saveBackup(first, LONG_TIMEOUT);
   const [later, leaked] = [await issue(old), await issue(old)];
   await change(old, ...addUser("newer"));
   const newer = await issue(old, "newer");
@@ -119,9 +119,10 @@ test("restore: certificates issued after the backup work on the native and etcd 
   assert.equal(await open(), true);
   await revoke(restored, leaked.record.serial);
   assert.equal(await open(), false);
-  // A record that is added and revoked must not leave its certificate to the period.
+  // A certificate that is recorded and then revoked must not be accepted again as an unrecorded
+  // one.
   const twice = { kind: "addCertificate", user: "shop", certificate: later.record } as const;
-  await restored.client.saveBackup(second, PATIENT);
+  await restored.client.saveBackup(second, LONG_TIMEOUT);
   await change(restored, twice);
   await revoke(restored, later.record.serial);
   assert.deepEqual(await accepted(t, restored, [later]), [false]);
@@ -156,14 +157,17 @@ for (const isCompacted of [false, true]) {
     await n2.caughtUp();
     const changedAt = n2.status().lastApplied;
     const isInSnapshot = (): boolean => n2.status().snapshotIndex > changedAt;
-    while (isCompacted && !isInSnapshot()) await n0.client.put("a", "x".repeat(30_000), PATIENT);
+    while (isCompacted && !isInSnapshot()) {
+      await n0.client.put("a", "x".repeat(30_000), LONG_TIMEOUT);
+    }
     await n2.stop();
     const missed = await issue(n0);
     await Promise.all([n0.stop(), n1.stop()]);
 
-    // A snapshot that it took now would move the start of the period.
+    // A snapshot taken now would move the start of the issue period for which unrecorded
+    // certificates are accepted.
     await using survivor = await start("n2", 2 ** 26);
-    const caller = { stack: systemStack, hello: clientHello("test", "test"), ...PATIENT };
+    const caller = { stack: systemStack, hello: clientHello("test", "test"), ...LONG_TIMEOUT };
     const admin = { ...caller, endpoints: [survivor.address], dialer: dialerFor({ credentials }) };
     const { plan } = await eventually("a plan", () => planRecovery(admin).catch(() => null));
     await applyRecovery({ ...admin, planId: plan.id, lost: ["n0", "n1"], wallMs: () => 0 });
@@ -239,10 +243,10 @@ test("restore: once unrecorded certificates are revoked, the leader refuses them
   const follower = await cluster.follower();
   const client = await cluster.connect(await issueUserCertificate(KEY, { name: "shop" }), follower);
   client.send({ type: "EnableForwarding" });
-  assert.equal(await verdict(client, putOf("key")), "PutReply");
+  assert.equal(await finalReplyCode(client, putOf("key")), "PutReply");
   await cluster.delayEntries(follower);
   await cluster.change({ kind: "revokeCertificate", user: "shop", serial: UNRECORDED_SERIAL });
-  assert.equal(await verdict(client, putOf("key")), "unauthenticated");
+  assert.equal(await finalReplyCode(client, putOf("key")), "unauthenticated");
 });
 
 test("restore: no certificate record is added for a user who is at the certificate limit", () => {

@@ -3,7 +3,7 @@ import { generateKeyPairSync, X509Certificate } from "node:crypto";
 import { test } from "node:test";
 import { plainSerial } from "@quorate/wire";
 import { systemStack } from "@quorate/wire/net";
-import type { Signed } from "@quorate/testkit/outside-ca";
+import type { CertificateAndKey } from "@quorate/testkit/outside-ca";
 import { DAY_MS, revocationList, sign, TODAY_MS } from "@quorate/testkit/outside-ca";
 import { checkExternalCertificate } from "../../src/security/external-certificate.ts";
 import { OpenConnections, type TrackedConnection } from "../../src/security/open-connections.ts";
@@ -14,14 +14,18 @@ import { SimClock } from "../server/sim-clock.ts";
 
 const root = await sign({ name: "root", isCa: true, serial: "01" });
 const middle = await sign({ name: "middle", isCa: true, issuer: root, serial: "02" });
-const leafOf = (issuer: Signed, serial: string): Promise<Signed> =>
+const leafOf = (issuer: CertificateAndKey, serial: string): Promise<CertificateAndKey> =>
   sign({ name: "leaf", issuer, serial });
 
 function derOf(pem: string): Buffer {
   return Buffer.from(pem.replaceAll(/-----.*-----/gu, ""), "base64");
 }
 
-function accepts(chain: readonly Signed[], cas: readonly Signed[], crl: string[]): boolean {
+function accepts(
+  chain: readonly CertificateAndKey[],
+  cas: readonly CertificateAndKey[],
+  crl: string[],
+): boolean {
   const check = new TrustCheck({ ca: cas.map(({ cert }) => cert), crl });
   return check.accepts(
     chain.map(({ cert }) => derOf(cert)),
@@ -31,7 +35,8 @@ function accepts(chain: readonly Signed[], cas: readonly Signed[], crl: string[]
 
 test("revocation: a CRL affects only its own CA's certificates, exactly as in a TLS handshake", async () => {
   const leaves = [await leafOf(middle, "01"), await leafOf(middle, "02"), await leafOf(root, "03")];
-  const issuerOf = (one: Signed): Signed => (one === middle || one === leaves[2] ? root : middle);
+  const issuerOf = (one: CertificateAndKey): CertificateAndKey =>
+    one === middle || one === leaves[2] ? root : middle;
   const sameSerial = await leafOf(middle, "03");
   const all = [...leaves, sameSerial];
   for (const revoked of [...all, middle]) {
@@ -120,7 +125,7 @@ test("revocation: different notations of a serial number normalize to the same v
 });
 
 /** Another certificate for the name and key of `middle`. */
-function twinOfMiddle(days: readonly [number, number], issuer = root): Promise<Signed> {
+function twinOfMiddle(days: readonly [number, number], issuer = root): Promise<CertificateAndKey> {
   return sign({ name: "middle", isCa: true, issuer, key: middle.key, days });
 }
 

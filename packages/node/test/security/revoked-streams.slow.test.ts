@@ -4,12 +4,12 @@ import type { AccessChange } from "@quorate/wire";
 import type { TlsMaterial } from "@quorate/wire/net";
 import { until } from "@quorate/testkit/eventually";
 import { watchOf } from "../limits/request-limits.ts";
-import { doing, put, times } from "../limits/operations.ts";
+import { unconditional, put, times } from "../limits/operations.ts";
 import { bytes, type RawClient } from "../server/raw-client.ts";
 import {
   ADMIN,
   ANONYMOUS,
-  answer,
+  finalReply,
   eventsOf,
   getOf,
   prefix,
@@ -17,13 +17,17 @@ import {
   replyTo,
   SUBSCRIBE,
   UsersCluster,
-  verdict,
-  verdictOf,
+  finalReplyCode,
+  replyCode,
 } from "./users-cluster.ts";
 
 async function watch(client: RawClient, text: string, startRevision = 0): Promise<number> {
-  const reply = await answer(client, { ...watchOf(bytes(text)), ...prefix(text), startRevision });
-  assert.equal(verdictOf(reply), "WatchCreated");
+  const reply = await finalReply(client, {
+    ...watchOf(bytes(text)),
+    ...prefix(text),
+    startRevision,
+  });
+  assert.equal(replyCode(reply), "WatchCreated");
   return reply.requestId;
 }
 
@@ -51,7 +55,7 @@ function endOf(client: RawClient, id: number): Promise<string> {
 async function changeThenPut(admin: RawClient, change: AccessChange, key: string): Promise<void> {
   const ids = [admin.send({ type: "ChangeAccess", changes: [change] }), admin.send(putOf(key))];
   const replies = await Promise.all(ids.map((id) => replyTo(admin, id)));
-  assert.deepEqual(replies.map(verdictOf), ["ChangeAccessReply", "PutReply"]);
+  assert.deepEqual(replies.map(replyCode), ["ChangeAccessReply", "PutReply"]);
 }
 
 test("Rule 5: revoking a permission cancels the watches that need it, before any later event is sent", async (t) => {
@@ -79,7 +83,7 @@ test("Rule 5: revoking a permission cancels the watches that need it, before any
       await watch(client, "a/"),
       await watch(client, "b/"),
     ];
-    await answer(admin, putOf("a/before"));
+    await finalReply(admin, putOf("a/before"));
     await received(client, sharer, "a/before");
     await changeThenPut(admin, removal(user, issued.record.serial), `a/${user}`);
     await received(admin, witness, `a/${user}`);
@@ -87,7 +91,7 @@ test("Rule 5: revoking a permission cancels the watches that need it, before any
     const isGone = user === "user" || user === "certificate";
     const code = isGone ? "unauthenticated" : "permissionDenied";
     assert.deepEqual([await endOf(client, a), await endOf(client, sharer)], [code, code], user);
-    await answer(admin, putOf("b/after"));
+    await finalReply(admin, putOf("b/after"));
     // Rule 6: the connection's other watch goes on.
     if (isGone) assert.equal(await endOf(client, b), code);
     else await received(client, b, "b/after");
@@ -105,8 +109,8 @@ test("Rule 5: a watch that is catching up gets no event from after the revocatio
   const admin = await cluster.connect(ADMIN);
   const client = await cluster.connect(await cluster.addUser("slow", { prefixes: ["a/"] }));
   const puts = times(4, (at) => put(bytes(`a/${at}`), new Uint8Array(250_000)));
-  await cluster.asAdmin({ type: "Txn", session: null, transaction: doing(...puts) });
-  // Together they are due more than the socket buffers hold.
+  await cluster.asAdmin({ type: "Txn", session: null, transaction: unconditional(...puts) });
+  // Together, the events of these watches exceed the socket buffers.
   client.connection.pauseReading();
   const ids = times(40, (at) => {
     const range = { key: bytes("a/"), rangeEnd: bytes(`a/z${at}`) };
@@ -117,7 +121,7 @@ test("Rule 5: a watch that is catching up gets no event from after the revocatio
   client.connection.resumeReading();
 
   for (const id of ids) assert.equal(await endOf(client, id), "permissionDenied");
-  await answer(client, { type: "Status" });
+  await finalReply(client, { type: "Status" });
   const keys = ids.flatMap((id) => keysOf(client, id));
   assert.ok(keys.length < ids.length * puts.length, "some were still behind");
   assert.ok(!keys.includes("a/later"));
@@ -129,18 +133,18 @@ test("Rule 5: enabling authentication ends anonymous streams, and their connecti
   const user = await cluster.connect(await cluster.addUser("shop", { prefixes: ["a/"] }));
   const anonymous = await cluster.connect(ANONYMOUS);
   const [kept, ended] = [await watch(user, "a/"), await watch(anonymous, "a/")];
-  const { requestId: subscription } = await answer(anonymous, SUBSCRIBE);
+  const { requestId: subscription } = await finalReply(anonymous, SUBSCRIBE);
   await changeThenPut(admin, { kind: "enableAuth" }, "a/later");
 
   await received(user, kept, "a/later");
   assert.equal(await endOf(anonymous, ended), "unauthenticated");
   assert.equal(await endOf(anonymous, subscription), "unauthenticated");
-  assert.equal(await verdict(anonymous, getOf("a/later", "stale")), "unauthenticated");
+  assert.equal(await finalReplyCode(anonymous, getOf("a/later", "stale")), "unauthenticated");
   assert.deepEqual(keysOf(anonymous, ended), []);
   assert.ok(eventsOf(anonymous).every(({ details }) => details["change"] !== "enableAuth"));
 
   await cluster.change({ kind: "disableAuth" });
-  assert.equal(await verdict(anonymous, getOf("a/later")), "GetReply");
+  assert.equal(await finalReplyCode(anonymous, getOf("a/later")), "GetReply");
 });
 
 test("Rule 6: a stream keeps the user who opened it, despite later logins on the same connection", async (t) => {
@@ -150,11 +154,11 @@ test("Rule 6: a stream keeps the user who opened it, despite later logins on the
   const bob: TlsMaterial = await cluster.addUser("bob", { prefixes: ["b/"], roles: ["monitor"] });
   const client = await cluster.connect(bob);
   const ofBob = await watch(client, "b/");
-  const { requestId: subscription } = await answer(client, SUBSCRIBE);
-  await answer(client, { type: "Authenticate", user: "ann", password: "first" });
+  const { requestId: subscription } = await finalReply(client, SUBSCRIBE);
+  await finalReply(client, { type: "Authenticate", user: "ann", password: "first" });
   const ofAnn = await watch(client, "a/");
   assert.equal(
-    await verdict(client, { ...watchOf(bytes("b/")), ...prefix("b/") }),
+    await finalReplyCode(client, { ...watchOf(bytes("b/")), ...prefix("b/") }),
     "permissionDenied",
   );
 
@@ -182,11 +186,11 @@ test("Rule 5: a partitioned node serves old data under old permissions, until a 
   await cluster.asAdmin(putOf("a/1", "new"));
   const late = await cluster.connect(await cluster.addUser("late", { prefixes: ["a/"] }), behind);
 
-  const stale = await answer(client, getOf("a/1", "stale"));
+  const stale = await finalReply(client, getOf("a/1", "stale"));
   assert.deepEqual(stale.type === "GetReply" && stale.found?.value, bytes("old"));
-  assert.notEqual(verdictOf(await cluster.hurry(client.ask(getOf("a/1")))), "GetReply");
+  assert.notEqual(replyCode(await cluster.hurry(client.ask(getOf("a/1")))), "GetReply");
   // Not final, so that the client tries another node.
-  assert.equal(verdictOf(await cluster.hurry(late.ask(getOf("a/1", "stale")))), "behind");
+  assert.equal(replyCode(await cluster.hurry(late.ask(getOf("a/1", "stale")))), "behind");
 
   const others = cluster.servers.filter((server) => server !== behind);
   await until("the log to be compacted", async () => {
@@ -200,5 +204,5 @@ test("Rule 5: a partitioned node serves old data under old permissions, until a 
   await cluster.asAdmin(putOf("b/1"));
   await received(client, b, "b/1");
   assert.deepEqual(keysOf(client, a), []);
-  assert.equal(await verdict(late, getOf("a/1", "stale")), "GetReply");
+  assert.equal(await finalReplyCode(late, getOf("a/1", "stale")), "GetReply");
 });

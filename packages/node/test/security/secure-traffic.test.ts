@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { QuorateClient } from "@quorate/client/lib";
 import { serializeClusterKey } from "@quorate/wire/pki";
-import type { Signed } from "@quorate/testkit/outside-ca";
+import type { CertificateAndKey } from "@quorate/testkit/outside-ca";
 import { revocationList, sign } from "@quorate/testkit/outside-ca";
 import { eventually, GENEROUS_MS, until } from "@quorate/testkit/eventually";
 import { freePorts } from "@quorate/testkit/free-ports";
@@ -64,7 +64,7 @@ test("external CA: a new revocation list closes connections with revoked certifi
     await sign({ name: "alice", issuer: root, serial: "02" }),
     await sign({ name: "bob", issuer: other, serial: "02" }),
   ];
-  const listsWith = async (...revoked: Signed[]): Promise<string> =>
+  const listsWith = async (...revoked: CertificateAndKey[]): Promise<string> =>
     (await revocationList(root, revoked)) + (await revocationList(other, []));
   const folder = temporaryFolder(t);
   const file = (name: string, text: string): string => {

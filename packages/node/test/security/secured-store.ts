@@ -59,7 +59,7 @@ export function txn(...success: Operation[]): Extract<KvCommand, { kind: "txn" }
 }
 
 /** The code of a refusal, or the kind of any other result. */
-export function verdictOf(result: KvResult): string {
+export function resultCode(result: KvResult): string {
   return result.kind === "refusal" ? result.refusal.code : result.kind;
 }
 
@@ -92,7 +92,7 @@ export class SecuredStore {
     const before = this.machine.stateHash();
     const result = this.apply(principal, command);
     if (result.kind === "refusal") assert.equal(this.machine.stateHash(), before);
-    return verdictOf(result);
+    return resultCode(result);
   }
 
   /** Whether the principal is valid and may do this. */

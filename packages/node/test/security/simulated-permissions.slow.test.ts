@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { simulate } from "../../../sim/src/campaign/simulation.ts";
-import { PERMISSION_MARKS } from "../../src/sim/checkers/coverage.ts";
+import { PERMISSION_MARKS } from "../../src/model/checkers/coverage.ts";
 
 test("Rule 7: under faults, writes, reads and watches get exactly what the log permits", async () => {
   let missing: readonly (typeof PERMISSION_MARKS)[number][] = PERMISSION_MARKS;

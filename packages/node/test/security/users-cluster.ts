@@ -56,7 +56,10 @@ export class UsersCluster {
   #stepMs = 1;
   /** The application of the next node to start or restart. */
   application: AnyApplication | undefined;
-  /** It stands still while the process is starved. Login deadlines pass only when the test says so. */
+  /**
+   * This clock stands still while the process is starved of CPU. Login deadlines expire only
+   * through passLoginDeadlines.
+   */
   readonly #clock: Clock = {
     nowMs: () => this.#time.stack.nowMs(),
     soon: (fn) => this.#time.stack.soon(fn),
@@ -69,7 +72,7 @@ export class UsersCluster {
 
   private constructor(t: TestContext) {
     this.#t = t;
-    const ticker = setInterval(() => this.#time.pass(this.#stepMs), 1);
+    const ticker = setInterval(() => this.#time.advance(this.#stepMs), 1);
     t.after(async () => {
       await this.hurry(Promise.all(this.#started.map((server) => server.stop())));
       clearInterval(ticker);
@@ -140,13 +143,13 @@ export class UsersCluster {
     const reply = await eventually("a reply of the leader", async () => {
       const leader = this.servers.find((server) => server.status().role === "leader");
       if (leader === undefined) {
-        this.#time.pass(500);
+        this.#time.advance(500);
         return null;
       }
       const admin = await connectWith(leader, ADMIN);
       const found = await admin.ask(request);
       admin.close();
-      return TRANSIENT.test(verdictOf(found)) ? null : found;
+      return TRANSIENT.test(replyCode(found)) ? null : found;
     });
     assert.notEqual(reply.type, "ErrorReply", JSON.stringify(reply));
     return reply;
@@ -200,10 +203,10 @@ export class UsersCluster {
       ...anything,
     };
     assert.equal(
-      await verdict(admin, { type: "AimFault", fault, ttlMs: 600_000 }),
+      await finalReplyCode(admin, { type: "AimFault", fault, ttlMs: 600_000 }),
       "AimFaultReply",
     );
-    return () => answer(admin, { type: "AimFault", fault: null, ttlMs: 0 });
+    return () => finalReply(admin, { type: "AimFault", fault: null, ttlMs: 0 });
   }
 
   async restart(server: QuorateServer, changes: Partial<NodeConfig> = {}): Promise<QuorateServer> {
@@ -267,20 +270,20 @@ export function getOf(
 }
 
 /** The reply's error code, or else its type. */
-export function verdictOf(reply: ClientReply): string {
+export function replyCode(reply: ClientReply): string {
   return reply.type === "ErrorReply" ? reply.code : reply.type;
 }
 
 /** The first reply that is not a transient error. */
-export function answer(client: RawClient, request: Request): Promise<ClientReply> {
+export function finalReply(client: RawClient, request: Request): Promise<ClientReply> {
   return eventually(`a final reply to ${request.type}`, async () => {
     const reply = await client.ask(request);
-    return TRANSIENT.test(verdictOf(reply)) ? null : reply;
+    return TRANSIENT.test(replyCode(reply)) ? null : reply;
   });
 }
 
-export async function verdict(client: RawClient, request: Request): Promise<string> {
-  return verdictOf(await answer(client, request));
+export async function finalReplyCode(client: RawClient, request: Request): Promise<string> {
+  return replyCode(await finalReply(client, request));
 }
 
 export function replyTo(client: RawClient, requestId: number): Promise<ClientReply> {

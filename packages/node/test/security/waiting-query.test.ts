@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { until } from "@quorate/testkit/eventually";
-import { UsersCluster, verdict } from "./users-cluster.ts";
+import { UsersCluster, finalReplyCode } from "./users-cluster.ts";
 
 test("a waiting query gets its answer only if its user still has the role", async (t) => {
   const cluster = await UsersCluster.start(t, 1);
@@ -23,7 +23,9 @@ test("a waiting query gets its answer only if its user still has the role", asyn
   for (const user of ["ann", "bob"]) {
     const client = await cluster.connect(await cluster.addUser(user, { roles: ["application"] }));
     const freshness = { consistency: "linearizable", maxStalenessMs: null, minIndex: 0 } as const;
-    verdicts.push(verdict(client, { type: "Query", query: empty, ...freshness, waitMs: 60_000 }));
+    verdicts.push(
+      finalReplyCode(client, { type: "Query", query: empty, ...freshness, waitMs: 60_000 }),
+    );
   }
   await until("both queries wait", () => evaluations === 2);
   await cluster.change({ kind: "revokeRole", user: "bob", role: "application" });

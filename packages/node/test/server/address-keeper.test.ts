@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import type { MembersChange } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
 import type { RaftView } from "../../src/raft/index.ts";
-import { AddressKeeper } from "../../src/membership/address-keeper.ts";
+import { AddressUpdater } from "../../src/membership/address-updater.ts";
 import { viewOf } from "../sim/checkers/view-of.ts";
 import { clientHello } from "./raw-client.ts";
 import { SimClock } from "./sim-clock.ts";
@@ -35,7 +35,7 @@ function leaderWith(address: string, answers: (address: string, nowMs: number) =
         : { kind: "noAnswer", code: "timeout", reason: "" },
     );
   node.membership.change = ({ change }) => void proposed.push(change);
-  const keeper = new AddressKeeper(node);
+  const keeper = new AddressUpdater(node);
   const runForAMinute = async (): Promise<void> => {
     for (const endMs = clock.nowMs() + 60_000; clock.nowMs() < endMs; clock.pass(100)) {
       keeper.onStep(state.view, state.view);

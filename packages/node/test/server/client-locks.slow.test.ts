@@ -6,7 +6,7 @@ import { compare, op, QuorateClient } from "@quorate/client/lib";
 import { eventually } from "@quorate/testkit/eventually";
 import { startServers } from "./local-servers.ts";
 
-async function clientsOf(t: TestContext, count: number): Promise<QuorateClient[]> {
+async function startClients(t: TestContext, count: number): Promise<QuorateClient[]> {
   const servers = await startServers(t, 3);
   const endpoints = servers.map((server) => server.status().address);
   return Array.from({ length: count }, () => {
@@ -16,8 +16,12 @@ async function clientsOf(t: TestContext, count: number): Promise<QuorateClient[]
   });
 }
 
-/** Waits until so many want the lock `name`, its holder among them. */
-async function queueOf(client: QuorateClient, name: string, length: number): Promise<string[]> {
+/** Waits until `length` clients hold or wait for the lock `name`. */
+async function waitForQueue(
+  client: QuorateClient,
+  name: string,
+  length: number,
+): Promise<string[]> {
   return await eventually(`${length} clients that want ${name}`, async () => {
     const { kvs } = await client.list(
       { prefix: `${name}/` },
@@ -28,7 +32,7 @@ async function queueOf(client: QuorateClient, name: string, length: number): Pro
 }
 
 test("lock: clients acquire the lock one at a time, in arrival order, with increasing fencing tokens", async (t) => {
-  const clients = await clientsOf(t, 4);
+  const clients = await startClients(t, 4);
   const [first] = clients;
   assert.ok(first !== undefined);
   let holders = 0;
@@ -50,7 +54,7 @@ test("lock: clients acquire the lock one at a time, in arrival order, with incre
         assert.equal(lock.signal.aborted, true);
       })(),
     );
-    await queueOf(first, "m", at + 1);
+    await waitForQueue(first, "m", at + 1);
   }
   holding.resolve();
   await Promise.all(turns);
@@ -60,26 +64,26 @@ test("lock: clients acquire the lock one at a time, in arrival order, with incre
     tokens.toSorted((a, b) => a - b),
   );
   assert.equal(new Set(tokens).size, 4);
-  await queueOf(first, "m", 0);
+  await waitForQueue(first, "m", 0);
 });
 
 test("lock: a client that gives up or loses its lease is never told it has the lock", async (t) => {
-  const [holder, hasty, dead, next] = await clientsOf(t, 4);
+  const [holder, hasty, dead, next] = await startClients(t, 4);
   assert.ok(holder !== undefined && hasty !== undefined && dead !== undefined);
   assert.ok(next !== undefined);
   const lock = await holder.lock("m");
   await assert.rejects(hasty.lock("m", { timeoutMs: 200 }), { code: "timeout" });
   const caller = new AbortController();
   const canceled = hasty.lock("m", { signal: caller.signal });
-  await queueOf(holder, "m", 2);
+  await waitForQueue(holder, "m", 2);
   caller.abort();
   await assert.rejects(canceled, { code: "canceled" });
-  await queueOf(holder, "m", 1);
+  await waitForQueue(holder, "m", 1);
 
   const lost = assert.rejects(dead.lock("m"), { code: "leaseNotFound", outcome: "notApplied" });
-  const [, key = ""] = await queueOf(holder, "m", 2);
+  const [, key = ""] = await waitForQueue(holder, "m", 2);
   const waiting = next.lock("m");
-  await queueOf(holder, "m", 3);
+  await waitForQueue(holder, "m", 3);
   await holder.revokeLease(key.slice("m/".length));
   await lock.release();
   await lost;
@@ -93,7 +97,7 @@ test("lock: a client that gives up or loses its lease is never told it has the l
 });
 
 test("lock: a lock is not blocked by other keys under its prefix or by locks with longer names", async (t) => {
-  const [first, second] = await clientsOf(t, 2);
+  const [first, second] = await startClients(t, 2);
   assert.ok(first !== undefined && second !== undefined);
   const lease = await first.grantLease(60_000);
   await first.put("jobs/today", "done");
@@ -111,7 +115,7 @@ test("lock: a lock is not blocked by other keys under its prefix or by locks wit
 });
 
 test("lock: the holder's signal aborts when the lock key is deleted, is overwritten or loses its lease", async (t) => {
-  const [holder, other] = await clientsOf(t, 2);
+  const [holder, other] = await startClients(t, 2);
   assert.ok(holder !== undefined && other !== undefined);
   const causes = [
     (key: Uint8Array) => other.delete(key),
@@ -129,7 +133,7 @@ test("lock: the holder's signal aborts when the lock key is deleted, is overwrit
 });
 
 test("lock: a closed client's lock becomes free after its TTL", async (t) => {
-  const [holder, next] = await clientsOf(t, 2);
+  const [holder, next] = await startClients(t, 2);
   assert.ok(holder !== undefined && next !== undefined);
   const lock = await holder.lock("m", { ttlMs: 2000 });
   await holder.close();
@@ -139,7 +143,7 @@ test("lock: a closed client's lock becomes free after its TTL", async (t) => {
 });
 
 test("election: an observer sees the leader, each proclaimed value and the leader's successor", async (t) => {
-  const [first, second, observer] = await clientsOf(t, 3);
+  const [first, second, observer] = await startClients(t, 3);
   assert.ok(first !== undefined && second !== undefined && observer !== undefined);
   assert.equal(await observer.leader("e"), null);
   const leaders = observer.observe("e");
@@ -152,7 +156,7 @@ test("election: an observer sees the leader, each proclaimed value and the leade
   const leadership = await first.campaign("e", "one");
   assert.equal(await seen[0], "one");
   const following = second.campaign("e", "two");
-  await queueOf(first, "e", 2);
+  await waitForQueue(first, "e", 2);
   const proclaimed = see();
   await leadership.proclaim("one again");
   assert.equal(await proclaimed, "one again");
@@ -168,7 +172,7 @@ test("election: an observer sees the leader, each proclaimed value and the leade
 });
 
 test("lock: a lock name is limited to 4,079 bytes", async (t) => {
-  const [client] = await clientsOf(t, 1);
+  const [client] = await startClients(t, 1);
   assert.ok(client !== undefined);
   await (await client.lock("n".repeat(4079))).release();
   await assert.rejects(client.lock("n".repeat(4080)), { code: "tooLarge", message: /4079 bytes/u });

@@ -6,7 +6,7 @@ import { GENEROUS_MS, until } from "@quorate/testkit/eventually";
 import { leaderOf, localConfigs, startOne, startServers } from "./local-servers.ts";
 import { bytes, RawClient } from "./raw-client.ts";
 
-/** Changes until the one of `lastKey`: each as its revision and its keys. */
+/** Collects the changes up to the one that writes `lastKey`, each as its revision and its keys. */
 async function changesUntil(watch: Watch, lastKey: string): Promise<string[]> {
   const told: string[] = [];
   for await (const { revision, events } of watch) {

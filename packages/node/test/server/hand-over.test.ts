@@ -10,8 +10,11 @@ import { appendEntries } from "../harness/hand-driven/server-under-test.ts";
 
 const TRY_MS = RAFT_DEFAULTS.electionTicks * TICK_MS;
 
-/** n1 leads n2, which stores what it gets at once and answers; it campaigns when the test says so. */
-class LedPair {
+/**
+ * n1 leads n2, which stores and acknowledges entries at once, and campaigns only when the test says
+ * so.
+ */
+class LeaderAndFollower {
   readonly bench: Bench = new Bench(["n1", "n2"]);
   #answered = 0;
 
@@ -42,7 +45,7 @@ class LedPair {
     }
   }
 
-  /** Lets what waits for a promise go on, and answers meanwhile. */
+  /** Lets pending promises settle while n2 keeps replying, until the condition holds. */
   async runUntil(isReached: () => boolean): Promise<void> {
     for (let turns = 0; !isReached(); turns++) {
       assert.ok(turns < 1000, "it does not end");
@@ -71,7 +74,7 @@ function optionsOf({ driver, process }: Bench): HandOverOptions {
   return { driver, clock: process, electionTimeoutMs: TRY_MS, log: silentLogger() };
 }
 
-function leave({ bench }: LedPair): { isOver: boolean } {
+function startHandOver({ bench }: LeaderAndFollower): { isOver: boolean } {
   const state = { isOver: false };
   void handOver(optionsOf(bench)).then(() => {
     state.isOver = true;
@@ -81,8 +84,8 @@ function leave({ bench }: LedPair): { isOver: boolean } {
 
 // Rules: 61
 test("handOver: TimeoutNow is sent again if the transfer target is slow to campaign (Diss. §3.10)", async () => {
-  const pair = new LedPair();
-  const leaving = leave(pair);
+  const pair = new LeaderAndFollower();
+  const leaving = startHandOver(pair);
   await pair.runUntil(() => pair.asked === 2);
   assert.equal(leaving.isOver, false);
   pair.bench.receive("n2", {
@@ -100,10 +103,10 @@ test("handOver: TimeoutNow is sent again if the transfer target is slow to campa
 });
 
 test("handOver: a leader that gets no replies gives up the transfer after one election timeout", async () => {
-  const pair = new LedPair();
+  const pair = new LeaderAndFollower();
   const { bench } = pair;
   const begunMs = bench.process.nowMs();
-  const leaving = leave(pair);
+  const leaving = startHandOver(pair);
   while (!leaving.isOver) {
     bench.runFor(TICK_MS);
     await Promise.resolve();
@@ -114,17 +117,17 @@ test("handOver: a leader that gets no replies gives up the transfer after one el
 });
 
 test("handOver: the leader gives up after the maximum number of attempts and stays leader", async () => {
-  const pair = new LedPair();
-  const leaving = leave(pair);
+  const pair = new LeaderAndFollower();
+  const leaving = startHandOver(pair);
   await pair.runUntil(() => leaving.isOver);
   assert.equal(pair.asked, HAND_OVER_TRIES);
   assert.equal(pair.bench.driver.view().role, "leader");
 });
 
 test("handOver: the leader waits for a transfer in progress to end before starting its own", async () => {
-  const pair = new LedPair();
+  const pair = new LeaderAndFollower();
   pair.bench.driver.transferLeadership("n2", () => {});
-  const leaving = leave(pair);
+  const leaving = startHandOver(pair);
   await pair.runUntil(() => pair.asked === 1 + HAND_OVER_TRIES);
   assert.equal(leaving.isOver, false);
   await pair.runUntil(() => leaving.isOver);

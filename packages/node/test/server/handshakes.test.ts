@@ -12,7 +12,7 @@ import type { Connection } from "@quorate/wire/net";
 import type { RaftDriver } from "../../src/driver/raft-driver.ts";
 import type { AppliedRevisions } from "../../src/membership/forked-lineage.ts";
 import type { RaftView } from "../../src/raft/index.ts";
-import { forkOf } from "../../src/membership/forked-lineage.ts";
+import { findForkRevision } from "../../src/membership/forked-lineage.ts";
 import type { NodeAssembly } from "../../src/server/node-assembly.ts";
 import type { TcpTransport } from "../../src/transport/tcp-transport.ts";
 import { viewOf } from "../sim/checkers/view-of.ts";
@@ -21,7 +21,7 @@ import { SimClock } from "./sim-clock.ts";
 import { TEST_IDENTITY, script, testNode } from "./test-node.ts";
 import type { TestNodeOptions } from "./test-node.ts";
 
-/** From a server that is called n2, with the data directory `incarnation`. */
+/** A hello from a server named n2, whose data directory is `incarnation`. */
 function helloOfN2(incarnation: string, origin: string): Hello {
   const capabilities = [ORIGIN_CAPABILITY];
   const start = { incarnation, bootNumber: 3, configurationIndex: 2 };
@@ -29,14 +29,14 @@ function helloOfN2(incarnation: string, origin: string): Hello {
   return clientHello({ ...who, ...start, capabilities, origin });
 }
 
-interface Situation extends Omit<TestNodeOptions, "store"> {
+interface NodeSetup extends Omit<TestNodeOptions, "store"> {
   readonly store?: AppliedRevisions;
   readonly inboundOf?: () => Pick<Connection, "remoteHello" | "confirmAlive">[];
   readonly recheck?: TcpTransport["recheck"];
   readonly readIndex?: RaftDriver<unknown>["readIndex"];
 }
 
-function nodeIn({ store, inboundOf, recheck, readIndex, ...options }: Situation): NodeAssembly {
+function createNode({ store, inboundOf, recheck, readIndex, ...options }: NodeSetup): NodeAssembly {
   const node = testNode(options);
   if (store !== undefined) {
     script(node.store, {
@@ -59,7 +59,7 @@ test("handshakes: a server of another lineage is refused, and the real member wi
   const origin = { id: "o", founders };
   const configuration = { ...configurationOf({ voters: ["n1", "n2"] }), origin };
   const at = { configurationIndex: 2, commitIndex: 2, lastLogIndex: 2 };
-  const { handshakes } = nodeIn({
+  const { handshakes } = createNode({
     view: () => viewOf({ configuration, origin, ...at }),
     recheck: (validate) => validators.push(validate),
   });
@@ -76,7 +76,7 @@ test("handshakes: a node with an empty log adopts the lineage of the first leade
   const validators: ((hello: Hello) => HelloRefused | null)[] = [];
   let lastLogIndex = 0;
   let origin = "ours";
-  const { handshakes } = nodeIn({
+  const { handshakes } = createNode({
     view: () => viewOf({ configuration: configurationOf({ voters: [] }), lastLogIndex }),
     inboundOf: () => [
       { remoteHello: helloOfN2("n2-data", origin), confirmAlive: () => Promise.resolve(true) },
@@ -105,7 +105,7 @@ test("handshakes: a node whose damaged log was truncated admits a peer that is n
   const answerWith = async (voteFloor: RaftView["voteFloor"]): Promise<string> => {
     const configuration = configurationOf({ voters: ["n1"] });
     const at = { commitIndex: 5, lastLogIndex: 5, voteFloor };
-    const { handshakes } = nodeIn({ view: () => viewOf({ configuration, ...at }) });
+    const { handshakes } = createNode({ view: () => viewOf({ configuration, ...at }) });
     return (await handshakes.replyTo(stranger)).type;
   };
   assert.equal(await answerWith({ index: 9, term: 2 }), "Hello");
@@ -113,7 +113,7 @@ test("handshakes: a node whose damaged log was truncated admits a peer that is n
 });
 
 /** n1, which has applied revision 9, and has n2 on record with boot number 3. */
-function witnessOfN2(options: Situation = {}) {
+function nodeThatKnowsN2(options: NodeSetup = {}) {
   const rows = new Map([["n2", { incarnation: "n2-data", bootNumber: 3, bootId: "original" }]]);
   const founders = ["n1", "n2"].map((id) => ({ id, incarnation: `${id}-data` }));
   const origin = { id: "o", founders };
@@ -121,7 +121,7 @@ function witnessOfN2(options: Situation = {}) {
   const at = { configurationIndex: 2, commitIndex: 2, lastApplied: 2, lastLogIndex: 2 };
   const forks: string[] = [];
   const restart = (): NodeAssembly =>
-    nodeIn({
+    createNode({
       store: { epochs: [FIRST_EPOCH], revision: 9 },
       view: () => viewOf({ configuration, origin, ...at }),
       rows,
@@ -148,7 +148,7 @@ function continuedAt(revision: number, more: Partial<Hello> = {}): Partial<Hello
 }
 
 test("handshakes: a peer with a forked lineage is refused, but no permanent exclusion is recorded", async () => {
-  const { rows, restart, replyTo } = witnessOfN2();
+  const { rows, restart, replyTo } = nodeThatKnowsN2();
   assert.equal(await replyTo(continuedAt(9)), "wrongIncarnation", "reverted, but nothing was lost");
   const before = new Map(rows);
   assert.equal(await replyTo(continuedAt(8)), "wrongNode");
@@ -163,9 +163,9 @@ test("handshakes: a peer with a forked lineage is refused, but no permanent excl
 });
 
 test("handshakes: after a fork, a node stops only if the other side has a leader and its own side has no quorum", async () => {
-  const stopsAt = async (hello: Partial<Hello>, options: Situation = {}) => {
+  const stopsAt = async (hello: Partial<Hello>, options: NodeSetup = {}) => {
     const clock = new SimClock();
-    const { forks, replyTo } = witnessOfN2({ clock, ...options });
+    const { forks, replyTo } = nodeThatKnowsN2({ clock, ...options });
     await replyTo(continuedAt(8, hello));
     clock.pass(3001);
     return forks.join();
@@ -173,7 +173,7 @@ test("handshakes: after a fork, a node stops only if the other side has a leader
   assert.match(await stopsAt({ hasLeader: true }), /n2 continues differently after revision 8/u);
   assert.equal(await stopsAt({}), "");
   assert.equal(await stopsAt({ hasLeader: true, configurationIndex: 1 }), "", "it may lead alone");
-  const readIndex: Situation["readIndex"] = (done) =>
+  const readIndex: NodeSetup["readIndex"] = (done) =>
     done({ kind: "ready", readIndex: 2, appliedIndex: 2 });
   assert.equal(await stopsAt({ hasLeader: true }, { readIndex }), "");
 });
@@ -182,7 +182,7 @@ test("handshakes: a node that catches up past a fork point disconnects a peer on
   const clock = new SimClock();
   const store = { epochs: [FIRST_EPOCH], revision: 8 };
   const closed: unknown[] = [];
-  const { forks, restart, replyTo } = witnessOfN2({
+  const { forks, restart, replyTo } = nodeThatKnowsN2({
     clock,
     store,
     recheck: (validate) => closed.push(validate(helloOfN2("n2-data", "o"))?.code),
@@ -201,7 +201,7 @@ test("handshakes: a node that catches up past a fork point disconnects a peer on
 });
 
 test("handshakes: a cloned node on an earlier release stays refused after it restarts", async () => {
-  const { rows, replyTo } = witnessOfN2();
+  const { rows, replyTo } = nodeThatKnowsN2();
   for (const bootNumber of [3, 4, 5]) {
     assert.equal(await replyTo({ bootNumber, bootId: `copy-${bootNumber}` }), "wrongIncarnation");
   }
@@ -213,7 +213,7 @@ test("handshakes: a cloned node on an earlier release stays refused after it res
 test("handshakes: a node on an earlier release is readmitted after a restart although its clone was refused", async () => {
   const remoteHello = { ...helloOfN2("n2-data", "o"), bootId: "original" };
   const inbound = [{ remoteHello, confirmAlive: () => Promise.resolve(true) }];
-  const { replyTo } = witnessOfN2({ inboundOf: () => inbound });
+  const { replyTo } = nodeThatKnowsN2({ inboundOf: () => inbound });
   assert.equal(await replyTo({ bootNumber: 4, bootId: "clone" }), "wrongIncarnation");
   inbound.pop();
   assert.equal(await replyTo({ bootNumber: 4, bootId: "next" }), "admitted");
@@ -232,7 +232,7 @@ test("handshakes: a maximum-size hello keeps the newest epochs that fit, and for
   const replaces = Array.from({ length: 8 }, (_, at) => long(`o${at}`));
   const origin = { id: long("o"), founders, replaces };
   const configuration = { ...configurationOf({ voters: [nodeId, peerId] }), origin };
-  const { handshakes } = nodeIn({
+  const { handshakes } = createNode({
     store,
     identity: {
       ...TEST_IDENTITY,
@@ -257,13 +257,13 @@ test("handshakes: a maximum-size hello keeps the newest epochs that fit, and for
   const hello = handshakes.hello(peerId, false);
   for (let count = 1; count <= EPOCHS_MAX; count += 1) {
     const behind = { epochs: epochs.slice(0, count), revision: big + count };
-    assert.equal(forkOf(behind, hello), null, "a node that only lags");
+    assert.equal(findForkRevision(behind, hello), null, "a node that only lags");
     const other = behind.epochs.with(-1, {
       number: big + count - 1,
       id: 1,
       revision: big + count - 1,
     });
-    assert.notEqual(forkOf(store, { ...peer, ...behind, epochs: other }), null);
+    assert.notEqual(findForkRevision(store, { ...peer, ...behind, epochs: other }), null);
   }
-  assert.notEqual(forkOf({ ...store, epochs: epochs.slice(0, -1) }, hello), null);
+  assert.notEqual(findForkRevision({ ...store, epochs: epochs.slice(0, -1) }, hello), null);
 });

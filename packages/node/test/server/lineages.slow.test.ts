@@ -15,7 +15,7 @@ import { untilFirstEpoch, leaderOf, startOne } from "./local-servers.ts";
 import { bytes, RawClient } from "./raw-client.ts";
 
 /** Servers of one folder, all of which call their cluster "same". */
-class Place {
+class ServerFolder {
   readonly #test: TestContext;
   readonly #folder: string;
 
@@ -24,7 +24,7 @@ class Place {
     this.#folder = temporaryFolder(t);
   }
 
-  /** Of a server that was bootstrapped by itself, or waits to be added. */
+  /** The configuration of a server that bootstraps alone, or waits to be added. */
   async config(name: string, how: "bootstrap" | "join" | null, port?: number): Promise<NodeConfig> {
     const [free] = port === undefined ? await freePorts(1) : [port];
     const flags = {
@@ -84,8 +84,8 @@ async function valueOf(client: QuorateClient): Promise<string> {
   return found === null ? "nothing" : Buffer.from(found.value).toString();
 }
 
-/** Until `server` says why it has nothing to do with `peer`. */
-async function refusalOf(server: QuorateServer, peer: string): Promise<string> {
+/** Waits until `server` reports why it refuses `peer`. */
+async function waitForRefusal(server: QuorateServer, peer: string): Promise<string> {
   return await eventually("a refusal", () => {
     const found = server.status().peers.find(({ id }) => id === peer);
     return found?.refusal ?? undefined;
@@ -101,7 +101,7 @@ const add = (id: string, address: string): MembersChange => ({
 
 // Rules: 38
 test("a server that is added while down and then starts with another cluster's data is refused", async (t) => {
-  const place = new Place(t);
+  const place = new ServerFolder(t);
   const one = await place.alone("n1", "blue");
   const two = await place.alone("n2", "red");
   const address = two.server.listenAddress;
@@ -109,7 +109,7 @@ test("a server that is added while down and then starts with another cluster's d
   await one.client.changeMembers(add("n2", address));
 
   const again = await place.start(await place.config("n2", null, Number(address.split(":")[1])));
-  const refusal = await refusalOf(one.server, "n2");
+  const refusal = await waitForRefusal(one.server, "n2");
   assert.match(refusal, /n. and n. have data of two clusters.*start the other with --join/u);
   const client = place.clientOf(again);
   await client.put("later", "1");
@@ -125,7 +125,7 @@ test("a server that is added while down and then starts with another cluster's d
 });
 
 test("a server with an empty log can be added, becomes a voter and serves the cluster's data", async (t) => {
-  const place = new Place(t);
+  const place = new ServerFolder(t);
   const one = await place.alone("n1", "blue");
   const two = await place.start(await place.config("n2", "join"));
   await one.client.changeMembers(add("n2", two.listenAddress));
@@ -138,7 +138,7 @@ test("a server with an empty log can be added, becomes a voter and serves the cl
 
 // Rules: 38
 test("adding a server that has another cluster's data fails and leaves the configuration unchanged", async (t) => {
-  const place = new Place(t);
+  const place = new ServerFolder(t);
   const one = await place.alone("n1", "blue");
   const two = await place.alone("n2", "red");
   const { configurationIndex } = one.server.status();
@@ -157,7 +157,7 @@ test("adding a server that has another cluster's data fails and leaves the confi
 
 // Rules: 38
 test("when a wrong address mixes the nodes of two new clusters, the resulting majorities never share entries", async (t) => {
-  const place = new Place(t);
+  const place = new ServerFolder(t);
   const ports = await freePorts(6);
   const names = ["n1", "n2", "n3"];
   const placesFrom = (first: number): ReadonlyMap<string, string> =>
@@ -180,13 +180,13 @@ test("when a wrong address mixes the nodes of two new clusters, the resulting ma
   for (const { listenAddress } of across) await client.setFaults(listenAddress, [], 0);
   // Neither has met an n2 before, so only what n2 knows about a third node tells them apart.
   for (const server of across) {
-    assert.match(await refusalOf(server, "n2"), /it knows a different node named n[13];/u);
+    assert.match(await waitForRefusal(server, "n2"), /it knows a different node named n[13];/u);
   }
 
   // The client library goes where the members say that their leader is: to the wrong cluster, perhaps.
   const lines = await Promise.all(servers.map((server) => RawClient.connect(server.listenAddress)));
   t.after(() => lines.forEach((line) => line.close()));
-  /** Of each server that leads, and got a majority for it, the key that it was asked to write now. */
+  /** Writes a new key at each leader, and returns the keys that were committed. */
   const writeAtLeaders = async (): Promise<string[]> => {
     const keys = lines.map(() => randomUUID());
     const writes = lines.map(async (line, at) => {
@@ -217,12 +217,12 @@ test("when a wrong address mixes the nodes of two new clusters, the resulting ma
 
 // Rules: 38
 test("a server that is added while down is refused if it has entries from another, partly bootstrapped cluster", async (t) => {
-  const place = new Place(t);
+  const place = new ServerFolder(t);
   const one = await place.alone("n1", "blue");
   const names = ["n2", "n3", "n4"];
   const ports = await freePorts(3);
   const theirs = new Map(names.map((name, at) => [name, `127.0.0.1:${ports[at]}`]));
-  // While n4 was never heard, their lineage has no origin.
+  // Their lineage has no origin, because n4 has never connected.
   const two = await place.member("theirs", "n2", theirs);
   const three = await place.member("theirs", "n3", theirs);
   const client = place.clientOf(two);
@@ -231,7 +231,7 @@ test("a server that is added while down is refused if it has entries from anothe
   await one.client.changeMembers(add("n2", theirs.get("n2") ?? ""));
 
   const again = await place.member("theirs", "n2", theirs, false);
-  assert.match(await refusalOf(one.server, "n2"), /n. and n. have data of two clusters/u);
+  assert.match(await waitForRefusal(one.server, "n2"), /n. and n. have data of two clusters/u);
   await client.put("later", "1");
   assert.equal(await valueOf(place.clientOf(again)), "red");
   assert.equal(await valueOf(place.clientOf(three)), "red");
@@ -240,7 +240,7 @@ test("a server that is added while down is refused if it has entries from anothe
 
 // Rules: 38
 test("members that are wiped and bootstrapped again one at a time form a new cluster", async (t) => {
-  const place = new Place(t);
+  const place = new ServerFolder(t);
   const names = ["n1", "n2", "n3"];
   const ports = await freePorts(3);
   const places = new Map(names.map((name, at) => [name, `127.0.0.1:${ports[at]}`]));
@@ -251,9 +251,9 @@ test("members that are wiped and bootstrapped again one at a time form a new clu
     await old.stop();
     const fresh = await place.member("after", names[at] ?? "", places);
     after.push(fresh);
-    // Those that are left look for it where it was.
+    // The remaining old members still dial its address.
     const left = before.slice(at + 1);
-    await Promise.all(left.map((server) => refusalOf(server, names[at] ?? "")));
+    await Promise.all(left.map((server) => waitForRefusal(server, names[at] ?? "")));
   }
   await leaderOf(after);
   await untilFirstEpoch(after);
@@ -269,7 +269,7 @@ async function pair(
   return both;
 }
 
-/** Of an answer that did not come in time: nothing. Any other error is one of the test. */
+/** Returns null for a timeout, and rethrows any other error. */
 function ifTimeout(error: unknown): null {
   if (!(error instanceof Error && error.name === "AbortError")) throw error;
   return null;

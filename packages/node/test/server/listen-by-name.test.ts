@@ -20,7 +20,7 @@ const OWN = Object.values(networkInterfaces())
 const skip = OWN === undefined ? "this machine has no address but loopback" : false;
 
 /** A real port, with simulated time and a name server for the name `own.test`. */
-class Scene extends SimulatedNetwork {
+class ListenFixture extends SimulatedNetwork {
   /** Null: the name does not exist. */
   record: readonly string[] | null = null;
   peerAddresses: string[] = [];
@@ -77,7 +77,7 @@ class Scene extends SimulatedNetwork {
 }
 
 test("listen by hostname: startup waits while the name does not resolve, or resolves to another machine", async (t) => {
-  const scene = new Scene(t);
+  const scene = new ListenFixture(t);
   const opened = scene.port.open();
   await scene.logged(/cannot listen at own.test:0 yet: the name does not resolve/u);
   scene.record = [FOREIGN];
@@ -89,7 +89,7 @@ test("listen by hostname: startup waits while the name does not resolve, or reso
 });
 
 test("listen by hostname: a name that does not resolve for 30 s causes one warning and an OwnNameError", async (t) => {
-  const scene = new Scene(t);
+  const scene = new ListenFixture(t);
   const failed = assert.rejects(scene.port.open(), OwnNameError);
   await scene.run(32_000);
   await failed;
@@ -100,7 +100,7 @@ test(
   "listen by hostname: if the name resolves to loopback, the node also listens where remote peers can reach it",
   { skip },
   async (t) => {
-    const scene = new Scene(t);
+    const scene = new ListenFixture(t);
     scene.record = ["127.0.0.1"];
     scene.peerAddresses = ["own.test:7002", "127.0.0.1:7003"];
     await scene.port.open();
@@ -118,7 +118,7 @@ test(
   "listen by hostname: the node also listens on an address that its name resolves to later",
   { skip },
   async (t) => {
-    const scene = new Scene(t);
+    const scene = new ListenFixture(t);
     scene.record = ["127.0.0.1"];
     await scene.port.open();
     await scene.run(1000);

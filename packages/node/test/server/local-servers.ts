@@ -11,7 +11,7 @@ import type { QuorateServer } from "../../src/server/server.ts";
 import { startServer } from "../../src/server/server.ts";
 import { clientHello } from "./raw-client.ts";
 
-/** Configurations of a cluster of `count` in a folder that goes when the test ends. */
+/** Configurations for a cluster of `count` nodes, in a folder that is removed when the test ends. */
 export async function localConfigs<Count extends number>(
   t: TestContext,
   count: Count,
@@ -34,8 +34,9 @@ export async function localConfigs<Count extends number>(
 }
 
 /**
- * Starts a cluster of `count` servers in this process; they are stopped when the test ends. One leads,
- * and nothing more is written by itself: the lineage has its origin.
+ * Starts a cluster of `count` servers in this process, which stop when the test ends. On return the
+ * cluster has a leader and has written all its initial entries, including the origin of its
+ * lineage.
  */
 export async function startServers<Count extends number>(
   t: TestContext,

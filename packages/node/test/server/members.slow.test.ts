@@ -50,14 +50,14 @@ async function joining({ configs }: Cluster, name: string): Promise<NodeConfig> 
   );
 }
 
-const PASSING: ReadonlySet<string> = new Set([
+const TRANSIENT_CODES: ReadonlySet<string> = new Set([
   "changeInProgress",
   "notReady",
   "noLeader",
   "notLeader",
 ]);
 
-/** Asks again while another change goes on, and while another node becomes the leader. */
+/** Retries while another change is in progress or the leader changes. */
 async function change(
   t: TestContext,
   servers: readonly QuorateServer[],
@@ -77,7 +77,7 @@ async function change(
     });
     if (reply.type === "ChangeMembersReply") return reply;
     assert.ok(reply.type === "ErrorReply");
-    if (!PASSING.has(reply.code)) return reply;
+    if (!TRANSIENT_CODES.has(reply.code)) return reply;
     await eventually("the members to settle", () =>
       isSettled(leader.status()) ? true : undefined,
     );
@@ -310,7 +310,7 @@ test("members: the address of a node that has already moved can be updated witho
 
 test("members: after all nodes move, they find each other through an updated initial-cluster setting", async (t) => {
   const cluster = await startCluster(t);
-  // From now on the configuration has addresses: those of before.
+  // After these changes the configuration holds the old addresses.
   for (const { nodeId: id, advertiseAddress } of cluster.configs) {
     const address = advertiseAddress.replace("127.0.0.1", "localhost");
     await change(t, cluster.servers, { kind: "updateAddress", id, address });
@@ -365,7 +365,7 @@ test("members: a forced wrong address can be corrected while one of three member
   const mistake = { kind: "updateAddress", id, address } as const;
   await change(t, [cluster.leader, wrong], mistake, { force: true });
   assert.equal(addressOf(cluster.leader, id), address);
-  // Whoever starts anew knows the wrong address alone, until the member calls.
+  // The restarted leader knows only the wrong address, until the member connects to it.
   const config = { ...configOf(cluster, cluster.leader), bootstrap: false };
   await cluster.leader.stop();
   const again = await startOne(t, {

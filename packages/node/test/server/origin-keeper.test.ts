@@ -7,11 +7,11 @@ import { viewOf } from "../sim/checkers/view-of.ts";
 
 type Answer = Pick<Hello, "incarnation" | "capabilities" | "origin">;
 
-const READS: Answer = { incarnation: "data", capabilities: [ORIGIN_CAPABILITY] };
+const SUPPORTS_ORIGIN: Answer = { incarnation: "data", capabilities: [ORIGIN_CAPABILITY] };
 const VOTERS = configurationOf({ voters: ["n1", "n2"], learners: ["n3"] });
 const LEADER = viewOf({ role: "leader", configuration: VOTERS });
 
-/** What n1 mints when the others answer like this. */
+/** The origins that n1 creates when the other members send these hellos. */
 function mintedWith(answers: Readonly<Record<NodeId, Answer>>, view = LEADER): Origin[] {
   const minted: Origin[] = [];
   const keeper = new OriginKeeper({
@@ -19,7 +19,7 @@ function mintedWith(answers: Readonly<Record<NodeId, Answer>>, view = LEADER): O
     incarnation: "own",
     random: { below: () => 0xab },
     outboundHelloOf: (id) => answers[id] ?? null,
-    mint: (origin) => minted.push(origin),
+    propose: (origin) => minted.push(origin),
     onKnown: () => undefined,
   });
   keeper.onStep(view, view);
@@ -29,9 +29,12 @@ function mintedWith(answers: Readonly<Record<NodeId, Answer>>, view = LEADER): O
 // Rules: 38
 test("cluster origin: the leader creates the origin id only once all voters and learners support it", () => {
   assert.deepEqual(mintedWith({}), []);
-  assert.deepEqual(mintedWith({ n2: READS }), []);
-  assert.deepEqual(mintedWith({ n2: READS, n3: { ...READS, capabilities: [] } }), []);
-  const [origin, ...more] = mintedWith({ n2: READS, n3: READS });
+  assert.deepEqual(mintedWith({ n2: SUPPORTS_ORIGIN }), []);
+  assert.deepEqual(
+    mintedWith({ n2: SUPPORTS_ORIGIN, n3: { ...SUPPORTS_ORIGIN, capabilities: [] } }),
+    [],
+  );
+  const [origin, ...more] = mintedWith({ n2: SUPPORTS_ORIGIN, n3: SUPPORTS_ORIGIN });
   assert.deepEqual(more, []);
   assert.equal(origin?.id, "000000ab".repeat(4));
   assert.deepEqual(
@@ -41,12 +44,15 @@ test("cluster origin: the leader creates the origin id only once all voters and 
 });
 
 test("cluster origin: the leader reuses an origin id that a member kept while the others were downgraded", () => {
-  const [origin] = mintedWith({ n2: READS, n3: { ...READS, origin: "of old" } });
+  const [origin] = mintedWith({
+    n2: SUPPORTS_ORIGIN,
+    n3: { ...SUPPORTS_ORIGIN, origin: "of old" },
+  });
   assert.equal(origin?.id, "of old");
 });
 
 test("cluster origin: only a leader creates an origin id, and only if the cluster has none", () => {
-  const answers = { n2: READS, n3: READS };
+  const answers = { n2: SUPPORTS_ORIGIN, n3: SUPPORTS_ORIGIN };
   assert.deepEqual(mintedWith(answers, { ...LEADER, role: "follower" }), []);
   const configuration = { ...VOTERS, origin: { id: "o", founders: [] } };
   assert.deepEqual(mintedWith(answers, { ...LEADER, configuration }), []);

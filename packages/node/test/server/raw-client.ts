@@ -27,18 +27,18 @@ export function clientHello(changes: Partial<Hello> = {}): Hello {
   };
 }
 
-/** What few requests ask for, and what it is where a test does not say. */
-const LATER_FIELDS = {
+/** Defaults for request fields that few tests set. */
+const DEFAULT_FIELDS = {
   Get: { maxStalenessMs: null, minRevision: 0 },
   Put: { ifRevision: null, session: null },
   Delete: { ifRevision: null, session: null },
   Subscribe: { eventBacklogMax: 0 },
 } as const;
 
-type LaterField = "eventBacklogMax" | "maxStalenessMs" | "minRevision" | "ifRevision" | "session";
+type DefaultField = "eventBacklogMax" | "maxStalenessMs" | "minRevision" | "ifRevision" | "session";
 
 export type Unnumbered<T> = T extends { readonly requestId: number }
-  ? Omit<T, "requestId" | LaterField> & Partial<Pick<T, LaterField & keyof T>>
+  ? Omit<T, "requestId" | DefaultField> & Partial<Pick<T, DefaultField & keyof T>>
   : never;
 
 /** One connection that speaks the protocol without the client library's retries and redirects. */
@@ -112,9 +112,9 @@ export class RawClient {
   }
 }
 
-/** A whole request. */
+/** Completes a request with its id and the default fields. */
 export function numbered(request: Unnumbered<ClientRequest>, requestId: number): ClientRequest {
-  const later: Partial<Record<string, object>> = LATER_FIELDS;
+  const later: Partial<Record<string, object>> = DEFAULT_FIELDS;
   return { ...later[request.type], ...request, requestId } as ClientRequest;
 }
 
@@ -127,7 +127,7 @@ function asReply(message: WireMessage): ClientReply {
 
 export const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-/** Asks so many times for the value of `large`. */
+/** Sends `count` reads of the key `large`. */
 export function askForLarge(client: RawClient, count: number): void {
   for (let at = 0; at < count; at += 1) {
     client.send({ type: "Get", key: bytes("large"), consistency: "linearizable" });

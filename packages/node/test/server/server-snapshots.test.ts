@@ -57,7 +57,10 @@ test("server: a node compacts its log, and restarts from the snapshot and the re
   await second.stop();
 });
 
-/** Gives a new directory a whole snapshot, at 5 of term 2, of bytes that are not this version's. */
+/**
+ * Writes a complete snapshot with incompatible content, at index 5 and term 2, into a new
+ * directory.
+ */
 async function withForeignSnapshot(config: NodeConfig, content: Uint8Array): Promise<void> {
   const storage = await openDirectory(config, () => assert.fail("the disk failed"));
   await writeSnapshot(storage.snapshots, 5, 2, [content]);

@@ -102,8 +102,11 @@ test("server: a cleanly stopped node that restarts without its peers serves stal
   reader.close();
 });
 
-/** What the first of these answers that does not refuse. A busy machine may elect at any moment. */
-async function served(
+/**
+ * Tries each connection until one replies without an error. On a busy machine an election can
+ * happen at any time.
+ */
+async function firstSuccessfulReply(
   lines: readonly RawClient[],
   request: Parameters<RawClient["ask"]>[0],
 ): Promise<ClientReply> {
@@ -123,10 +126,16 @@ test("server: a linearizable read on any node sees every acknowledged write (Dis
   t.after(() => lines.forEach((line) => line.close()));
   const key = bytes("counter");
   for (let round = 1; round <= 20; round += 1) {
-    const put = await served(lines, { type: "Put", key, value: bytes(String(round)) });
+    const put = await firstSuccessfulReply(lines, {
+      type: "Put",
+      key,
+      value: bytes(String(round)),
+    });
     const { index } = replyOf(put, "PutReply");
     const gets = await Promise.all(
-      lines.map((line) => served([line], { type: "Get", key, consistency: "linearizable" })),
+      lines.map((line) =>
+        firstSuccessfulReply([line], { type: "Get", key, consistency: "linearizable" }),
+      ),
     );
     for (const get of gets) {
       const { found, appliedIndex } = replyOf(get, "GetReply");
@@ -134,7 +143,7 @@ test("server: a linearizable read on any node sees every acknowledged write (Dis
       assert.ok(appliedIndex >= index);
     }
   }
-  // The leader goes on writing down the time, so that they are level only now and then.
+  // The leader keeps appending timestamps, so the nodes' states are equal only now and then.
   await eventually(
     "the same state",
     () => new Set(servers.map((one) => one.stateHash)).size === 1 || undefined,
@@ -360,7 +369,7 @@ test("server: a stopping leader transfers leadership first, so the term rises by
   client.close();
 });
 
-/** False: on a busy machine another node had taken over, so it was no leader that stopped. */
+/** Returns false if, on a busy machine, the node had already lost leadership when it was stopped. */
 async function stopLeaderUnderWrites(t: TestContext): Promise<boolean> {
   const servers = await startServers(t, 3);
   const leader = await leaderOf(servers);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeFrame, SHARED_ENTRIES_CAPABILITY } from "@quorate/wire";
 import { until } from "@quorate/testkit/eventually";
-import { doing, put } from "../limits/operations.ts";
+import { unconditional, put } from "../limits/operations.ts";
 import { startServers } from "./local-servers.ts";
 import { bytes, clientHello, numbered, RawClient } from "./raw-client.ts";
 
@@ -28,7 +28,7 @@ test("writes are batched into one log entry only for clients with the shared-ent
   const hello = clientHello({ capabilities: [SHARED_ENTRIES_CAPABILITY] });
   const sharing = await RawClient.connect(server.listenAddress, hello);
   const released = await RawClient.connect(server.listenAddress);
-  // Not before every member knows such entries.
+  // Batching starts only once every member supports such entries.
   await untilEntriesAreShared(sharing);
   for (let round = 0; round < 10; round++) {
     const indexes = await indexesOf(released);
@@ -58,7 +58,11 @@ for (const [name, failure] of [
     const requests = [
       numbered({ type: "Put", key, value: bytes("first") }, 1_000_001),
       numbered(
-        { type: "Txn", session: null, transaction: { ...doing(put(key, bytes("last"))), failure } },
+        {
+          type: "Txn",
+          session: null,
+          transaction: { ...unconditional(put(key, bytes("last"))), failure },
+        },
         1_000_002,
       ),
     ];
@@ -76,7 +80,11 @@ test("a new cluster batches concurrent transactions into one log entry", async (
   const hello = clientHello({ capabilities: [SHARED_ENTRIES_CAPABILITY] });
   const client = await RawClient.connect(server.listenAddress, hello);
   t.after(() => client.close());
-  const request = { type: "Txn", session: null, transaction: doing(put(bytes("k"))) } as const;
+  const request = {
+    type: "Txn",
+    session: null,
+    transaction: unconditional(put(bytes("k"))),
+  } as const;
   await until("transactions to share an entry", async () => {
     const [one, other] = await Promise.all([client.ask(request), client.ask(request)]);
     return one.type === "TxnReply" && other.type === "TxnReply" && one.index === other.index;

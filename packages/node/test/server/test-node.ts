@@ -14,7 +14,7 @@ import type { NodeIdentity } from "../../src/reports/node-status.ts";
 import type { NodeAssemblyOptions } from "../../src/server/assembly-options.ts";
 import { PORT_LIMITS } from "../../src/server/assembly-options.ts";
 import { NodeAssembly } from "../../src/server/node-assembly.ts";
-import { SimDisk } from "../../src/sim/disk/sim-disk.ts";
+import { SimDisk } from "../../src/model/disk/sim-disk.ts";
 import type { PeerStart } from "../../src/transport/peer-admission.ts";
 import { PEER_LINK_DEFAULTS } from "../../src/transport/tcp-transport.ts";
 import { SimulatedNetwork } from "../harness/simulated-network.ts";
@@ -42,7 +42,7 @@ export interface TestNodeOptions extends Partial<
   readonly rows?: Map<NodeId, PeerStart>;
   /** The Raft state that the parts see, for a test that steps them itself. */
   readonly view?: () => RaftView;
-  /** What the rest of the cluster would make of proposals and reads. */
+  /** Overrides of the driver that decide the outcomes of proposals and reads. */
   readonly driver?: Partial<RaftDriver<KvResult>>;
 }
 

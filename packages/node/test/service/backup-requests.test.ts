@@ -128,11 +128,11 @@ test("two backups and the node's own snapshot each keep the state at which they 
 test("a backup that is not read for a minute is dropped, and the store frees its history", () => {
   const node = new Node();
   const handle = node.open();
-  node.time.pass(59_000);
+  node.time.advance(59_000);
   node.read(handle);
-  node.time.pass(59_000);
+  node.time.advance(59_000);
   assert.ok(!node.frees());
-  node.time.pass(1000);
+  node.time.advance(1000);
   assert.ok(node.frees());
   assert.throws(() => node.read(handle), { message: /not read for 60 s/u });
 });
@@ -179,7 +179,7 @@ test("history that a backup retains beyond the quota neither aborts the backup n
   const put = { key: Uint8Array.of(1), value: VALUE, ifRevision: null, session: null };
   const handle = node.open();
   node.churn(320);
-  assert.equal(quota.refuse({ type: "Put", requestId: 1, ...put }), null);
+  assert.equal(quota.check({ type: "Put", requestId: 1, ...put }), null);
   node.load(handle);
   assert.equal(node.backups.retainedBytes, 0);
 });
@@ -211,7 +211,7 @@ test("only a complete, confirmed backup with a read barrier counts as the last b
     const handle = node.open(isStale);
     if (isRead) node.load(handle);
     // The client may take long to verify it.
-    if (isRead) node.time.pass(100_000);
+    if (isRead) node.time.advance(100_000);
     node.close(handle, isSaved);
     return node.backups.lastSavedAtMs;
   };

@@ -8,7 +8,7 @@ import { describeEntry } from "../../src/reports/entry-text.ts";
 import { describeMissingWrite } from "../../src/service/writes/missing-writes.ts";
 import { type WriteRequest, WriteRequests } from "../../src/service/writes/write-requests.ts";
 import { bytes, rangeAt } from "../kv/store-under-test.ts";
-import { doing, put } from "../limits/operations.ts";
+import { unconditional, put } from "../limits/operations.ts";
 import { testNode } from "../server/test-node.ts";
 import { viewOf } from "../sim/checkers/view-of.ts";
 
@@ -101,8 +101,8 @@ function summaryOf(reply: ClientReply): string {
 }
 
 test("batched transactions: each sees the writes before it, and has its own revision and reply", () => {
-  const lost = doing(put(bytes("d"), bytes("v"), { lease: "a0" }));
-  const twice = doing(put(bytes("d"), bytes("1")), put(bytes("d"), bytes("2")));
+  const lost = unconditional(put(bytes("d"), bytes("v"), { lease: "a0" }));
+  const twice = unconditional(put(bytes("d"), bytes("1")), put(bytes("d"), bytes("2")));
   const requests = [
     plainPut("a"),
     ...[create("a"), create("b"), lost, twice, create("b")].map((one) => txn(one)),
@@ -146,11 +146,11 @@ test("batched transactions: transactions are not batched until every member supp
 
 const range = { key: bytes("a"), rangeEnd: bytes("z") };
 const ALONE: Readonly<Record<string, Transaction>> = {
-  "compares a range": { ...doing(), compare: [isAbsent("a", "z")] },
-  "reads a range": { ...doing(), failure: [{ ...rangeAt("a", 0), ...range }] },
-  "deletes a range": doing({
+  "compares a range": { ...unconditional(), compare: [isAbsent("a", "z")] },
+  "reads a range": { ...unconditional(), failure: [{ ...rangeAt("a", 0), ...range }] },
+  "deletes a range": unconditional({
     kind: "txn",
-    ...doing({ kind: "deleteRange", ...range, prevKv: false }),
+    ...unconditional({ kind: "deleteRange", ...range, prevKv: false }),
   }),
   "has a large value": create("c", "v".repeat(70_000)),
 };
@@ -166,13 +166,13 @@ for (const [what, transaction] of Object.entries(ALONE)) {
 test("batched transactions: a transaction too large for a log entry is refused without affecting the others", () => {
   const leader = new Leader();
   const puts = ["1", "2", "3", "4", "5"].map((key) => put(bytes(key), new Uint8Array(1_000_000)));
-  const replies = leader.write([txn(create("a")), txn(doing(...puts)), txn(create("b"))]);
+  const replies = leader.write([txn(create("a")), txn(unconditional(...puts)), txn(create("b"))]);
   assert.deepEqual(replies.map(summaryOf), ["true at 1", "tooLarge notApplied", "true at 2"]);
 });
 
 test("batched transactions: a batch is split so that no entry has more reads than one large transaction", () => {
   const leader = new Leader();
-  const reads = txn(doing(...Array.from({ length: 100 }, () => rangeAt("a", 0))));
+  const reads = txn(unconditional(...Array.from({ length: 100 }, () => rangeAt("a", 0))));
   leader.write([reads, reads, reads, reads, reads]);
   assert.deepEqual(leader.sizes, [2, 2, 1]);
 });
@@ -194,7 +194,7 @@ test("batched transactions: their writes are visible to describeEntry and descri
 test("batched transactions: the encoding matches its golden bytes, and other command kinds are rejected", () => {
   const change = {
     kind: "txn",
-    transaction: doing(),
+    transaction: unconditional(),
     session: serial(3),
     clusterTimeMs: 0,
   } as const;

@@ -1,6 +1,6 @@
 import type { RequestContext } from "../../src/service/request-context.ts";
 
-/** Of a caller that always has capacity for a reply. */
+/** The request context of a caller that can always accept a reply. */
 export function contextOf({ sharesEntries = false } = {}): RequestContext {
   const caller = {
     name: "test",

@@ -6,7 +6,7 @@ import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import { NEWEST_LEVEL } from "../../src/kv/primitives/features.ts";
 import { type Proposal, StoreNode } from "../kv/generated/store-node.ts";
-import { doing, first, keyAt, NO_BYTES, put } from "../limits/operations.ts";
+import { unconditional, first, keyAt, NO_BYTES, put } from "../limits/operations.ts";
 
 const TTL_MS = 5000;
 const START_MS = 100_000;
@@ -118,7 +118,7 @@ test("early lease renewal: the reply waits for apply if earlier entries may remo
   const ann: Principal = { kind: "user", name: "ann", credential };
   leader.append({ kind: "leaseGrant", leaseId: "3", ttlMs: TTL_MS }, START_MS, ann);
   const attach = (key: Uint8Array): void =>
-    leader.append({ kind: "txn", transaction: doing(put(key, NO_BYTES, { lease: "1" })) });
+    leader.append({ kind: "txn", transaction: unconditional(put(key, NO_BYTES, { lease: "1" })) });
   attach(keyAt("ann", 0));
   leader.applyAll();
   attach(keyAt("other", 0));

@@ -24,7 +24,10 @@ const PUT: Extract<ClientRequest, { type: "Put" }> = {
   session: null,
 };
 
-/** What a node of `role` answers while its storage is in `state`; its proposals lead nowhere. */
+/**
+ * Returns the replies of a node in `role` whose storage is in `state`. Its proposals are never
+ * applied.
+ */
 function answersOf(role: Role, state: StorageState): (request: UnaryRequest) => ClientReply[] {
   const router = routerOf(role, () => state);
   return (request) => {

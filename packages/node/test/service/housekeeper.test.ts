@@ -7,7 +7,14 @@ import { SnapshotTaker } from "../../src/driver/snapshot-taker.ts";
 import type { KvCommand, StateCheck } from "../../src/kv/commands/kv-command.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { SimSnapshotFiles, SimSnapshotStore } from "../../../sim/src/disk/sim-snapshot-store.ts";
-import { doing, filled, first, keyAt, put as putStep, remove } from "../limits/operations.ts";
+import {
+  unconditional,
+  filled,
+  first,
+  keyAt,
+  put as putStep,
+  remove,
+} from "../limits/operations.ts";
 import { followEvents, testNode } from "../server/test-node.ts";
 import { viewOf } from "../sim/checkers/view-of.ts";
 import { bytes, Leader, LIMITS } from "./housekeeping-leader.ts";
@@ -310,14 +317,14 @@ test("StoreQuota: a full store refuses puts but accepts deletes, after which put
   const leader = new Leader();
   const quota = new StoreQuota(leader.store, LIMITS);
   const put = { key: bytes("b"), value: bytes("v"), ifRevision: null, session: null };
-  const refusal = (): Refusal | null => quota.refuse({ type: "Put", requestId: 1, ...put });
+  const refusal = (): Refusal | null => quota.check({ type: "Put", requestId: 1, ...put });
   for (let at = 0; at < 99; at++) leader.put(`${at}`, "x".repeat(1000));
   assert.equal(refusal(), null);
   leader.put("99", "x".repeat(1000));
   const refused = refusal();
   assert.equal(refused?.code, "storageFull");
   assert.equal(
-    quota.refuse({
+    quota.check({
       type: "Delete",
       requestId: 2,
       key: bytes("1"),
@@ -335,7 +342,7 @@ test("StoreQuota: a full store refuses puts but accepts deletes, after which put
 
 function isFull({ store }: Leader): boolean {
   const put = { key: bytes("b"), value: bytes("v"), ifRevision: null, session: null };
-  return new StoreQuota(store, LIMITS).refuse({ type: "Put", requestId: 1, ...put }) !== null;
+  return new StoreQuota(store, LIMITS).check({ type: "Put", requestId: 1, ...put }) !== null;
 }
 
 /** Fills the store with keys of lease 1, which lasts 10 s, and returns them. */
@@ -347,7 +354,7 @@ function fill(leader: Leader, keyBytes: number, valueBytes: number): Uint8Array[
     keys.push(key);
     leader.do({
       kind: "txn",
-      transaction: doing(putStep(key, filled(valueBytes), { lease: "1" })),
+      transaction: unconditional(putStep(key, filled(valueBytes), { lease: "1" })),
     });
   }
   return keys;
@@ -355,11 +362,11 @@ function fill(leader: Leader, keyBytes: number, valueBytes: number): Uint8Array[
 
 const WAYS_TO_EMPTY: Readonly<Record<string, (leader: Leader, keys: Uint8Array[]) => void>> = {
   "a range delete": (leader) =>
-    void leader.do({ kind: "txn", transaction: doing(remove(first("k", 999))) }),
+    void leader.do({ kind: "txn", transaction: unconditional(remove(first("k", 999))) }),
   "single deletes": (leader, keys) => keys.forEach((key) => leader.do({ kind: "delete", key })),
   "a transaction of deletes": (leader, keys) => {
     const deletes = keys.map((key) => remove({ key, rangeEnd: bytes("") }, true));
-    leader.do({ kind: "txn", transaction: doing(...deletes) });
+    leader.do({ kind: "txn", transaction: unconditional(...deletes) });
   },
   "a revoked lease": (leader) => void leader.do({ kind: "leaseRevoke", leaseId: "1" }),
   "an expired lease": (leader) => {

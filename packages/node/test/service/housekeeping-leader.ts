@@ -97,7 +97,7 @@ export class Leader {
     this.reload();
   }
 
-  /** Overwrites a key so many times, with 100 bytes each 100 ms. */
+  /** Overwrites a key `times` times, with 100 bytes every 100 ms. */
   overwrite(times: number): void {
     for (let at = 0; at < times; at++) {
       this.put("a", "x".repeat(99));

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { Operation, Transaction } from "@quorate/wire";
 import { validateWrite } from "../../src/service/writes/write-requests.ts";
 import { bytes, storeAt } from "../kv/store-under-test.ts";
-import { doing, NO_BYTES, put, remove } from "../limits/operations.ts";
+import { unconditional, NO_BYTES, put, remove } from "../limits/operations.ts";
 
 const removeFrom = (key: string): Operation =>
   remove({ key: bytes(key), rangeEnd: Uint8Array.of(0) });
@@ -27,7 +27,7 @@ test("a put cannot keep the value or lease of a key that its transaction has del
     [either(removeFrom("x"), removeFrom("a")), keepValue],
     [removeFrom("a"), either(removeFrom("x"), keepValue)],
   ]) {
-    assert.equal(codeOf(doing(...steps)), "duplicateKey");
+    assert.equal(codeOf(unconditional(...steps)), "duplicateKey");
   }
 });
 
@@ -38,14 +38,17 @@ test("a put with ignoreValue is valid before a delete, outside the deleted range
     [either(removeFrom("a"), keepValue)],
     [removeFrom("a"), put(bytes("m"), bytes("new"))],
   ]) {
-    assert.equal(codeOf(doing(...steps)), null);
+    assert.equal(codeOf(unconditional(...steps)), null);
   }
 });
 
 test("a 0.2 log entry that deletes a key and then puts it with ignoreValue replays with its original result", () => {
   const store = storeAt(6);
   store.put("m", "old");
-  const result = store.apply({ kind: "txn", transaction: doing(removeFrom("a"), keepValue) });
+  const result = store.apply({
+    kind: "txn",
+    transaction: unconditional(removeFrom("a"), keepValue),
+  });
   assert.equal(result.kind, "txnAnswer");
   const created = { value: NO_BYTES, createRevision: 2, modRevision: 2, version: 1 };
   assert.deepEqual(store.machine.get(bytes("m")), created);

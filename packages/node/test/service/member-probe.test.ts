@@ -16,8 +16,11 @@ function newProbe(timeoutMs = GENEROUS_MS): MemberProbe {
   return new MemberProbe({ ...identity, dialer: new Dialer(), timeoutMs });
 }
 
-/** Somebody who answers every hello with `answer`; null: never. */
-async function answering(t: TestContext, answer: Hello | HelloRefused | null): Promise<string> {
+/** Starts a server that replies to every hello with `answer`, or never if that is null. */
+async function startHelloServer(
+  t: TestContext,
+  answer: Hello | HelloRefused | null,
+): Promise<string> {
   const listener = await listen({
     host: "127.0.0.1",
     port: 0,
@@ -34,8 +37,8 @@ async function answering(t: TestContext, answer: Hello | HelloRefused | null): P
   return `127.0.0.1:${listener.port}`;
 }
 
-/** A port of another program, that says `text` to whoever calls. */
-async function saying(t: TestContext, text: string): Promise<string> {
+/** Starts a server of another protocol, which sends `text` on every connection. */
+async function startTextServer(t: TestContext, text: string): Promise<string> {
   const server = createServer((socket) => {
     socket.on("error", () => undefined);
     socket.end(text);
@@ -48,19 +51,19 @@ async function saying(t: TestContext, text: string): Promise<string> {
 }
 
 test("MemberProbe: returns the hello of the expected node", async (t) => {
-  const found = await newProbe().ask("n2", await answering(t, N2));
+  const found = await newProbe().ask("n2", await startHelloServer(t, N2));
   assert.deepEqual(found, { kind: "answered", hello: N2 });
 });
 
 test("MemberProbe: reports when a different node, cluster or program replies at the address", async (t) => {
   const probe = newProbe();
-  const n3 = await probe.ask("n2", await answering(t, { ...N2, from: "n3" }));
+  const n3 = await probe.ask("n2", await startHelloServer(t, { ...N2, from: "n3" }));
   assert.ok(n3.kind === "otherNode");
   assert.equal(n3.reason, "is n3, not n2");
-  const other = await probe.ask("n2", await answering(t, { ...N2, clusterId: "other" }));
+  const other = await probe.ask("n2", await startHelloServer(t, { ...N2, clusterId: "other" }));
   assert.ok(other.kind === "otherNode");
   assert.equal(other.reason, "is n2 of cluster other, not n2 of test");
-  const web = await probe.ask("n2", await saying(t, "HTTP/1.1 400 Bad Request\r\n\r\n"));
+  const web = await probe.ask("n2", await startTextServer(t, "HTTP/1.1 400 Bad Request\r\n\r\n"));
   assert.ok(web.kind === "otherNode");
   assert.equal(web.hello, null);
 });
@@ -70,12 +73,12 @@ test("MemberProbe: a closed port, a timeout and a full server each count as no a
   const nobody = await newProbe().ask("n2", `127.0.0.1:${port}`);
   assert.ok(nobody.kind === "noAnswer");
   assert.equal(nobody.code, "refused");
-  const silent = await newProbe(20).ask("n2", await answering(t, null));
+  const silent = await newProbe(20).ask("n2", await startHelloServer(t, null));
   assert.ok(silent.kind === "noAnswer");
   assert.equal(silent.code, "timeout");
   const full = await newProbe().ask(
     "n2",
-    await answering(t, {
+    await startHelloServer(t, {
       type: "HelloRefused",
       code: "tooManyConnections",
       message: "full",
@@ -88,10 +91,10 @@ test("MemberProbe: a closed port, a timeout and a full server each count as no a
 
 test("MemberProbe: limits the number of concurrent probes", async (t) => {
   const probe = newProbe(200);
-  const silent = await answering(t, null);
+  const silent = await startHelloServer(t, null);
   const all = await Promise.all(Array.from({ length: 20 }, () => probe.ask("n2", silent)));
   const codes = all.map((found) => (found.kind === "noAnswer" ? found.code : found.kind));
   assert.equal(codes.filter((code) => code === "busy").length, 4);
   assert.equal(codes.filter((code) => code === "timeout").length, 16);
-  assert.equal((await probe.ask("n2", await answering(t, N2))).kind, "answered");
+  assert.equal((await probe.ask("n2", await startHelloServer(t, N2))).kind, "answered");
 });

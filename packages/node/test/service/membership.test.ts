@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import type { ChangeMembersRequest, Configuration, MembersChange } from "@quorate/wire";
 import type { ConfigurationTarget, PeerView, RaftView } from "../../src/raft/index.ts";
 import type { ChangeOutcome } from "../../src/driver/driver-outcomes.ts";
-import type { ProbeAnswer } from "../../src/membership/member-probe.ts";
+import type { ProbeResult } from "../../src/membership/member-probe.ts";
 import type { MembersOutcome } from "../../src/membership/membership.ts";
 import { SimClock } from "../server/sim-clock.ts";
 import { followEvents, script, testNode } from "../server/test-node.ts";
@@ -43,14 +43,14 @@ function leading(configuration: Configuration, commitIndex: number, peers: PeerV
   });
 }
 
-/** A leader's membership, at the mercy of the test: what it sees, and when its turns come. */
-function rig() {
+/** A leader's membership handler. The test controls its Raft view and runs its deferred callbacks. */
+function setUp() {
   const turns: (() => void)[] = [];
   const asked: { target: ConfigurationTarget; done: (outcome: ChangeOutcome) => void }[] = [];
   const replaced: (string | null)[] = [];
   const outcomes: MembersOutcome[] = [];
   const lagging = new Set<string>();
-  const state: { view: RaftView; answer: ProbeAnswer } = {
+  const state: { view: RaftView; answer: ProbeResult } = {
     view: leading(MEMBERS, 10, [peer("n2", 10), peer("n3", 10)]),
     answer: { kind: "noAnswer", code: "refused", reason: "is free" },
   };
@@ -61,7 +61,7 @@ function rig() {
   node.probe.ask = () => Promise.resolve(state.answer);
   node.lag.isLagging = (id) => lagging.has(id);
   followEvents(node, ({ text }) => replaced.push(/^gave up .*?: (.*)/u.exec(text)?.[1] ?? null));
-  /** Done when the leader has heard who answers at the address. */
+  /** Resolves once the leader has probed the address. */
   const ask = async (
     change: MembersChange,
     options: { readonly force?: boolean; readonly dryRun?: boolean } = {},
@@ -98,13 +98,13 @@ const WITH_LEARNER: Configuration = {
 const APPLIED: ChangeOutcome = { kind: "applied", index: 11, term: 2, result: null };
 
 test("member replace: the new member is promoted even if more entries commit after it catches up (Diss. §4.2.1)", async () => {
-  const { state, turns, asked, replaced, ask, see } = rig();
+  const { state, turns, asked, replaced, ask, see } = setUp();
   await ask(REPLACE);
   assert.deepEqual(asked[0]?.target.learners, ["n4"]);
   asked[0]?.done(APPLIED);
   see(leading(WITH_LEARNER, 11, [peer("n2", 11), peer("n3", 5), peer("n4", 11)]));
   assert.equal(turns.length, 1, "it has caught up");
-  // A writer is faster than the turn of the loop.
+  // A write commits before the next iteration of the event loop.
   state.view = leading(WITH_LEARNER, 12, [peer("n2", 12), peer("n3", 5), peer("n4", 11)]);
   turns[0]?.();
   assert.deepEqual(asked[1]?.target.voters, ["n1", "n2", "n4"]);
@@ -114,7 +114,7 @@ test("member replace: the new member is promoted even if more entries commit aft
 });
 
 test("member replace: is abandoned with a reason if the new member is removed just before its promotion", async () => {
-  const { state, turns, asked, replaced, ask, see } = rig();
+  const { state, turns, asked, replaced, ask, see } = setUp();
   await ask(REPLACE);
   asked[0]?.done(APPLIED);
   see(leading(WITH_LEARNER, 11, [peer("n2", 11), peer("n3", 5), peer("n4", 11)]));
@@ -125,7 +125,7 @@ test("member replace: is abandoned with a reason if the new member is removed ju
 });
 
 test("member replace: is abandoned if the new member is removed before it has caught up", async () => {
-  const { turns, asked, replaced, ask, see } = rig();
+  const { turns, asked, replaced, ask, see } = setUp();
   await ask(REPLACE);
   asked[0]?.done(APPLIED);
   see(leading({ ...MEMBERS, retired: ["n4"] }, 12, [peer("n2", 12), peer("n3", 5)]));
@@ -135,7 +135,7 @@ test("member replace: is abandoned if the new member is removed before it has ca
 
 // Rules: S22
 test("member replace: completion is reported only once the final configuration is committed", async () => {
-  const { turns, asked, replaced, ask, see } = rig();
+  const { turns, asked, replaced, ask, see } = setUp();
   await ask(REPLACE);
   asked[0]?.done(APPLIED);
   const peers = [peer("n2", 11), peer("n4", 11)];
@@ -147,7 +147,7 @@ test("member replace: completion is reported only once the final configuration i
 });
 
 test("member replace: a different replace request cancels the pending request, but a repeat does not", async () => {
-  const { asked, replaced, ask } = rig();
+  const { asked, replaced, ask } = setUp();
   for (const withId of ["n4", "n4", "n5"]) {
     await ask({ ...REPLACE, withId });
     asked.at(-1)?.done(APPLIED);
@@ -156,7 +156,7 @@ test("member replace: a different replace request cancels the pending request, b
 });
 
 test("member replace: is abandoned if leadership moves just before the new member's promotion", async () => {
-  const { state, turns, asked, replaced, ask, see } = rig();
+  const { state, turns, asked, replaced, ask, see } = setUp();
   await ask(REPLACE);
   asked[0]?.done(APPLIED);
   const view = leading(WITH_LEARNER, 11, [peer("n2", 11), peer("n3", 5), peer("n4", 11)]);
@@ -168,7 +168,7 @@ test("member replace: is abandoned if leadership moves just before the new membe
 });
 
 test("member replace: is abandoned with a reason if leadership is lost while the new member catches up", async () => {
-  const { asked, turns, replaced, ask, see } = rig();
+  const { asked, turns, replaced, ask, see } = setUp();
   await ask(REPLACE);
   asked[0]?.done(APPLIED);
   const view = leading(WITH_LEARNER, 11, [peer("n2", 11), peer("n3", 5), peer("n4", 3)]);
@@ -181,7 +181,7 @@ const SILENT = { silentTicks: 99, recentlyActive: false } as const;
 
 // Rules: 63
 test("a membership change that would lose the quorum is refused, in a dry run too", async () => {
-  const { state, asked, outcomes, ask } = rig();
+  const { state, asked, outcomes, ask } = setUp();
   const n3 = { ...peer("n3", 4), ...SILENT };
   const n4 = { ...peer("n4", 4), ...SILENT };
   state.view = leading(WITH_LEARNER, 10, [peer("n2", 10), n3, n4]);
@@ -204,7 +204,7 @@ test("a membership change that would lose the quorum is refused, in a dry run to
 });
 
 test("adding a member does not risk the quorum, because it votes only after catching up (Diss. §4.2.1)", async () => {
-  const { state, asked, outcomes, ask } = rig();
+  const { state, asked, outcomes, ask } = setUp();
   state.view = leading(MEMBERS, 10, [peer("n2", 10), { ...peer("n3", 4), ...SILENT }]);
   const add = { kind: "add", id: "n4", address: "n4.example:7001", asLearner: false } as const;
   await ask(add, { dryRun: true });
@@ -221,7 +221,7 @@ test("adding a member does not risk the quorum, because it votes only after catc
 });
 
 test("adding an unreachable server to a cluster without an origin id requires force", async () => {
-  const { state, asked, outcomes, ask } = rig();
+  const { state, asked, outcomes, ask } = setUp();
   const { origin, ...nameless } = MEMBERS;
   assert.ok(origin !== undefined);
   state.view = leading(nameless, 10, [peer("n2", 10), peer("n3", 10)]);
@@ -235,7 +235,7 @@ test("adding an unreachable server to a cluster without an origin id requires fo
 });
 
 test("a loopback address is refused without force when other members are on other machines", async () => {
-  const { asked, outcomes, ask } = rig();
+  const { asked, outcomes, ask } = setUp();
   for (const address of ["127.0.0.1:7001", "localhost:7001", "[::1]:7001"]) {
     await ask({ kind: "updateAddress", id: "n1", address });
     const told = outcomes.at(-1);
@@ -247,7 +247,7 @@ test("a loopback address is refused without force when other members are on othe
 });
 
 test("an address update fails with notLeader if leadership is lost while the address is probed", async () => {
-  const { state, membership, asked, outcomes, ask } = rig();
+  const { state, membership, asked, outcomes, ask } = setUp();
   const answered = ask({ kind: "updateAddress", id: "n2", address: "n2.other:7001" });
   state.view = { ...state.view, role: "follower", leaderId: "n3" };
   await answered;
@@ -258,7 +258,7 @@ test("an address update fails with notLeader if leadership is lost while the add
 });
 
 test("member remove: is refused if the remaining quorum would depend on a lagging voter", async () => {
-  const { lagging, asked, outcomes, ask } = rig();
+  const { lagging, asked, outcomes, ask } = setUp();
   lagging.add("n3");
   await ask({ kind: "remove", id: "n2" });
   const [outcome] = outcomes;

@@ -186,8 +186,8 @@ test("reads: a leader with a valid lease replies at once, without a heartbeat ro
   assert.equal(answer.ageMs, 0);
 });
 
-/** Of a node that hears no proof of its freshness unless `confirm` gives one. */
-function freshnessBy(
+/** The ReadFreshness of a node whose ReadIndex requests are decided by `confirm`. */
+function createFreshness(
   clock: SimClock,
   confirm: (done: (isConfirmed: boolean) => void) => void = () => undefined,
 ): ReadFreshness {
@@ -245,7 +245,7 @@ test("describeMissingWrite: reports a write only if it is to the same key and no
 test("ReadFreshness: after a process stall, heartbeats do not prove freshness until a ReadIndex succeeds", () => {
   const clock = new SimClock();
   const asked: ((isConfirmed: boolean) => void)[] = [];
-  const freshness = freshnessBy(clock, (done) => asked.push(done));
+  const freshness = createFreshness(clock, (done) => asked.push(done));
   const follower = viewOf({ currentTerm: 2, leaderId: "n2" });
   freshness.received("n2", HEARTBEAT, follower, 5);
   clock.pass(60_000);
@@ -269,7 +269,7 @@ test("ReadFreshness: after a process stall, heartbeats do not prove freshness un
 test("ReadFreshness: after a partition, delayed heartbeats do not prove freshness until a ReadIndex succeeds", () => {
   const clock = new SimClock();
   const asked: ((isConfirmed: boolean) => void)[] = [];
-  const freshness = freshnessBy(clock, (done) => asked.push(done));
+  const freshness = createFreshness(clock, (done) => asked.push(done));
   const follower = viewOf({ currentTerm: 2, leaderId: "n2" });
   freshness.received("n2", HEARTBEAT, follower, 5);
   for (let turns = 0; turns < 100; turns += 1) {
@@ -286,7 +286,7 @@ test("ReadFreshness: after a partition, delayed heartbeats do not prove freshnes
 
 test("ReadFreshness: a new leader starts a ReadIndex round to learn the age of its state", () => {
   const asked: ((isConfirmed: boolean) => void)[] = [];
-  const freshness = freshnessBy(new SimClock(), (done) => asked.push(done));
+  const freshness = createFreshness(new SimClock(), (done) => asked.push(done));
   const leader = viewOf({ role: "leader", currentTerm: 2 });
   assert.equal(freshness.ageMs(leader, 5), UNKNOWN_AGE_MS);
   freshness.stepped(leader);
@@ -297,7 +297,7 @@ test("ReadFreshness: a new leader starts a ReadIndex round to learn the age of i
 
 test("ReadFreshness: the age of a leader's state includes the time that the leader was paused", () => {
   const clock = new SimClock();
-  const freshness = freshnessBy(clock);
+  const freshness = createFreshness(clock);
   const leader = viewOf({ role: "leader", currentTerm: 2, confirmedRound: 1 });
   freshness.stepped(leader);
   assert.equal(freshness.ageMs(leader, 5), 300);
@@ -307,7 +307,7 @@ test("ReadFreshness: the age of a leader's state includes the time that the lead
 
 test("ReadFreshness: once a heartbeat's leaderCommit is applied, the state's age counts from that heartbeat", () => {
   const clock = new SimClock();
-  const freshness = freshnessBy(clock);
+  const freshness = createFreshness(clock);
   const follower = viewOf({ currentTerm: 2, leaderId: "n2" });
   assert.equal(freshness.ageMs(follower, 4), UNKNOWN_AGE_MS);
   freshness.received("n2", HEARTBEAT, follower, 4);
@@ -326,11 +326,11 @@ test("describeQuorum: counts the responsive voters before and after a membership
     role: "leader",
     peers: [peerOf({ id: "n2" }), peerOf({ id: "n3", recentlyActive: false })],
   });
-  const { lines, lossesAfter } = describeQuorum(view, "n1", ["n1", "n2"], testNode().lag);
-  assert.equal(lossesAfter, 0);
+  const { lines, toleranceAfter } = describeQuorum(view, "n1", ["n1", "n2"], testNode().lag);
+  assert.equal(toleranceAfter, 0);
   assert.match(
     lines[0] ?? "",
     /2 of 3 voters respond \(not n3\), the quorum is 2; no further failure/u,
   );
-  assert.equal(describeQuorum(view, "n1", ["n1", "n3"], testNode().lag).lossesAfter, -1);
+  assert.equal(describeQuorum(view, "n1", ["n1", "n3"], testNode().lag).toleranceAfter, -1);
 });

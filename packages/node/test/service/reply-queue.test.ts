@@ -18,7 +18,7 @@ const NOT_FOUND = {
 
 const requestOf = (requestId: number) => ({ type: "Status", requestId }) as const;
 
-/** The other clients and the loop's turns that all of them share. */
+/** The clock, scheduler and memory budget that all clients share. */
 class Node {
   readonly clock = new SimClock();
   readonly scheduler = new ReplyScheduler(this.clock);
@@ -27,7 +27,7 @@ class Node {
   readonly answered: string[] = [];
 }
 
-/** A client whose connection takes everything, or nothing any more after the next answer. */
+/** A client that either reads every reply at once or has stopped reading. */
 class Client {
   readonly replies: ReplyQueue;
   sentBytes = 0;
@@ -72,7 +72,7 @@ class Client {
     });
   }
 
-  /** Its answers name their size as the request's number. */
+  /** Each reply carries its simulated size in `requestId`. */
   ask(count: number, answerBytes = VALUE_BYTES): void {
     for (let asked = 0; asked < count; asked += 1) {
       this.replies.whenWritable(requestOf(asked), () => {

@@ -7,7 +7,7 @@ import { VERSION_BYTES } from "../../src/kv/mvcc/version-pins.ts";
 import { STORE_LIMITS, type StoreLimits } from "../../src/kv/state/store-limits.ts";
 import type { StateSnapshot } from "../../src/ports/state-machine.ts";
 import { StoreQuota } from "../../src/service/writes/store-quota.ts";
-import { doing, filled, put, remove } from "../limits/operations.ts";
+import { unconditional, filled, put, remove } from "../limits/operations.ts";
 import { bytes, Leader } from "./housekeeping-leader.ts";
 
 const MIB = 1024 * 1024;
@@ -26,13 +26,13 @@ function write(leader: Leader, prefix: string, count: number, valueBytes: number
 
 function deletePrefix(leader: Leader, prefix: string): void {
   const range = { key: bytes(`${prefix}/`), rangeEnd: bytes(`${prefix}0`) };
-  leader.do({ kind: "txn", transaction: doing(remove(range)) });
+  leader.do({ kind: "txn", transaction: unconditional(remove(range)) });
 }
 
 function refusalOf({ store }: Leader, limits: StoreLimits): string | null {
   const request = { key: bytes("b"), value: bytes("v"), ifRevision: null, session: null };
   const quota = new StoreQuota(store, limits);
-  return quota.refuse({ type: "Put", requestId: 1, ...request })?.code ?? null;
+  return quota.check({ type: "Put", requestId: 1, ...request })?.code ?? null;
 }
 
 /** A store that was 95 % full, and has lost 60 % of its quota. Returns the revision before that. */
@@ -114,7 +114,7 @@ test("retention: after a restart, history is kept for a delete too large to exam
   leader.step("follower");
   for (let txn = 0; txn < 1400; txn++) {
     const puts = Array.from({ length: 100 }, (_, at) => put(bytes(`a/${txn}/${at}`)));
-    leader.do({ kind: "txn", transaction: doing(...puts) });
+    leader.do({ kind: "txn", transaction: unconditional(...puts) });
   }
   deletePrefix(leader, "a");
   leader.restart();
@@ -209,7 +209,7 @@ test("retention: history too long to examine in one pass is compacted in several
   const limits = { ...LIMITS, maxBytes: 32 * MIB, historyBytes: 4096 };
   const leader = upgraded(limits);
   const puts = Array.from({ length: 100 }, (_, at) => put(bytes(`${100 + at}`)));
-  for (let at = 0; at < 1400; at++) leader.do({ kind: "txn", transaction: doing(...puts) });
+  for (let at = 0; at < 1400; at++) leader.do({ kind: "txn", transaction: unconditional(...puts) });
   leader.store.snapshot();
   leader.clock.pass(600);
   assert.equal(leader.store.revision - leader.store.compactRevision + 1, Math.floor(4096 / 300));
@@ -276,7 +276,7 @@ function change(leader: Leader, model: Model, random: SeededRandom, mayGrow: boo
   const written = random.shuffle(keys).slice(0, random.pick([1, 1, 5, 30]));
   for (const key of written) model.record(key, revision, valueBytes);
   const puts = written.map((key) => put(bytes(key), filled(valueBytes)));
-  leader.do({ kind: "txn", transaction: doing(...puts) });
+  leader.do({ kind: "txn", transaction: unconditional(...puts) });
 }
 
 /** Returns the limits that have shortened the history. */

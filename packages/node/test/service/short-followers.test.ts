@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { type AppendEntries, type AppendEntriesReply, configurationOf } from "@quorate/wire";
-import { ShortFollowers } from "../../src/service/disk/short-followers.ts";
+import { LowSpaceFollowers } from "../../src/service/disk/low-space-followers.ts";
 import type { RaftView } from "../../src/raft/index.ts";
 import { entriesOf } from "../contracts/storage.ts";
 import { testNode } from "../server/test-node.ts";
@@ -29,7 +29,7 @@ const REPLY: AppendEntriesReply = {
   round: 0,
 };
 
-test("ShortFollowers: a low-disk follower gets entries that fit its window, or its free space if the quorum needs it", () => {
+test("LowSpaceFollowers: a low-disk follower gets entries that fit its window, or its free space if the quorum needs it", () => {
   for (const [isN2Up, freeMib, backlogMib, isSent] of [
     [true, 18, 9, true],
     [true, 18, 10, false],
@@ -39,7 +39,7 @@ test("ShortFollowers: a low-disk follower gets entries that fit its window, or i
   ] as const) {
     const node = testNode();
     node.driver.bytesAfter = () => backlogMib * MIB;
-    const leader = new ShortFollowers(node, node.disk.space);
+    const leader = new LowSpaceFollowers(node, node.disk.space);
     leader.onMessageReceived("n3", {
       ...REPLY,
       freeBytes: freeMib * MIB,

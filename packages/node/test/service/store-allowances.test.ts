@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { SessionOperation } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
 import { Code } from "@quorate/wire/etcd";
-import { statusOf } from "../../src/api/etcd/errors.ts";
+import { toGrpcStatus } from "../../src/api/etcd/errors.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { allowancesOf, ASSURED_REPLIES, STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
 import { LEASE_IS_FULL } from "../../src/kv/transaction/transaction-run.ts";
@@ -25,14 +25,14 @@ class Leader extends StoreUnderTest {
   }
 
   open(): number {
-    assert.equal(this.quota.refuse({ type: "OpenSession", requestId: 1 }), null);
+    assert.equal(this.quota.check({ type: "OpenSession", requestId: 1 }), null);
     const result = this.apply({ kind: "openSession", ttlMs: 1000 });
     assert.ok(result.kind === "sessionOpened");
     return result.sessionId;
   }
 
   judge(session: SessionOperation | null): Refusal | null {
-    return this.quota.refuse({ type: "Delete", requestId: 1, key, ifRevision: null, session });
+    return this.quota.check({ type: "Delete", requestId: 1, key, ifRevision: null, session });
   }
 
   /** Sends a full window, all of it before any is applied. Returns how many writes were admitted. */
@@ -48,7 +48,7 @@ class Leader extends StoreUnderTest {
 
   grant(leaseId: string, session: SessionOperation | null = null): Refusal | null {
     const lease = { leaseId, ttlMs: 60_000 };
-    const refusal = this.quota.refuse({ type: "LeaseGrant", requestId: 1, ...lease, session });
+    const refusal = this.quota.check({ type: "LeaseGrant", requestId: 1, ...lease, session });
     if (refusal === null) this.apply({ kind: "leaseGrant", ...lease }, { session });
     return refusal;
   }
@@ -75,13 +75,13 @@ test("a lease grant beyond the limit is refused until a lease ends, but a retrie
     message,
     /^the store already has the maximum of 16384 leases.*setting store-max-bytes/,
   );
-  assert.deepEqual(statusOf({ code, reason, message }, undefined), [
+  assert.deepEqual(toGrpcStatus({ code, reason, message }, undefined), [
     Code.resourceExhausted,
     `quorate: ${message}`,
   ]);
   assert.equal(leader.grant("1", session), null);
   const revoke = { type: "LeaseRevoke", requestId: 1, leaseId: "2", session: null } as const;
-  assert.equal(leader.quota.refuse(revoke), null);
+  assert.equal(leader.quota.check(revoke), null);
   leader.apply({ kind: "leaseRevoke", leaseId: "2" });
   assert.equal(leader.grant("fffff"), null);
 });

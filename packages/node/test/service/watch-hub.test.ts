@@ -5,7 +5,7 @@ import type { Watcher, WatchMessage } from "../../src/service/watch/watch-hub.ts
 import { WatchHub } from "../../src/service/watch/watch-hub.ts";
 import { bytes, readAll, restoreInto, storeAt, StoreUnderTest } from "../kv/store-under-test.ts";
 import {
-  doing,
+  unconditional,
   inBatches,
   keyAt,
   NO_BYTES,
@@ -66,7 +66,7 @@ class WatchUnderTest {
   }
 }
 
-/** The revisions that messages tell of. */
+/** The revisions of the events in the messages. */
 function revisionsOf(messages: readonly (WatchMessage | "compacted")[]): (number | "compacted")[] {
   return messages.flatMap((message): readonly (number | "compacted")[] =>
     message === "compacted" ? [message] : message.events.map(({ kv }) => kv.modRevision),
@@ -147,7 +147,7 @@ test("WatchHub: a watch resumed at a lagging node gets no older changes (etcd #1
   const watch = new WatchUnderTest();
   for (let at = 1; at <= 3; at++) watch.put("k", `${at}`);
   watch.watch({ startRevision: 6 });
-  // This one has been told of nothing yet, and has seen revision 5 elsewhere.
+  // This watch has received no event yet, but its client has seen revision 5 on another node.
   watch.watch({ requestId: 2, startRevision: 0, minRevision: 5 });
   for (let at = 4; at <= 5; at++) watch.put("k", `${at}`);
   assert.deepEqual(watch.read(), []);
@@ -361,7 +361,7 @@ test("WatchHub: a large revision is dispatched over several iterations, and each
   };
   watch({ key: key(0), rangeEnd: key(3) });
   const last = watch({ key: key(3999), rangeEnd: NO_BYTES });
-  store.apply({ kind: "txn", transaction: doing(remove(EVERYTHING)) });
+  store.apply({ kind: "txn", transaction: unconditional(remove(EVERYTHING)) });
   hub.applied();
   // It scans to the end of the revision before the dispatch gets there.
   const scanner = watch({ key: key(3998), rangeEnd: NO_BYTES }, store.machine.revision);

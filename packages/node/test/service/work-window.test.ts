@@ -6,14 +6,22 @@ import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import { NEWEST_LEVEL } from "../../src/kv/primitives/features.ts";
 import { StoreNode } from "../kv/generated/store-node.ts";
-import { doing, first, inBatches, isAbsent, keyAt, MIB, nested } from "../limits/operations.ts";
+import {
+  unconditional,
+  first,
+  inBatches,
+  isAbsent,
+  keyAt,
+  MIB,
+  nested,
+} from "../limits/operations.ts";
 import { only, put, read, remove, times } from "../limits/operations.ts";
 import { contextOf } from "./context-of.ts";
 
 const KEYS = 20_000;
 const ALL = first("k", KEYS);
 const SESSION: SessionOperation = { sessionId: 2 ** 52 + 1, serial: 1, ackedBelow: 1 };
-const PUT = doing(put(keyAt("p", 0)));
+const PUT = unconditional(put(keyAt("p", 0)));
 
 /** Once the keys are loaded, each read is estimated at 40,000 units, and each of the first five at 200,000 more. */
 const pastReads = (count: number): Transaction =>
@@ -170,7 +178,7 @@ test("WorkWindow: a range delete with one compare is exempt from the work limit,
   const limitedWork = (compares: number): number => {
     const estimate = store.workEstimate();
     const compare = times(compares, () => ({ ...isAbsent(ALL.key), ...ALL }));
-    const work = estimate.ofTransaction({ ...doing(remove(ALL)), compare }, null);
+    const work = estimate.ofTransaction({ ...unconditional(remove(ALL)), compare }, null);
     assert.ok(work > 70 * KEYS, "it still takes its turn as a large write");
     return work - estimate.exemptWork;
   };
@@ -178,7 +186,7 @@ test("WorkWindow: a range delete with one compare is exempt from the work limit,
   assert.ok(limitedWork(128) > LIMITS.transactionWork.value);
 });
 
-const LONG = doing(...times(200, (at) => put(keyAt("l", at))));
+const LONG = unconditional(...times(200, (at) => put(keyAt("l", at))));
 
 test("max-txn-ops: the leader's raised limit takes effect once every member is upgraded", () => {
   const verdictAt = (leader: Leader, transaction = LONG): string | undefined => {
@@ -201,7 +209,7 @@ test("max-txn-ops: the leader's raised limit takes effect once every member is u
 test("max-txn-ops: a refusal suggests raising the setting only if that would help", () => {
   const messageFor = (count: number, setting?: number): string => {
     const leader = new Leader(setting);
-    leader.send("long", "10.0.0.1:1", doing(...times(count, (at) => put(keyAt("l", at)))));
+    leader.send("long", "10.0.0.1:1", unconditional(...times(count, (at) => put(keyAt("l", at)))));
     return JSON.stringify(leader.replies.get("long"));
   };
   assert.match(messageFor(200), /raise the setting max-txn-ops.*quorate up --max-txn-ops/u);

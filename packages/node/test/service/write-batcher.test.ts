@@ -39,7 +39,7 @@ class Leader {
       { beforeNextBatch },
       new Proposer({ propose, live }, clock, { level: 5 }, () => 1),
       {
-        refuseByDisk: () => null,
+        checkDisk: () => null,
         refuse: () => assert.fail("the disk takes writes"),
         settle: (told: Outcome[], outcome) => told.push(outcome),
       },

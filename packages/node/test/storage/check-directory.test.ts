@@ -20,7 +20,7 @@ function refusal(code: StorageErrorCode, ...parts: readonly RegExp[]): (error: u
   };
 }
 
-/** Does `work` as somebody who may not look into `folder`. The part of it before the first await. */
+/** Runs `work`, up to its first await, as a user without access to `folder`. */
 function withoutRights<Result>(folder: string, work: () => Result): Result {
   const user = process.geteuid?.() ?? NOBODY;
   const { mode } = fs.statSync(folder);

@@ -11,7 +11,7 @@ import { fileURLToPath } from "node:url";
 
 import type { LogEntry } from "@quorate/wire";
 
-import { killOnExit } from "@quorate/testkit/own-end";
+import { killOnExit } from "@quorate/testkit/process-exit";
 import { StorageError } from "../../src/storage/index.ts";
 import { assertEntries, entriesOf, persist } from "../contracts/storage.ts";
 import { bootstrapped, crashImage, flipByte, open, walFrames } from "./data-place.ts";

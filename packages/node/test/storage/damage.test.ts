@@ -246,7 +246,7 @@ test("openStorage: truncates the log before an entry whose kind is corrupt", asy
 
 /** Where pages of the file begin. */
 interface LogPages {
-  /** It says which the others are. */
+  /** The root page, which points to the leaves. */
   readonly root: number;
   /** They hold the rows, in their order. */
   readonly leaves: readonly number[];

@@ -11,7 +11,7 @@ import { fileURLToPath } from "node:url";
 import { configurationOf } from "@quorate/wire";
 import SqliteDatabase from "better-sqlite3";
 
-import { killOnExit } from "@quorate/testkit/own-end";
+import { killOnExit } from "@quorate/testkit/process-exit";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { rowChecksum } from "../../src/storage/log/checksum.ts";
 import { bootstrapDirectory, readLock, StorageError } from "../../src/storage/index.ts";
@@ -347,7 +347,7 @@ test("SqliteStorage: peer identities survive a crash", async (t) => {
   await assert.rejects(open(image), storageError("damaged", /a row of table peers/u));
 });
 
-/** The tables of format 1 that format 2 made anew. */
+/** The format 1 definitions of the tables that format 2 replaced. */
 const FORMAT_1 = `
 DROP TABLE meta; DROP TABLE snapshot; DROP TABLE log_bounds; DROP TABLE peers;
 CREATE TABLE meta (

@@ -35,8 +35,8 @@ test("LogDatabase: a commit that fails for a reason other than a full disk throw
 });
 
 /**
- * A sync fails as that of a network disk does that took a write for which it then had no room: once,
- * and the next says nothing of what was dropped.
+ * Fails a sync like a network disk that accepted a write and then ran out of space: one sync fails,
+ * and the next succeeds although the write was dropped.
  */
 class DroppingWal extends WalFile {
   isDropping = false;

@@ -3,9 +3,9 @@ import { rmSync } from "node:fs";
 import { test } from "node:test";
 import type { Configuration, EntryId, LogEntry } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
-import { Coverage } from "../../src/sim/checkers/coverage.ts";
+import { Coverage } from "../../src/model/checkers/coverage.ts";
 import { SeededRandom } from "@quorate/wire/random";
-import { SimDisk } from "../../src/sim/disk/sim-disk.ts";
+import { SimDisk } from "../../src/model/disk/sim-disk.ts";
 import { SimProcess } from "../../../sim/src/machine/sim-process.ts";
 import { SimScheduler } from "../../../sim/src/machine/sim-scheduler.ts";
 import type { HardState, PersistBatch, SnapshotSwitch } from "../../src/raft/index.ts";
@@ -20,8 +20,8 @@ const STEPS = 50;
 
 const MEMBERS: Configuration = configurationOf({ voters: ["n1", "n2", "n3"] });
 
-/** What a core knows that goes on with what a disk held. */
-interface Known {
+/** The state that a core would have after recovering from the disk. */
+interface CoreState {
   hardState: HardState;
   beforeFirst: EntryId;
   snapshotIndex: number;
@@ -30,10 +30,10 @@ interface Known {
 }
 
 /**
- * One disk through random batches, crashes and damage. Each start holds what the real database
- * recovers against the model, and fails where they differ.
+ * Runs one disk through random batches, crashes and damage. Each start compares what the real
+ * database recovers with the model, and fails if they differ.
  */
-class Life {
+class DiskRun {
   readonly coverage: Coverage = new Coverage();
   readonly #random: SeededRandom;
   readonly #scheduler = new SimScheduler();
@@ -41,7 +41,7 @@ class Life {
   readonly #directory: SqliteDirectory;
   #process: SimProcess;
   #storage: SqliteSimStorage;
-  #known: Known;
+  #known: CoreState;
   #sequence = 0;
   #underWay = 0;
   #hasFailed = false;
@@ -91,7 +91,7 @@ class Life {
     this.#underWay = 0;
     this.#hasFailed = false;
     const isRotten = this.#random.chance(0.15);
-    if (isRotten) this.#directory.rot(this.#random);
+    if (isRotten) this.#directory.corrupt(this.#random);
     try {
       [this.#process, this.#storage, this.#known] = this.#start();
       this.coverage.add("restarts");
@@ -104,7 +104,7 @@ class Life {
     }
   }
 
-  #start(): [SimProcess, SqliteSimStorage, Known] {
+  #start(): [SimProcess, SqliteSimStorage, CoreState] {
     const process = new SimProcess(this.#scheduler, 1, () => {});
     const storage = new SqliteSimStorage(
       {
@@ -235,7 +235,7 @@ test(`SimDisk: recovers the same state as SQLite in ${RUNS} random runs with cra
   for (let run = 1; run <= RUNS; run++) {
     const folder = makeSimulationFolder();
     try {
-      const life = new Life(folder, new SeededRandom(`model ${run}`));
+      const life = new DiskRun(folder, new SeededRandom(`model ${run}`));
       let goesOn = true;
       for (let step = 0; step < STEPS && goesOn; step++) goesOn = life.step();
       if (goesOn) life.end();

@@ -13,7 +13,7 @@ import { DATABASE_FILE } from "../../src/storage/contracts/schema.ts";
 import { writeSnapshot } from "../contracts/snapshot-store.ts";
 import { bootstrapOptions, bootstrapped, open } from "./data-place.ts";
 
-/** What this thread syncs and gives a name, in order, as `verb path`. */
+/** Records this thread's syncs, links and renames in order, as `verb path`. */
 function recordCalls(t: TestContext): string[] {
   const calls: string[] = [];
   const paths = new Map<number, string>();
@@ -59,7 +59,10 @@ function recordAsyncCalls(t: TestContext, calls: string[]): void {
   });
 }
 
-/** The first name that was given fits `expected`; its file was synced before, its folder after. */
+/**
+ * Asserts that the first link or rename matches `expected`, with a file sync before it and a folder
+ * sync after it.
+ */
 function assertSyncedAround(calls: readonly string[], expected: RegExp): void {
   const named = calls.findIndex((call) => call.startsWith("name "));
   const path = calls[named]?.slice("name ".length) ?? "";

@@ -20,9 +20,9 @@ import { WalFile } from "../../src/storage/log/wal-file.ts";
 import { entriesOf, pointAt } from "../contracts/storage.ts";
 import { bootstrapped, flipByte } from "./data-place.ts";
 
-/** Of the file, before the header of its first page. */
+/** The size of the file's header, which precedes the header of its first page. */
 const DATABASE_HEADER_BYTES = 100;
-/** Of a page: what it is, how many cells it has, where they are. */
+/** The size of a page's header: its type, and the number and position of its cells. */
 const PAGE_HEADER_BYTES = 12;
 const WAL_BYTES = 16 * 1024;
 const LOG_END = 60;
@@ -73,8 +73,8 @@ function filled(t: TestContext): string {
   return path;
 }
 
-/** Writes to every table, and looks at what a start finds then. */
-function goOn(path: string, { database, contents, entries }: Opened): void {
+/** Writes to every table, reopens the database and checks its contents. */
+function writeAndReopen(path: string, { database, contents, entries }: Opened): void {
   const last = entries.at(-1)?.index ?? contents.beforeFirst.index;
   const hardState = { ...contents.hardState, currentTerm: 9 };
   const peer = { incarnation: "3".repeat(32), bootNumber: 1, bootId: "4".repeat(32) };
@@ -133,7 +133,7 @@ test("openStorage: a corrupt byte in a page header is either refused at startup 
       assert.equal(opened.entries.at(-1)?.index, LOG_END, where);
       outcomes.sound += 1;
       try {
-        goOn(path, opened);
+        writeAndReopen(path, opened);
       } catch (error) {
         throw new Error(`${where}: it was opened, and does not go on`, { cause: error });
       }

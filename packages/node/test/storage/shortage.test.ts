@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { shortageOf } from "../../src/storage/index.ts";
 import { errorCode, fromSystemError } from "../../src/storage/failures/storage-error.ts";
 
-/** As Node makes it of an error of the system for which it has no name. */
+/** The error that Node creates for an errno that it has no name for. */
 function unnamed(errno: number): Error {
   return Object.assign(new Error("UNKNOWN: unknown error, write"), { code: "UNKNOWN", errno });
 }

@@ -67,7 +67,7 @@ export async function smallCluster(
   const folder = temporaryFolder(t);
   const cluster = new (class extends DaemonCluster {
     start = () => this.bootstrap(disks.length);
-    protected async make(id: string): Promise<Daemon> {
+    protected async createNode(id: string): Promise<Daemon> {
       const [port] = await freePorts(1);
       return new Daemon({
         id,

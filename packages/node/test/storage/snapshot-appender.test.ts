@@ -24,15 +24,15 @@ function failure(code: string): Error {
   return Object.assign(new Error(code), { code });
 }
 
-/** A store on a file system whose writes past the cache are watched, and may fail. */
-class Scene {
+/** A store whose O_DIRECT writes are recorded and can be made to fail. */
+class AppenderFixture {
   readonly disk: SnapshotDisk;
   readonly store: FileSnapshotStore;
   readonly calls: string[] = [];
   readonly directHandles: FileHandle[] = [];
   readonly failed = Promise.withResolvers<Error>();
   refusesOpen = false;
-  /** For one write past the cache after the other: how many bytes it takes, or its error code. */
+  /** For each direct write in turn: the number of bytes written, or its error code. */
   outcomes: (number | string)[] = [];
 
   constructor(t: TestContext) {
@@ -41,7 +41,10 @@ class Scene {
     t.after(() => this.store.close());
   }
 
-  /** Unless it `keepsFlag`, what the file system under the test takes does not decide. */
+  /**
+   * Removes O_DIRECT unless `keepsFlag` is set, so that the test does not depend on the real file
+   * system.
+   */
   watch(t: TestContext, keepsFlag = false): this {
     const { open } = promises;
     t.mock.method(promises, "open", async (path: string, flags: string | number, mode?: number) => {
@@ -104,7 +107,9 @@ class Scene {
 
 test("snapshot appender: content that ends at or near a block boundary is stored intact", async (t) => {
   for (const edge of [FIRST_BLOCK, FIRST_BLOCK + 2 * BLOCK_BYTES]) {
-    for (const off of [-1, 0, 1]) await new Scene(t).write(CONTENT.subarray(0, edge + off));
+    for (const off of [-1, 0, 1]) {
+      await new AppenderFixture(t).write(CONTENT.subarray(0, edge + off));
+    }
   }
 });
 
@@ -112,7 +117,7 @@ test(
   "snapshot appender: full blocks are written with O_DIRECT, followed by a final sync",
   { skip },
   async (t) => {
-    const scene = new Scene(t).watch(t);
+    const scene = new AppenderFixture(t).watch(t);
     await scene.write();
     assert.deepEqual(scene.writes, ["direct 0", "direct 1", "direct 2", "cached 3"]);
     assert.equal(scene.calls.at(-1), "sync");
@@ -120,7 +125,7 @@ test(
 );
 
 test("snapshot appender: falls back to buffered writes if the file system rejects O_DIRECT", async (t) => {
-  const scene = new Scene(t).watch(t);
+  const scene = new AppenderFixture(t).watch(t);
   scene.refusesOpen = true;
   await scene.write();
   assert.deepEqual(scene.writes, ["cached 0", "cached 1", "cached 2", "cached 3"]);
@@ -130,7 +135,7 @@ test(
   "snapshot appender: retries after ENOMEM, and falls back to buffered writes after an unaligned short write",
   { skip },
   async (t) => {
-    const scene = new Scene(t).watch(t);
+    const scene = new AppenderFixture(t).watch(t);
     scene.outcomes = ["ENOMEM", BLOCK_BYTES, 100, "EINVAL"];
     await scene.write();
     assert.deepEqual(scene.writes, ["direct 0", "direct 1", "cached 1", "cached 2", "cached 3"]);
@@ -138,7 +143,7 @@ test(
 );
 
 test("snapshot appender: a full disk discards the snapshot", { skip }, async (t) => {
-  const scene = new Scene(t).watch(t);
+  const scene = new AppenderFixture(t).watch(t);
   scene.outcomes = ["ENOSPC"];
   const isOutOfSpace = Promise.withResolvers<boolean>();
   scene.store.create(1, 1, isOutOfSpace.resolve).write(CONTENT, () => undefined);
@@ -149,7 +154,7 @@ test(
   "snapshot appender: an EIO on a direct write is not retried as a buffered write",
   { skip },
   async (t) => {
-    const scene = new Scene(t).watch(t);
+    const scene = new AppenderFixture(t).watch(t);
     scene.outcomes = ["EIO"];
     scene.store.create(1, 1).write(CONTENT, () => assert.fail("it was not written"));
     assert.match((await scene.failed.promise).message, /EIO/);
@@ -161,7 +166,7 @@ test(
   "snapshot appender: an aborted snapshot leaves no file and no open descriptor",
   { skip },
   async (t) => {
-    const scene = new Scene(t).watch(t);
+    const scene = new AppenderFixture(t).watch(t);
     const writer = scene.store.create(1, 1);
     await new Promise<void>((done) => writer.write(CONTENT, done));
     writer.abort();
@@ -177,7 +182,7 @@ test(
   "snapshot appender: a real file system with O_DIRECT support accepts the direct writes",
   { skip },
   async (t) => {
-    const scene = new Scene(t);
+    const scene = new AppenderFixture(t);
     try {
       const flags = constants.O_WRONLY | constants.O_CREAT | constants.O_DIRECT;
       await using probe = await promises.open(scene.disk.path("probe"), flags);

@@ -187,7 +187,7 @@ test("SqliteStorage: closing discards a batch that is waiting for disk space", a
   await reopened.close();
 });
 
-/** How one random batch differs from what is there: all the model needs. */
+/** One random batch, described relative to the current state. */
 interface Step {
   readonly keep: number;
   readonly sizes: readonly number[];
@@ -208,7 +208,7 @@ const STEP: fc.Arbitrary<Step> = fc.record({
   install: fc.integer({ min: 0, max: 3 }).map((roll) => roll === 0),
 });
 
-/** An array with a term, and a start that moves: what a storage must be, whatever happens. */
+/** The reference model of storage: an array of entries with a moving start, and the hard state. */
 class Model {
   hardState: HardState = { currentTerm: 1, votedFor: null, commitIndex: 0 };
   log: LogEntry[] = [];

@@ -29,7 +29,7 @@ const SALTS_OFFSET = 8;
 const CHECKSUMS_OFFSET = 16;
 const PAGE_FRAME_BYTES = FRAME_HEADER_BYTES + PAGE_BYTES;
 const SECTOR_BYTES = 512;
-/** The first frame, from 0, between whose commit and salts a sector ends. */
+/** The index of the first frame that has a sector boundary between its commit field and its salts. */
 const SPLIT_FRAME = 41;
 /** The log without most of the zeros behind it. */
 const WAL_BYTES = 1152 * 1024;
@@ -43,7 +43,7 @@ interface Image {
 }
 
 /** A database file on its own, which is opened as the storage thread does. */
-class Place {
+class TestDatabase {
   readonly path: string;
 
   constructor(t: TestContext) {
@@ -73,7 +73,7 @@ class Place {
     };
   }
 
-  /** What a crash left. Nobody has the files open. */
+  /** Writes the files as a crash left them. They must not be open. */
   write({ database, wal }: Image): void {
     fs.rmSync(`${this.walPath}.damaged`, { force: true });
     fs.writeFileSync(this.path, database);
@@ -104,8 +104,8 @@ function voteOften(database: LogDatabase, times: number): number {
   return times;
 }
 
-/** Leaves what is there when a node crashes that voted three times. */
-function crashAfterVotes(place: Place): Image {
+/** Leaves the files as they are when a node crashes after three votes. */
+function crashAfterVotes(place: TestDatabase): Image {
   const { database } = place.open();
   voteOften(database, 3);
   const image = place.read();
@@ -114,7 +114,7 @@ function crashAfterVotes(place: Place): Image {
   return image;
 }
 
-/** Many frames of the log; with 3000 bytes two. */
+/** A write of many WAL frames, or of two frames with 3000 bytes. */
 function largeEntry(currentTerm: number, bytes = 60_000): StorageWrite {
   return largeEntries(currentTerm, 1, bytes);
 }
@@ -131,7 +131,7 @@ function write(currentTerm: number, records: Uint8Array | null): StorageWrite {
   return { kind: "persist", ticket: currentTerm, hardState, records, ...rest };
 }
 
-/** Where the sectors of the log begin that differ. */
+/** The offsets of the WAL sectors that differ. */
 function changedSectors(before: Image, after: Image): number[] {
   const changed: number[] = [];
   for (let start = 0; start < after.wal.length; start += SECTOR_BYTES) {
@@ -149,7 +149,7 @@ function inFirstFrame(before: Image, after: Image): number {
 }
 
 /** `after`, but the sector at `start` was not written. */
-function lacking(after: Image, before: Image, start: number): Image {
+function withoutSector(after: Image, before: Image, start: number): Image {
   const wal = Buffer.from(after.wal);
   before.wal.copy(wal, start, start, start + SECTOR_BYTES);
   return { database: after.database, wal };
@@ -157,7 +157,7 @@ function lacking(after: Image, before: Image, start: number): Image {
 
 // Rules: 58
 test("WalFile: detects any corrupt header byte before the last transaction (rule 58)", (t) => {
-  const place = new Place(t);
+  const place = new TestDatabase(t);
   const image = crashAfterVotes(place);
   const frames = walFrames(place.walPath);
   assert.ok(frames.length >= 4 && frames.every(({ isCommit }) => isCommit));
@@ -174,7 +174,7 @@ test("WalFile: detects any corrupt header byte before the last transaction (rule
 
 // Rules: 58
 test("WalFile: a last transaction with any one sector missing counts as a torn write, not as damage", (t) => {
-  const place = new Place(t);
+  const place = new TestDatabase(t);
   const { database } = place.open();
   let term = voteOften(database, 60);
   const commitOfOld = walFrames(place.walPath)[SPLIT_FRAME];
@@ -193,7 +193,7 @@ test("WalFile: a last transaction with any one sector missing counts as a torn w
   database.close();
   const sectors = changedSectors(before, after);
   for (const start of sectors) {
-    place.write(lacking(after, before, start));
+    place.write(withoutSector(after, before, start));
     assert.equal(place.outcome(), `term ${term}`, `the sector at ${start}`);
   }
   assert.ok(sectors.length > 60_000 / SECTOR_BYTES, `${sectors.length} sectors`);
@@ -201,7 +201,7 @@ test("WalFile: a last transaction with any one sector missing counts as a torn w
 
 // Rules: 58
 test("WalFile: detects damage to a committed transaction whose commit header spans two sectors (rule 58)", (t) => {
-  const place = new Place(t);
+  const place = new TestDatabase(t);
   const { database } = place.open();
   const term = voteOften(database, SPLIT_FRAME - 2);
   // Two frames, of which the second has the commit.
@@ -227,16 +227,16 @@ test("WalFile: detects damage to a committed transaction whose commit header spa
 
 // Rules: 58
 test("LogDatabase: a torn transaction is erased at startup, so a second power cut is also recoverable", (t) => {
-  const place = new Place(t);
+  const place = new TestDatabase(t);
   const { database } = place.open();
   const term = voteOften(database, 60);
   assert.equal(database.checkpoint(), true);
   const before = place.read();
-  // Of the first transaction of a log all is there but one sector of its first frame.
+  // The first transaction of a new WAL is complete, except for one sector of its first frame.
   assert.equal(database.commit([largeEntry(term + 1)]), true);
   const after = place.read();
   database.close();
-  const cut = lacking(after, before, inFirstFrame(before, after));
+  const cut = withoutSector(after, before, inFirstFrame(before, after));
   place.write(cut);
   const second = place.open();
   assert.equal(second.contents.hardState.currentTerm, term);
@@ -244,13 +244,13 @@ test("LogDatabase: a torn transaction is erased at startup, so a second power cu
   const started = place.read();
   assert.ok(started.wal.subarray(end).every((byte) => byte === 0));
   second.database.close();
-  place.write(lacking(started, cut, inFirstFrame(cut, started)));
+  place.write(withoutSector(started, cut, inFirstFrame(cut, started)));
   assert.equal(place.outcome(), `term ${term}`);
 });
 
 // Rules: 58
 test("LogDatabase: opening with the wrong node id does not destroy the evidence of WAL damage (rule 58)", (t) => {
-  const place = new Place(t);
+  const place = new TestDatabase(t);
   crashAfterVotes(place);
   flipByte(place.walPath, LOG_HEADER_BYTES - 1);
   assert.equal(place.outcome({ nodeId: "n9" }), "damaged");
@@ -262,7 +262,7 @@ test("LogDatabase: a refused open leaks no file descriptor", (t) => {
     t.skip("the system does not tell which files are open");
     return;
   }
-  const place = new Place(t);
+  const place = new TestDatabase(t);
   const image = crashAfterVotes(place);
   const before = fs.readdirSync(DESCRIPTORS).length;
   assert.equal(place.outcome({ nodeId: "n9" }), "otherNode");
@@ -274,7 +274,7 @@ test("LogDatabase: a refused open leaks no file descriptor", (t) => {
 
 // Rules: 58
 test("LogDatabase: a write that ran out of space leaves no frames in the WAL", (t) => {
-  const place = new Place(t);
+  const place = new TestDatabase(t);
   const { database } = place.open();
   const term = voteOften(database, 10);
   const frames = walFrames(place.walPath).length;
@@ -292,7 +292,7 @@ test("LogDatabase: a write that ran out of space leaves no frames in the WAL", (
 });
 
 test("LogDatabase: a write that ran out of space right after a checkpoint leaves the WAL empty", (t) => {
-  const place = new Place(t);
+  const place = new TestDatabase(t);
   const { database } = place.open();
   const term = voteOften(database, 10);
   assert.equal(database.checkpoint(), true);
@@ -309,7 +309,7 @@ test("LogDatabase: a write that ran out of space right after a checkpoint leaves
 });
 
 test("WalFile.eraseAfter: erases a commit frame whose page could not be written for lack of space", (t) => {
-  const place = new Place(t);
+  const place = new TestDatabase(t);
   crashAfterVotes(place);
   const frames = walFrames(place.walPath);
   const descriptor = fs.openSync(place.walPath, "r+");
@@ -330,7 +330,7 @@ test("WalFile.eraseAfter: erases a commit frame whose page could not be written 
 });
 
 test("WalFile.eraseAfter: tolerates a failed preallocation, but throws on a failed sync", (t) => {
-  const place = new Place(t);
+  const place = new TestDatabase(t);
   crashAfterVotes(place);
   const noRoom = Object.assign(new Error("ENOSPC: no space left on device"), { code: "ENOSPC" });
   const fail = (): never => {
@@ -358,7 +358,7 @@ test("WalFile.eraseAfter: tolerates a failed preallocation, but throws on a fail
 
 // Rules: 58
 test("LogDatabase: if the WAL cannot be checked at one start, the next start detects its damage (rule 58)", (t) => {
-  const place = new Place(t);
+  const place = new TestDatabase(t);
   crashAfterVotes(place);
   flipByte(place.walPath, LOG_HEADER_BYTES - 1);
   const tooMany = Object.assign(new Error("EMFILE: too many open files"), { code: "EMFILE" });
@@ -375,7 +375,7 @@ test("LogDatabase: if the WAL cannot be checked at one start, the next start det
 });
 
 test("LogDatabase: a damaged WAL that SQLite cannot read is preserved across starts (rule 58)", (t) => {
-  const place = new Place(t);
+  const place = new TestDatabase(t);
   const { database } = place.open();
   assert.equal(database.commit([vote(1)]), true);
   assert.equal(database.commit([largeEntry(2)]), true);
@@ -395,7 +395,7 @@ test("LogDatabase: a damaged WAL that SQLite cannot read is preserved across sta
 });
 
 test("LogDatabase: a damaged WAL is kept unchanged under the suffix .damaged", (t) => {
-  const place = new Place(t);
+  const place = new TestDatabase(t);
   crashAfterVotes(place);
   flipByte(place.walPath, LOG_HEADER_BYTES - 1);
   const { wal } = place.read();
@@ -406,7 +406,7 @@ test("LogDatabase: a damaged WAL is kept unchanged under the suffix .damaged", (
 
 // Rules: 58
 test("WalFile: a WAL whose beginning is zeroed is reported as damaged (rule 58)", (t) => {
-  const place = new Place(t);
+  const place = new TestDatabase(t);
   const image = crashAfterVotes(place);
   for (const bytes of [LOG_HEADER_BYTES, SECTOR_BYTES, 4096]) {
     const wal = Buffer.from(image.wal);
@@ -420,7 +420,7 @@ test("WalFile: a WAL whose beginning is zeroed is reported as damaged (rule 58)"
 
 // Rules: 58
 test("LogDatabase: the WAL's truncation is synced before the file is preallocated again", (t) => {
-  const place = new Place(t);
+  const place = new TestDatabase(t);
   crashAfterVotes(place);
   const sizes: string[] = [];
   class Watched extends WalFile {
@@ -447,12 +447,12 @@ test("LogDatabase: a sync that fails with ENOSPC at startup is not retried", (t)
       throw Object.assign(new Error("no space left"), { code: "ENOSPC", syscall: "fdatasync" });
     }
   }
-  assert.throws(() => new Place(t).open({}, (path) => new FullWal(path)), { code: "full" });
+  assert.throws(() => new TestDatabase(t).open({}, (path) => new FullWal(path)), { code: "full" });
   assert.equal(syncs, 1);
 });
 
 test("WalFile: a WAL truncated inside a commit frame that spans sectors loses only its last transaction", (t) => {
-  const place = new Place(t);
+  const place = new TestDatabase(t);
   const { database } = place.open();
   const term = voteOften(database, SPLIT_FRAME);
   const { offset } = walFrames(place.walPath)[SPLIT_FRAME] ?? assert.fail();
@@ -463,11 +463,11 @@ test("WalFile: a WAL truncated inside a commit frame that spans sectors loses on
 });
 
 test("WalFile: on a WAL without a header, markOf returns null and eraseAfter changes nothing", (t) => {
-  const { walPath } = new Place(t);
+  const { walPath } = new TestDatabase(t);
   for (const bytes of [Buffer.alloc(0), Buffer.alloc(SECTOR_BYTES)]) {
     fs.writeFileSync(walPath, bytes);
     const wal = new WalFile(walPath);
-    assert.equal(wal.markOf(1), null);
+    assert.equal(wal.checksumAfter(1), null);
     wal.eraseAfter(0);
     wal.close();
     assert.deepEqual(fs.readFileSync(walPath), bytes);

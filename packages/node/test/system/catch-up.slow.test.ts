@@ -11,7 +11,10 @@ const MISSED = scaled(2500, 200_000);
 const VALUE = Buffer.alloc(64, "v");
 const CATCH_UP_TIMEOUT_MS = 120_000;
 
-/** With a window as long as what is missed the log is sent; with a short one, a snapshot. */
+/**
+ * If the leader keeps all the missed entries, it sends the log. If it keeps only a few, it sends a
+ * snapshot.
+ */
 for (const way of ["log", "snapshot"] as const) {
   test(`catch-up: a follower that missed ${MISSED} writes catches up by ${way} while the leader keeps serving`, async (t) => {
     const bytes = way === "log" ? 1024 * 1024 * 1024 : scaled(128, 256) * 1024;

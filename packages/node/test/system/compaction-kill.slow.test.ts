@@ -10,17 +10,17 @@ const KEY_COUNT = 7;
 /** A few of them make a snapshot due. */
 const VALUE_BYTES = 1000;
 
-interface Held {
+interface ExpectedRecord {
   readonly value: string;
   readonly version: number;
   readonly modRevision: number;
 }
 
-/** The only writer of a store, which therefore knows each revision before it is told. */
-class KnowingWriter {
+/** The only writer of a store, so it can predict the revision of each write. */
+class SoleWriter {
   revision = 0;
   readonly #client: QuorateClient;
-  readonly #held = new Map<string, Held>();
+  readonly #held = new Map<string, ExpectedRecord>();
   #compactRevision = 0;
 
   constructor(client: QuorateClient) {
@@ -40,7 +40,7 @@ class KnowingWriter {
   async requireAsAcknowledged(): Promise<void> {
     const { revision, kvs } = await this.#client.list(ALL_KEYS);
     assert.equal(revision, this.revision);
-    const found = kvs.map((kv): [string, Held] => [
+    const found = kvs.map((kv): [string, ExpectedRecord] => [
       kv.keyText(),
       { value: kv.text(), version: kv.version, modRevision: kv.modRevision },
     ]);
@@ -66,13 +66,13 @@ class KnowingWriter {
 }
 
 test(`${KILLS} SIGKILLs during compactions and snapshots lose or duplicate no write (etcd #13766, #14685, #17780)`, async (t) => {
-  // One node: no other can mend what it gets wrong.
+  // A single node, so that no peer can repair its mistakes.
   const cluster = await Daemons.start(t, {
     flags: ["--snapshot-log-bytes=4096", "--trailing-entries=1"],
   });
   const node = cluster.node("n1");
   await using client = new QuorateClient({ endpoints: cluster.endpoints, timeoutMs: 30_000 });
-  const writer = new KnowingWriter(client);
+  const writer = new SoleWriter(client);
   const writeDuring = async (event: () => Promise<unknown>): Promise<void> => {
     const over = new AbortController();
     const write = async (): Promise<void> => {
@@ -84,7 +84,7 @@ test(`${KILLS} SIGKILLs during compactions and snapshots lose or duplicate no wr
     await Promise.all(both);
   };
   const nextSnapshot = async (): Promise<void> => {
-    const { lastLogIndex } = await cluster.answers(node);
+    const { lastLogIndex } = await cluster.waitForStatus(node);
     await eventually("a new snapshot", async () =>
       (await cluster.status(node)).snapshotIndex > lastLogIndex ? true : null,
     );

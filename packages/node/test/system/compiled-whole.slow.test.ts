@@ -7,8 +7,8 @@ import { Daemons } from "@quorate/testkit/daemons";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 
 /**
- * At a signal it tells how much compiled code there is, before and after many full garbage collections. They
- * come from garbage: code does not age in one that is forced.
+ * On a signal, prints the size of the compiled code before and after many full garbage collections.
+ * It triggers them by allocating, because code does not age in a forced collection.
  */
 const HOOK = `
   import { GCProfiler, getHeapCodeStatistics, setFlagsFromString } from "node:v8";
@@ -37,9 +37,9 @@ test("the daemon compiles its code eagerly and keeps the bytecode, so an electio
       environment: () => ({ ...cache, NODE_OPTIONS: `--import ${hook}` }),
     });
     const daemon = await cluster.leader();
-    await daemon.logged(({ msg }) => msg === "ready");
+    await daemon.waitForLog(({ msg }) => msg === "ready");
     daemon.signal("SIGWINCH");
-    const { before, after } = await daemon.logged(({ msg }) => msg === "code");
+    const { before, after } = await daemon.waitForLog(({ msg }) => msg === "code");
     return { before: Number(before), after: Number(after) };
   };
   const whole = await codeOf("bin/quorated.js");

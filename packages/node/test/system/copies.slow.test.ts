@@ -49,12 +49,12 @@ test("disk rollback: a node whose disk was reverted is refused, and stays refuse
   await revert();
   victim.launch();
   const diagnosis = /had acknowledged entry \d+, .*quorate member replace/u;
-  await victim.logged(({ msg }) => diagnosis.test(String(msg)));
+  await victim.waitForLog(({ msg }) => diagnosis.test(String(msg)));
 
   await victim.end("SIGTERM");
   for (const id of cluster.ids) await cluster.node(id).end();
   victim.launch();
-  const { peers } = await cluster.answers(victim);
+  const { peers } = await cluster.waitForStatus(victim);
   assert.deepEqual(
     peers.map(({ refusal }) => diagnosis.test(refusal ?? "")),
     [true, true],

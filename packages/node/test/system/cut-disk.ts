@@ -3,7 +3,7 @@ import { dirname } from "node:path";
 
 const SECTOR_BYTES = 512;
 
-/** Draws what of the unsynced reached the disk; the number is from 0 up to 1. */
+/** Returns a random number in [0, 1), which decides which unsynced changes reach the disk. */
 export type Draw = () => number;
 
 interface Pending {
@@ -27,7 +27,10 @@ export class CutFile {
     this.isFolder = isFolder;
   }
 
-  /** What is durable, to be changed. It stays until the next copy: there are hundreds, of 8 MiB. */
+  /**
+   * A mutable copy of the durable content. The next call reuses the buffer, since there are
+   * hundreds of copies of 8 MiB.
+   */
   copy(): Buffer<ArrayBuffer> {
     const { length } = this.durable;
     if (this.#copy.length < length) this.#copy = Buffer.alloc(length);
@@ -57,7 +60,7 @@ export class CutDisk {
   #pendingNames: PendingName[] = [];
   #syncCount = 0;
 
-  /** An empty folder that is there to stay. */
+  /** `root` is an empty folder that is already durable. */
   constructor(root: string) {
     this.root = root;
   }

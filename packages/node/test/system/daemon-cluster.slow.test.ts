@@ -5,12 +5,12 @@ import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { eventually, until } from "@quorate/testkit/eventually";
-import { killOnExit } from "@quorate/testkit/own-end";
+import { killOnExit } from "@quorate/testkit/process-exit";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 
 import { startCluster } from "../../src/embedding/index.ts";
 
-const PATIENT = { timeoutMs: 60_000 };
+const LONG_TIMEOUT = { timeoutMs: 60_000 };
 
 test("startCluster: pausing, killing or partitioning the leader causes a failover and loses no write", async () => {
   const failures: Error[] = [];
@@ -21,7 +21,7 @@ test("startCluster: pausing, killing or partitioning the leader causes a failove
     eventually(`the status of ${id}`, () =>
       client.status(cluster.nodes.find((node) => node.id === id)?.address ?? "").catch(() => null),
     );
-  await client.put("key", "kept", PATIENT);
+  await client.put("key", "kept", LONG_TIMEOUT);
 
   const paused = await cluster.pause("leader");
   assert.notEqual(await cluster.leader(), paused);
@@ -58,7 +58,7 @@ test("startCluster: pausing, killing or partitioning the leader causes a failove
   // The last two nodes form a majority only if the partition has ended.
   await cluster.kill(cluster.nodes.find(({ id }) => id !== isolated)?.id ?? "");
   await cluster.leader();
-  assert.equal((await client.get("key", PATIENT)).found?.text(), "kept");
+  assert.equal((await client.get("key", LONG_TIMEOUT)).found?.text(), "kept");
 
   await assert.rejects(
     cluster.kill("n9"),
@@ -77,7 +77,7 @@ test("startCluster: pausing, killing or partitioning the leader causes a failove
 test("startCluster: daemons accept the same options as embedded nodes, and report an invalid option", async (context) => {
   const restoreFrom = join(temporaryFolder(context), "backup");
   await using old = await startCluster({ size: 1 });
-  await old.client.put("key", "saved", PATIENT);
+  await old.client.put("key", "saved", LONG_TIMEOUT);
   await old.client.saveBackup(restoreFrom);
   await assert.rejects(Reflect.get(old, "kill")("n1"), /needs startCluster\(\{ daemons: true/u);
 
@@ -85,7 +85,7 @@ test("startCluster: daemons accept the same options as embedded nodes, and repor
   await using cluster = await startCluster({ ...options, restoreFrom, secure: true, etcd: true });
   assert.match(cluster.etcdEndpoints?.join() ?? "", /^https:\/\/127\.0\.0\.1:\d+$/u);
   await cluster.restart("leader");
-  assert.equal((await cluster.client.get("key", PATIENT)).found?.text(), "saved");
+  assert.equal((await cluster.client.get("key", LONG_TIMEOUT)).found?.text(), "saved");
   await assert.rejects(
     startCluster({ ...options, settings: { "cluster-key": `${restoreFrom}.absent` } }),
     /backup\.absent/u,

@@ -14,7 +14,10 @@ import { isComplete, straceCommand, tracedEvents } from "./strace-log.ts";
 const WRITES = 100;
 const hasStrace = spawnSync("strace", ["-V"]).status === 0;
 
-/** Promises of one process, each with the sync that must lie between its request and it. */
+/**
+ * The acknowledgements and votes of one process. Each needs a sync between its request and its
+ * reply.
+ */
 interface Promises {
   appends: number;
   votes: number;
@@ -43,9 +46,9 @@ class Receptions {
 }
 
 /**
- * Looks for a sync that began after the request came and ended before the promise left. A leader
- * may send an entry twice, the second time while the first copy is being synced: when an answer to
- * a heartbeat, which waits for no disk, overtakes that to the entry.
+ * Looks for a sync that began after the request arrived and ended before the reply was sent. A
+ * leader may send an entry again while its first copy is being synced. That happens when a
+ * heartbeat reply, which does not wait for the disk, overtakes the reply to the entry.
  */
 function checkPromises(events: readonly TracedEvent[]): Promises {
   const promises: Promises = { appends: 0, votes: 0, broken: [] };
@@ -90,7 +93,7 @@ test(
     const cluster = await Daemons.start(t, {
       size: 3,
       commandPrefix: (id) => straceCommand(join(folder, id)),
-      // A traced process is slow: patience keeps the election from being repeated.
+      // A traced process is slow, so long timeouts prevent repeated elections.
       flags: ["--heartbeat-ms", "200", "--election-timeout-ms", "2000"],
     });
     const client = new QuorateClient({ endpoints: cluster.endpoints, timeoutMs: 20_000 });

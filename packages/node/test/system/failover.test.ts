@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuorateClient } from "@quorate/client/lib";
-import { leaderIn } from "@quorate/testkit/daemon-cluster";
+import { findLeader } from "@quorate/testkit/daemon-cluster";
 import { eventually, GENEROUS_MS } from "@quorate/testkit/eventually";
 import { Daemons } from "@quorate/testkit/daemons";
 import { realTimeMs } from "@quorate/testkit/real-time";
@@ -15,7 +15,7 @@ const LAG_MAX = 50;
 async function allCaughtUp(cluster: Daemons): Promise<void> {
   await eventually("all nodes to catch up", async () => {
     const statuses = await cluster.statuses();
-    const leader = leaderIn(statuses);
+    const leader = findLeader(statuses);
     if (leader === null || statuses.length < cluster.nodes.length) return null;
     const isLevel = leader.peers.every(
       ({ matchIndex }) => leader.lastLogIndex - (matchIndex ?? 0) <= LAG_MAX,

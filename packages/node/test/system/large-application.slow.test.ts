@@ -16,13 +16,13 @@ const STATE_BYTES = 500e6;
 const PAGES = 25_000;
 /** Up to 200 commands, or 4 MB, a second. */
 const [BURST, BURST_MS, COMMAND_BYTES] = [10, 50, 20_000];
-const PATIENT = { timeoutMs: 120_000 };
+const LONG_TIMEOUT = { timeoutMs: 120_000 };
 const skip = process.env["QUORATE_LONG_TESTS"] !== "1" && "npm run prove -- large-state";
 
 async function ask(child: ChildProcess): Promise<Report> {
   child.send("report");
   return (
-    await once(child, "message", { signal: AbortSignal.timeout(PATIENT.timeoutMs) })
+    await once(child, "message", { signal: AbortSignal.timeout(LONG_TIMEOUT.timeoutMs) })
   )[0] as Report;
 }
 
@@ -57,13 +57,14 @@ test(
     const reports = (): Promise<Report[]> => Promise.all(children.map(ask));
     const client = createClient({ endpoints: [a, b, c] });
     resources.defer(() => client.close());
-    await client.apply(command(0, 0), PATIENT);
+    await client.apply(command(0, 0), LONG_TIMEOUT);
     const idle = await reports();
-    for (let at = 0; at < PAGES; at += 50) await client.apply(command(at, 50), PATIENT);
+    for (let at = 0; at < PAGES; at += 50) await client.apply(command(at, 50), LONG_TIMEOUT);
     const term = Math.max(...(await reports()).map((one) => one.term));
 
     let sent = 0;
-    const send = (): Promise<unknown> => client.apply(command((sent++ * 7919) % PAGES, 1), PATIENT);
+    const send = (): Promise<unknown> =>
+      client.apply(command((sent++ * 7919) % PAGES, 1), LONG_TIMEOUT);
     const sendUntil = async (isDone: (all: Report[]) => boolean): Promise<void> => {
       while (!isDone(await reports())) {
         t.signal.throwIfAborted();
@@ -74,7 +75,7 @@ test(
     await sendUntil((all) => all.slice(0, 3).every(({ saves }) => saves >= 1));
     // The log is cut only once a saved snapshot is durable and checked. Until then, d would replay it.
     await sendUntil((all) => all.slice(0, 3).every(({ firstLogIndex }) => firstLogIndex > 1));
-    await client.changeMembers({ kind: "add", id: "d", address: d, asLearner: true }, PATIENT);
+    await client.changeMembers({ kind: "add", id: "d", address: d, asLearner: true }, LONG_TIMEOUT);
     await sendUntil((all) => isLevel(all) || all.some(({ loads }) => loads > 1));
     await sendUntil((all) => all.slice(0, 3).every(({ saves }) => saves >= 2));
     t.diagnostic(`${sent} commands, from term ${term}`);

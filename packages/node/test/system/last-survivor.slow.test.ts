@@ -7,9 +7,9 @@ import type { Daemon } from "@quorate/testkit/daemon";
 import { Daemons } from "@quorate/testkit/daemons";
 import { bytes, RawClient } from "../server/raw-client.ts";
 
-/** What a node that is left alone says of `key`, once it has looked at its own log. */
+/** The reply of a node without peers to a stale read of `key`, once it has replayed its own log. */
 async function askAlone(cluster: Daemons, node: Daemon, key: string): Promise<ClientReply> {
-  await cluster.answers(node);
+  await cluster.waitForStatus(node);
   const client = await RawClient.connect(node.address);
   try {
     return await eventually("an answer", async () => {

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import type { TestContext } from "node:test";
 import type { MembersChange, NodeStatus } from "@quorate/wire";
 import { QuorateClient, RequestError } from "@quorate/client/lib";
-import { isSettled, leaderIn } from "@quorate/testkit/daemon-cluster";
+import { isSettled, findLeader } from "@quorate/testkit/daemon-cluster";
 import type { Daemon } from "@quorate/testkit/daemon";
 import { eventually, GENEROUS_MS } from "@quorate/testkit/eventually";
 import { Daemons } from "@quorate/testkit/daemons";
@@ -60,7 +60,7 @@ function settledWith(
 ): Promise<NodeStatus[]> {
   const ask = async (): Promise<NodeStatus[] | null> => {
     const all = await cluster.statuses();
-    const leader = leaderIn(all);
+    const leader = findLeader(all);
     if (leader === null || !isRight(votersOf(leader))) return null;
     const ids = leader.members.map(({ id }) => id);
     const members = all.filter(({ nodeId }) => ids.includes(nodeId));
@@ -72,7 +72,7 @@ function settledWith(
   return eventually("the members to settle", ask, undefined, 40);
 }
 
-/** What is acknowledged before the next change begins. */
+/** The number of writes acknowledged between two changes. */
 const WRITES_BETWEEN = scaled(15, 50);
 
 // Rules: S22, S25
@@ -119,7 +119,7 @@ test("membership: growing from 3 to 5 nodes and back, removing the leader, loses
   );
 });
 
-/** How far a change is in the leader's own log, from 0: only asked for. */
+/** The phases of a change in the leader's own log. In phase 0 it has only been requested. */
 const PHASES = [
   "asked",
   "joint entry in the leader's log",
@@ -170,7 +170,8 @@ async function killLeaderAt(
   const ask = (): Promise<string> =>
     client.changeMembers({ ...wanted, address: place.address }).then(
       () => "done",
-      // Refused while a node that was killed before is not level yet: then nothing has begun.
+      // A refusal while a previously killed node is still catching up means that the change has not
+      // begun.
       (error: unknown) => (isAlive && isNotApplied(error) ? ask() : "failed"),
     );
   const asked = ask();

@@ -26,7 +26,7 @@ import { CHANGING, cutOffCalls, isComplete, straceCommand } from "./strace-log.t
 const PUTS = scaled(5, 200);
 const AT_ONCE = scaled(5, 10);
 const SEED = process.env["QUORATE_POWER_SEED"] ?? "1";
-/** A folder that a failed run has kept: its trace is judged again, instead of a new one. */
+/** A folder kept by a failed run. Its trace is checked again instead of a new one. */
 const KEPT = process.env["QUORATE_POWER_TRACE"];
 const WITHOUT_SYNCS = new URL("without-syncs.mjs", import.meta.url).href;
 const skip = spawnSync("strace", ["-V"]).status === 0 ? false : "strace is not installed";
@@ -35,7 +35,7 @@ const skip = spawnSync("strace", ["-V"]).status === 0 ? false : "strace is not i
 interface Run {
   /** The node's data lay in it. */
   readonly directory: string;
-  /** Of each life of the process: what it did to its disk, and what it told its clients. */
+  /** One trace for each start of the process: its disk operations and its replies to clients. */
   readonly traces: readonly string[];
 }
 
@@ -87,8 +87,8 @@ async function runOnce(t: TestContext, environment: Record<string, string>): Pro
 }
 
 /**
- * Such a run of which all is known: where the kill came in the middle of a change nobody can tell
- * what the next process found, so another one is made.
+ * A run with a complete trace. If the kill interrupts a file operation, the state that the next
+ * process found is unknown, so the run is repeated.
  */
 async function scriptedRun(t: TestContext, environment: Record<string, string>): Promise<Run> {
   for (let tries = 1; ; tries++) {
@@ -103,7 +103,7 @@ async function scriptedRun(t: TestContext, environment: Record<string, string>):
 const RUNS_MAX = 5;
 const RUN_FILE = "run.json";
 
-/** Of a run that is not as it should be; gives the folder that {@link KEPT} may name. */
+/** Saves a failed run, and returns the folder to pass as {@link KEPT}. */
 function keep(run: Run): string {
   const folder = mkdtempSync(join(tmpdir(), "quorate-power-kept-"));
   writeFileSync(join(folder, RUN_FILE), JSON.stringify(run));
@@ -135,7 +135,7 @@ test(
   },
 );
 
-/** Whether the test above can fail: asked in the long form only. */
+/** The next test shows that the one above can fail. It runs only with the long tests. */
 const isLong = process.env["QUORATE_LONG_TESTS"] === "1";
 test(
   "power cut: with all syncs disabled, the check detects a lost acknowledged write",

@@ -18,8 +18,8 @@ import { TracedDisk } from "./traced-disk.ts";
 /** Images of the disk go to memory where there is some: there are hundreds, of 8 MiB. */
 const IMAGES = existsSync("/dev/shm") ? "/dev/shm" : tmpdir();
 
-/** What clients asked, in its order, and what they were told. */
-class Told {
+/** The writes that clients sent, in order, and which of them were acknowledged. */
+class ClientWrites {
   /** By key: every value that was asked for, and how many of them were acknowledged. */
   readonly #keys = new Map<string, { asked: (string | null)[]; acknowledged: number }>();
   readonly #open = new Map<string, { key: string; place: number }>();
@@ -43,7 +43,7 @@ class Told {
     }
   }
 
-  /** What `machine` lacks of what was acknowledged. */
+  /** The acknowledged writes that `machine` lacks. */
   lostBy(machine: KvStateMachine): string[] {
     const lost: string[] = [];
     for (const [key, { asked, acknowledged }] of this.#keys) {
@@ -92,11 +92,14 @@ async function recoveredState(directory: string): Promise<KvStateMachine> {
   return machine;
 }
 
-/** Starts on what a cut left behind; tells what is missing of what was acknowledged. */
-async function lostIn(
+/**
+ * Recovers from a disk image after a power cut, and returns the acknowledged writes that are
+ * missing.
+ */
+async function findLostWrites(
   image: Map<string, Buffer | "folder">,
   base: string,
-  told: Told,
+  told: ClientWrites,
 ): Promise<string[]> {
   const folder = mkdtempSync(join(IMAGES, "quorate-image-"));
   try {
@@ -118,7 +121,7 @@ async function lostIn(
   }
 }
 
-/** What cuts have shown. */
+/** The result of all power cuts. */
 export interface Finding {
   readonly cuts: number;
   readonly acknowledged: number;
@@ -126,14 +129,14 @@ export interface Finding {
 }
 
 /**
- * Cuts the power at every moment at which the disk or what clients know is something new: after each
- * change of a file or folder, and after answers before the next sync or the end of a life.
+ * Cuts the power whenever the disk or the set of acknowledged writes has changed: after each change
+ * of a file or folder, and after replies, before the next sync or the end of the process.
  */
 export class PowerCuts {
   readonly #disk: CutDisk;
   readonly #draws: readonly (Draw | null)[];
   readonly #lostMax: number;
-  readonly #told = new Told();
+  readonly #told = new ClientWrites();
   readonly #lost: string[] = [];
   #cuts = 0;
   /** What was durable and acknowledged when the disk was looked at last. */
@@ -193,7 +196,11 @@ export class PowerCuts {
       // Without what was not synced the disk is the one of the cut before.
       if (draw === null && state === this.#judged) continue;
       this.#cuts += 1;
-      for (const what of await lostIn(this.#disk.image(draw), this.#disk.root, this.#told)) {
+      for (const what of await findLostWrites(
+        this.#disk.image(draw),
+        this.#disk.root,
+        this.#told,
+      )) {
         this.#lost.push(`life ${life}, ${when} (line ${line}): ${what}`);
       }
       if (this.#isOver) return;

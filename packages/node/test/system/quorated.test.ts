@@ -11,7 +11,7 @@ import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { realTimeMs } from "@quorate/testkit/real-time";
 import { bytes, RawClient } from "../server/raw-client.ts";
 
-/** What a daemon that cannot start tells, and with which code it exits. */
+/** The output and exit code of a daemon that cannot start. */
 function refusal(...args: string[]): { status: number | null; stdout: string; stderr: string } {
   const options = { encoding: "utf8", timeout: 20_000 } as const;
   return spawnSync(process.execPath, [QUORATED, ...args], options);
@@ -80,7 +80,7 @@ test("quorated: a second signal during shutdown exits at once, and no data is lo
 
   const [otherPort] = await freePorts(1);
   daemon.launch({ flags: ["--listen", `127.0.0.1:${otherPort}`] });
-  await daemon.logged(({ event }) => event === "electionWon");
+  await daemon.waitForLog(({ event }) => event === "electionWon");
   const reader = await RawClient.connect(`127.0.0.1:${otherPort}`);
   const get = await reader.ask({ type: "Get", key: bytes("k"), consistency: "linearizable" });
   assert.ok(get.type === "GetReply");
@@ -112,7 +112,7 @@ test("quorated: a failed disk write aborts the process, even if the error cannot
     assert.equal(await daemon.awaitEnd(), "SIGABRT");
     assert.ok(client.replies.every(({ type }) => type !== "PutReply"));
     if (logged) {
-      const told = await daemon.logged(({ level }) => level === "fatal");
+      const told = await daemon.waitForLog(({ level }) => level === "fatal");
       assert.equal(told["code"], "io");
     } else {
       assert.doesNotMatch(readFileSync(logFile, "utf8"), /fatal/u);

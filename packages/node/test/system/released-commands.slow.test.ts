@@ -8,7 +8,7 @@ import {
   EmbeddedMembers,
   FREQUENT_SNAPSHOTS,
   type Member,
-  PATIENT,
+  LONG_TIMEOUT,
 } from "../embedding/embedded-members.ts";
 import { countIn, FATAL, FatalCounters } from "../embedding/lost-reply.ts";
 
@@ -23,7 +23,7 @@ testWith(
     const members = await EmbeddedMembers.prepare(t, 3);
     const counters = new FatalCounters();
     const nodes = new Map<string, Member>();
-    const options = { endpoints: Object.values(members.founders), ...PATIENT };
+    const options = { endpoints: Object.values(members.founders), ...LONG_TIMEOUT };
     const client = new QuorateClient(options);
     const oldClient = new (await releasedLibrary(programs)).QuorateClient(options);
     t.after(() => Promise.all([client.close(), oldClient.close()]));

@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 import { RELEASES, testWith } from "@quorate/testkit/released-programs";
-import { faultsOfReleasedProgram } from "../released/released-types.ts";
+import { compileReleasedProgram } from "../released/released-types.ts";
 
 const SCRATCH = fileURLToPath(new URL("../../../../.quorate", import.meta.url));
 
@@ -14,6 +14,6 @@ for (const release of RELEASES) {
     const scratch = mkdtempSync(join(SCRATCH, "types-"));
     t.after(() => rmSync(scratch, { recursive: true, force: true }));
     const packages = dirname(dirname(dirname(quorated)));
-    assert.equal(faultsOfReleasedProgram(packages, scratch), "");
+    assert.equal(compileReleasedProgram(packages, scratch), "");
   });
 }

@@ -9,7 +9,7 @@ import { eventually, until } from "@quorate/testkit/eventually";
 import { QUORATED } from "@quorate/testkit/quorated";
 import { releasedLibrary, releasedPrograms, testWith } from "@quorate/testkit/released-programs";
 import { pause } from "@quorate/testkit/real-time";
-import { doing, filled, MIB, put } from "../limits/operations.ts";
+import { unconditional, filled, MIB, put } from "../limits/operations.ts";
 import { DirectSender } from "./twice-sender.ts";
 
 const RELEASED = releasedPrograms();
@@ -65,7 +65,7 @@ test(
     await back.end("SIGTERM");
     back.launch({ program: FIRST, mayEnd: true });
     await back.awaitEnd();
-    assert.match(back.lastWords, /has format 11.*reads up to 2/u);
+    assert.match(back.outputTail, /has format 11.*reads up to 2/u);
     back.launch({ program: QUORATED });
     await writer.stop();
     await requireOneHash(cluster);
@@ -113,7 +113,7 @@ testWith(
     await back.end("SIGTERM");
     back.launch({ program: old, mayEnd: true });
     await back.awaitEnd();
-    assert.match(back.lastWords, /has format 11.*reads up to 3/u);
+    assert.match(back.outputTail, /has format 11.*reads up to 3/u);
     back.launch({ program: QUORATED });
     await writer.stop();
     await requireOneHash(cluster);
@@ -140,11 +140,15 @@ async function refusesLargeValues(cluster: Daemons): Promise<void> {
   const [key, value] = [Buffer.from("large"), filled(MIB + 1)];
   const requests = [
     { type: "Put", key, value, ifRevision: null, session: null },
-    { type: "Txn", session: null, transaction: doing({ kind: "txn", ...doing(put(key, value)) }) },
     {
       type: "Txn",
       session: null,
-      transaction: doing(put(key, filled(MIB)), put(Buffer.from("half"), filled(MIB / 2))),
+      transaction: unconditional({ kind: "txn", ...unconditional(put(key, value)) }),
+    },
+    {
+      type: "Txn",
+      session: null,
+      transaction: unconditional(put(key, filled(MIB)), put(Buffer.from("half"), filled(MIB / 2))),
     },
   ] as const;
   for (const request of requests) {
@@ -206,14 +210,14 @@ async function requireOneHash(cluster: Daemons): Promise<void> {
 
 /** Waits until the node answers, and has applied something that was written after that. */
 async function appliesNewWrites(cluster: Daemons, node: Daemon): Promise<void> {
-  await cluster.answers(node);
+  await cluster.waitForStatus(node);
   const { lastLogIndex } = await cluster.status(await cluster.leader());
   await eventually(`${node.id} to catch up`, async () =>
     (await cluster.status(node)).lastApplied > lastLogIndex ? true : null,
   );
 }
 
-/** The last old node is away until only a snapshot helps it. Whoever sends that is upgraded. */
+/** Stops the last old node until it needs a snapshot, which an upgraded node then sends. */
 async function catchUpBySnapshot(cluster: Daemons, old: Daemon, program: string): Promise<void> {
   await old.end("SIGTERM");
   const { lastLogIndex } = await cluster.status(await cluster.leader());
@@ -222,11 +226,14 @@ async function catchUpBySnapshot(cluster: Daemons, old: Daemon, program: string)
     return statuses.every(({ firstLogIndex }) => firstLogIndex > lastLogIndex + 2) ? true : null;
   });
   old.launch({ program });
-  await old.logged(({ event }) => event === "snapshotInstalled");
+  await old.waitForLog(({ event }) => event === "snapshotInstalled");
   await appliesNewWrites(cluster, old);
 }
 
-/** Why no transaction is possible yet. A busy machine may take longer for it than this waits. */
+/**
+ * The error code that refuses a transaction. Timeouts are retried, since a busy machine may be slow
+ * to reply.
+ */
 async function refusalOfTransaction(client: QuorateClient): Promise<string> {
   return await eventually("a refusal", async () => {
     const asked = client.txn({ success: [op.put("early", "1")] }, { timeoutMs: 300 });

@@ -86,7 +86,7 @@ class TwoLineages {
 
 const COLOURS = { n1: "blue", n2: "red" };
 
-const saysApart = ({ msg }: LogLine): boolean =>
+const reportsTwoClusters = ({ msg }: LogLine): boolean =>
   typeof msg === "string" && /have data of two clusters.*start the other with --join/u.test(msg);
 
 test("members can be added and removed during a rolling upgrade", { skip }, async (t) => {
@@ -136,11 +136,15 @@ test(
     const old = await two.start("n2", FIRST, "--bootstrap");
     await two.clientOf("n2").put("colour", COLOURS.n2);
     await old.end("SIGTERM");
-    // n2 looks at the data of n1 only if n1's members are newer than its own; else n1 is a stranger.
+    // n2 checks n1's data only if n1's configuration is newer than its own. Otherwise it refuses n1
+    // as a non-member.
     for (let count = 0; count < 10; count += 1) await two.clientOf("n1").put("more", "1");
     await two.clientOf("n1").changeMembers(add("n2", two.daemon("n2").address));
     const second = await two.start("n2", QUORATED);
-    await Promise.all([first.logged(saysApart), second.logged(saysApart)]);
+    await Promise.all([
+      first.waitForLog(reportsTwoClusters),
+      second.waitForLog(reportsTwoClusters),
+    ]);
     await two.requireApart();
   },
 );

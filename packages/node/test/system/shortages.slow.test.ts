@@ -47,13 +47,13 @@ test("quorated: when out of file descriptors, the node keeps serving, warns, and
     const put = await client.ask({ type: "Put", key: bytes("k"), value });
     assert.equal(put.type, "PutReply");
   }
-  const told = await daemon.logged(({ shortage }) => typeof shortage === "string");
+  const told = await daemon.waitForLog(({ shortage }) => typeof shortage === "string");
   assert.match(String(told["msg"]), /no free file descriptor.*ulimit -n/u);
   const status = await client.ask({ type: "Status" });
   assert.ok(status.type === "StatusReply");
   assert.equal(status.status.storageShortage, "this process has no free file descriptor");
   for (const socket of idle) socket.destroy();
-  await daemon.logged(({ event }) => event === "snapshotTaken");
+  await daemon.waitForLog(({ event }) => event === "snapshotTaken");
   client.close();
 });
 
@@ -77,7 +77,7 @@ test("quorated: an exhausted disk quota is reported, and writes wait as on a ful
   const put = client.ask({ type: "Put", key: bytes("k"), value: bytes("v") }, 60_000);
   await new Promise(setImmediate);
   process.kill(daemon.pid, "SIGCONT");
-  const told = await daemon.logged(({ shortage }) => typeof shortage === "string");
+  const told = await daemon.waitForLog(({ shortage }) => typeof shortage === "string");
   assert.match(String(told["msg"]), /user's disk quota is exhausted/u);
   strace.kill("SIGTERM");
   await once(strace, "exit");

@@ -42,7 +42,7 @@ test("signals: SIGTERM during startup terminates the daemon", async (t) => {
   const daemon = await cluster.leader();
   await daemon.end();
   daemon.launch();
-  await daemon.logged(({ msg }) => msg === "starting");
+  await daemon.waitForLog(({ msg }) => msg === "starting");
   const end = await daemon.end("SIGTERM");
   // Where the start was quicker than the signal it stops in order.
   assert.ok(end === "SIGTERM" || end === 0, String(end));

@@ -17,7 +17,7 @@ const LAST_KEY = "k8";
 
 const nowUs = (): number => Math.round(realTimeMs() * 1000);
 
-/** A client that records what it asks and is told. Its session leaves no outcome unknown. */
+/** A client that records its requests and their replies. Its session leaves no outcome unknown. */
 class RecordingClient {
   readonly operations: Operation[] = [];
   readonly client: QuorateClient;

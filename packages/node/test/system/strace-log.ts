@@ -80,7 +80,7 @@ export function tracedEvents(log: string): TracedEvent[] {
       const socket = sockets.get(call.fd);
       if (socket === undefined || call.result <= 0) continue;
       const bytes = Buffer.concat(stringsOf(call.args)).subarray(0, call.result);
-      // A promise is out from the moment that its call begins; a request is there when it ends.
+      // A reply counts as sent when its call begins, and a request as received when its call ends.
       const isSending = SENDING.has(call.name);
       const line = isSending ? call.startLine : call.endLine;
       (isSending ? socket.out : socket.in).push(bytes, (body) => {
@@ -122,7 +122,10 @@ export function* calls(log: string): Generator<Call> {
 
 const LOST = /^\d+ +(\w+)\(.* += \?/u;
 
-/** Names of calls whose end the log does not tell, because a kill came first: they may have done it. */
+/**
+ * The names of calls that a kill interrupted before their result was logged. They may have taken
+ * effect.
+ */
 export function cutOffCalls(log: string): string[] {
   const open = new Map<string, string>();
   const cutOff: string[] = [];
@@ -142,7 +145,7 @@ export function stringsOf(args: string): Buffer[] {
   return [...args.matchAll(/"([^"]*)"/gu)].map(([, hex = ""]) => bytesOf(hex));
 }
 
-/** Of `\\x` and two digits a byte: there are megabytes of it. */
+/** Decodes `\\x` and two hex digits per byte. It must be fast: a log has megabytes of them. */
 function bytesOf(hex: string): Buffer {
   const text = Buffer.from(hex, "latin1");
   const bytes = Buffer.alloc(text.length / 4);

@@ -8,7 +8,7 @@ import { calls, stringsOf } from "./strace-log.ts";
 /** One thing that a traced process did, at its place in the trace. */
 export interface DiskStep {
   readonly at: number;
-  /** What it was, for people. */
+  /** A description for error messages. */
   readonly text: string;
   /** A change of a file or folder: after it the power may be cut. */
   readonly isChange: boolean;
@@ -43,7 +43,7 @@ export class TracedDisk {
   readonly #sockets = new Map<number, { id: number; in: FrameDecoder; out: FrameDecoder }>();
   #socketCount = 0;
 
-  /** The places of the steps begin at `firstPlace`: behind those of the process before it. */
+  /** Step positions start at `firstPlace`, after those of the previous process. */
   constructor(disk: CutDisk, log: string, firstPlace: number) {
     this.#disk = disk;
     for (const call of calls(log)) {

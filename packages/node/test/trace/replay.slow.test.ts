@@ -5,7 +5,7 @@ import { TraceReplay } from "../../src/lab/replay/trace-replay.ts";
 import { simulateStory } from "../../src/lab/simulated-stories.ts";
 import type { RaftCore } from "../../src/raft/index.ts";
 import { simulate } from "../../../sim/src/index.ts";
-import { Cluster } from "../../src/sim/stepped/cluster.ts";
+import { Cluster } from "../../src/model/stepped/cluster.ts";
 import { NodeTrace, type TraceLine } from "../../src/trace/node-trace.ts";
 
 function linesOf(bytes: Uint8Array): TraceLine[] {
@@ -18,11 +18,11 @@ function linesOf(bytes: Uint8Array): TraceLine[] {
 
 function verdictOf(lines: readonly TraceLine[]) {
   const replay = new TraceReplay();
-  for (const line of lines) replay.take(line);
+  for (const line of lines) replay.replayPage(line);
   return replay.verdict;
 }
 
-/** All that it remembers is saved after every third of its short segments, so that nothing is left out. */
+/** Saves the whole trace after every third of its short segments, so that no segment is missed. */
 class SavedTrace extends NodeTrace {
   readonly saved: Uint8Array[] = [];
   #segments = 0;

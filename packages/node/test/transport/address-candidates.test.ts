@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AddressCandidates } from "../../src/transport/address-candidates.ts";
 
-/** Every place that is tried before a pause, in its order. */
+/** The addresses that are tried before the next backoff, in order. */
 function roundOf(candidates: AddressCandidates): (string | null)[] {
   const round: (string | null)[] = [];
   for (;;) {
@@ -27,11 +27,11 @@ test("AddressCandidates: tries the most recently learned or reached address firs
 
 test("AddressCandidates: the configured address stays preferred, even if the peer was reached elsewhere", () => {
   const candidates = new AddressCandidates({ configured: null, startup: null });
-  assert.deepEqual([candidates.wanted, candidates.next], [null, null]);
+  assert.deepEqual([candidates.preferred, candidates.next], [null, null]);
   candidates.markAdvertised("s:1");
-  assert.equal(candidates.wanted, "s:1");
+  assert.equal(candidates.preferred, "s:1");
   candidates.learn({ configured: "a:1", startup: null });
   candidates.markReached("s:1");
-  assert.equal(candidates.wanted, "a:1");
+  assert.equal(candidates.preferred, "a:1");
   assert.deepEqual([candidates.isPrimary("s:1"), candidates.isPrimary("a:1")], [true, false]);
 });

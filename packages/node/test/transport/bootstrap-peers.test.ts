@@ -7,7 +7,7 @@ import { clientHello } from "../server/raw-client.ts";
 
 const LONGEST = "x".repeat(61);
 
-function strangers(from: number, count: number): Founder[] {
+function longNamedPeers(from: number, count: number): Founder[] {
   return Array.from({ length: count }, (_, offset) => {
     const id = `${from + offset}${LONGEST}`;
     return { id, incarnation: id };
@@ -18,7 +18,7 @@ test("BootstrapPeers: the peer list fits in a hello, however many peers are know
   const self = { id: `self${LONGEST}`.slice(0, 64), incarnation: "i".repeat(64) };
   const acquaintances = new BootstrapPeers(self, () => undefined);
   for (let from = 100; from < 400; from += 10) {
-    acquaintances.learn(clientHello({ acquaintances: strangers(from, 10) }));
+    acquaintances.learn(clientHello({ acquaintances: longNamedPeers(from, 10) }));
   }
   const name = "n".repeat(64);
   const hello = clientHello({
@@ -47,7 +47,7 @@ test("BootstrapPeers: the peer list fits in a hello, however many peers are know
 test("BootstrapPeers: the refusal of a member wiped during bootstrap suggests wrong addresses or lost data", () => {
   const acquaintances = new BootstrapPeers({ id: "n1", incarnation: "i1" }, () => undefined);
   const called = (from: string, ...known: Founder[]): string | undefined =>
-    acquaintances.refuse(clientHello({ from, acquaintances: known }))?.remedy;
+    acquaintances.check(clientHello({ from, acquaintances: known }))?.remedy;
   acquaintances.learn(clientHello({ acquaintances: [{ id: "n2", incarnation: "i2" }] }));
   const wiped = { id: "n2", incarnation: "new" };
   assert.match(

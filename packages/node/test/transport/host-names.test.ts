@@ -15,7 +15,7 @@ const QUIET = { onMessage: () => undefined, onBatchEnd: () => undefined, onClose
 const [A, B, C] = ["fd00::a", "fd00::b", "fd00::c"] as const;
 
 /** A caller whose name server knows one name. */
-class Scene extends SimulatedNetwork {
+class DnsNetwork extends SimulatedNetwork {
   /** Addresses, or the code of the system's error. */
   record: readonly string[] | string = [A];
   lookupMs = 1;
@@ -76,7 +76,7 @@ class Scene extends SimulatedNetwork {
 }
 
 test("DNS: concurrent dials share one lookup, which may outlast the connect timeout", async () => {
-  const scene = new Scene();
+  const scene = new DnsNetwork();
   await scene.serve(A, "n1");
   scene.lookupMs = 5000;
   for (let count = 0; count < 10; count++) assert.equal(await scene.dial(100), "pending");
@@ -86,7 +86,7 @@ test("DNS: concurrent dials share one lookup, which may outlast the connect time
 });
 
 test("DNS: a hung lookup fails the dial, and is not started again", async () => {
-  const scene = new Scene();
+  const scene = new DnsNetwork();
   scene.lookupMs = 1e9;
   assert.match(await scene.dial(16_000), /^unresolved: .*no reply from a name server/u);
   assert.match(await scene.dial(16_000), /^unresolved/u);
@@ -94,7 +94,7 @@ test("DNS: a hung lookup fails the dial, and is not started again", async () => 
 });
 
 test("DNS: dials follow a changed record, and use cached addresses while the name server is slow or down", async () => {
-  const scene = new Scene();
+  const scene = new DnsNetwork();
   await scene.serve(A, "n1");
   await scene.serve(B, "n1");
   assert.equal(await scene.dial(1000), A);
@@ -113,7 +113,7 @@ test("DNS: dials follow a changed record, and use cached addresses while the nam
 });
 
 test("DNS: addresses that are dead or lead to another node are skipped, and not tried first again", async () => {
-  const scene = new Scene();
+  const scene = new DnsNetwork();
   scene.record = [A, B, C];
   scene.streams.down(A, false);
   await scene.serve(B, "n2");
@@ -124,7 +124,7 @@ test("DNS: addresses that are dead or lead to another node are skipped, and not 
 });
 
 test("DNS: a high-latency node with two addresses receives only one hello", async () => {
-  const scene = new Scene();
+  const scene = new DnsNetwork();
   scene.record = [A, B];
   scene.streams.faults = { ...scene.streams.faults, latencyMinUs: 150_000 };
   await scene.serve(A, "n1");
@@ -134,7 +134,7 @@ test("DNS: a high-latency node with two addresses receives only one hello", asyn
 });
 
 test("DNS: a failed dial lists every address that was tried", async () => {
-  const scene = new Scene();
+  const scene = new DnsNetwork();
   scene.record = [A, B];
   scene.streams.down(B, false);
   assert.equal(
@@ -144,7 +144,7 @@ test("DNS: a failed dial lists every address that was tried", async () => {
 });
 
 test("DNS: a request that times out during the lookup reports that the name is still being resolved", async () => {
-  const scene = new Scene();
+  const scene = new DnsNetwork();
   scene.lookupMs = 10_000;
   const platform = { stack: scene.stack, random: () => 0, newBootId: () => "boot" };
   const client = new QuorateClient({ endpoints: ["db.test:1"] }, platform);
@@ -154,7 +154,7 @@ test("DNS: a request that times out during the lookup reports that the name is s
 });
 
 test("DNS: a peer is connected once its name resolves, and each earlier failure reason is reported once", async () => {
-  const scene = new Scene();
+  const scene = new DnsNetwork();
   scene.record = "ENOTFOUND";
   const reasons: string[] = [];
   const transport = new TcpTransport({

@@ -11,8 +11,8 @@ function slow(delayMs: number, peer = "n2"): LinkFault {
 
 const CUT: LinkFault = { ...slow(0), dropRate: 1 };
 
-/** A node's lines, and what has passed on them. */
-function rig() {
+/** A node's fault injector, and the messages that it has delivered. */
+function setUp() {
   const clock = new SimClock();
   const faults = new LinkFaultInjector(clock, systemRandom);
   const passed: string[] = [];
@@ -27,7 +27,7 @@ function rig() {
 }
 
 test("LinkFaultInjector: a slow link delays each message and preserves their order", () => {
-  const { clock, passed, send, change } = rig();
+  const { clock, passed, send, change } = setUp();
   change(slow(50));
   send("a");
   clock.pass(20);
@@ -42,7 +42,7 @@ test("LinkFaultInjector: a slow link delays each message and preserves their ord
 });
 
 test("LinkFaultInjector: when the rules change, delayed messages are delivered before newer messages", () => {
-  const { clock, faults, passed, send, change } = rig();
+  const { clock, faults, passed, send, change } = setUp();
   change(slow(50));
   send("a");
   send("b");
@@ -58,7 +58,7 @@ test("LinkFaultInjector: when the rules change, delayed messages are delivered b
 });
 
 test("LinkFaultInjector: delayed messages are dropped when their link is cut", () => {
-  const { clock, passed, send, change } = rig();
+  const { clock, passed, send, change } = setUp();
   change(slow(50), slow(50, "n3"));
   send("lost");
   send("kept", "n3");
@@ -69,7 +69,7 @@ test("LinkFaultInjector: delayed messages are dropped when their link is cut", (
 });
 
 test("LinkFaultInjector: a message sent from a delivery callback queues behind the delayed messages", () => {
-  const { clock, faults, passed, send, change } = rig();
+  const { clock, faults, passed, send, change } = setUp();
   change(slow(50));
   faults.apply("n2", "to", () => {
     passed.push("a");
@@ -83,7 +83,7 @@ test("LinkFaultInjector: a message sent from a delivery callback queues behind t
 });
 
 test("LinkFaultInjector: stop discards delayed messages", () => {
-  const { clock, faults, passed, send, change } = rig();
+  const { clock, faults, passed, send, change } = setUp();
   change(slow(50));
   send("a");
   faults.stop();

@@ -19,11 +19,11 @@ const MEMBERS: KnownMembers = {
 };
 
 /** n1 of cluster "test", and what it remembers durably. */
-class Memory {
+class AdmittingNode {
   readonly starts = new Map<NodeId, PeerStart>();
   members: KnownMembers = MEMBERS;
   bootstrapPeers: BootstrapPeers | null = null;
-  /** Ends the writes that wait; null: they end at once. */
+  /** Callbacks that complete the pending writes. Null: writes complete at once. */
   waiting: (() => void)[] | null = null;
   readonly admission: Admission;
   readonly copies: CopyCheck;
@@ -64,7 +64,7 @@ function helloOf(changes: Partial<Hello>): Hello {
 }
 
 test("admission: a peer is admitted across restarts, and its first identity is recorded (Diss. §3.8)", async () => {
-  const memory = new Memory();
+  const memory = new AdmittingNode();
   assert.equal(await memory.codeOf({}), null);
   assert.equal(await memory.codeOf({}), null, "a second connection of the same start");
   assert.equal(await memory.codeOf({ bootNumber: 5, bootId: "b5" }), null);
@@ -73,7 +73,7 @@ test("admission: a peer is admitted across restarts, and its first identity is r
 
 // Rules: 36
 test("admission: a known node name with a different data directory is refused, with a remedy", async () => {
-  const memory = new Memory();
+  const memory = new AdmittingNode();
   await memory.codeOf({});
   const hello = helloOf({ incarnation: "i7", bootNumber: 9 });
   const refusal = await memory.admission.check(hello);
@@ -86,7 +86,7 @@ test("admission: a known node name with a different data directory is refused, w
 });
 
 test("admission: a wiped initial member is refused even by a node that never connected to it", async () => {
-  const memory = new Memory();
+  const memory = new AdmittingNode();
   const founders = [{ id: "n2", incarnation: "i2" }];
   memory.members = { ...MEMBERS, origin: { id: "ours", founders } };
   const fresh = { capabilities: [ORIGIN_CAPABILITY], isEmpty: true };
@@ -97,7 +97,7 @@ test("admission: a wiped initial member is refused even by a node that never con
 
 // Rules: 36, 60
 test("admission: a peer running from an older copy or a concurrent clone of its data directory is refused", async () => {
-  const memory = new Memory();
+  const memory = new AdmittingNode();
   await memory.codeOf({});
   assert.equal(await memory.codeOf({ bootNumber: 3, bootId: "b9" }), "wrongIncarnation");
   assert.equal(await memory.codeOf({ bootId: "b9" }), "wrongIncarnation");
@@ -105,7 +105,7 @@ test("admission: a peer running from an older copy or a concurrent clone of its 
 });
 
 test("admission: a peer is not admitted until its identity is stored durably", async () => {
-  const memory = new Memory();
+  const memory = new AdmittingNode();
   memory.waiting = [];
   let answered = 0;
   const answers = Array.from({ length: 3 }, async () => {
@@ -121,7 +121,7 @@ test("admission: a peer is not admitted until its identity is stored durably", a
 });
 
 test("admission: a peer of a release without boot numbers is readmitted after a restart", async () => {
-  const memory = new Memory();
+  const memory = new AdmittingNode();
   assert.equal(await memory.codeOf({ bootNumber: null, bootId: "a" }), null);
   assert.equal(await memory.codeOf({ bootNumber: null, bootId: "b" }), null);
   assert.equal(await memory.codeOf({ bootNumber: 1, bootId: "c" }), null);
@@ -130,7 +130,7 @@ test("admission: a peer of a release without boot numbers is readmitted after a 
 });
 
 test("admission: an unknown node is refused unless it has a newer configuration", async () => {
-  const memory = new Memory();
+  const memory = new AdmittingNode();
   assert.equal(await memory.codeOf({ from: "n4" }), "notMember");
   assert.equal(await memory.codeOf({ from: "n4", configurationIndex: null }), "notMember");
   assert.equal(await memory.codeOf({ from: "n4", configurationIndex: 8 }), null);
@@ -138,7 +138,7 @@ test("admission: an unknown node is refused unless it has a newer configuration"
 
 // Rules: 35
 test("admission: a removed node is refused for ever, once its removal is committed", async () => {
-  const memory = new Memory();
+  const memory = new AdmittingNode();
   const refusal = await memory.admission.check(helloOf({ from: "n9", configurationIndex: 99 }));
   assert.equal(refusal?.code, "retired");
   assert.match(refusal.message, /n9 was removed from cluster test/u);
@@ -148,7 +148,7 @@ test("admission: a removed node is refused for ever, once its removal is committ
 
 // Rules: 38
 test("admission: a node waiting to be added admits peers of its own cluster only", async () => {
-  const memory = new Memory();
+  const memory = new AdmittingNode();
   memory.members = { ...MEMBERS, configuration: configurationOf({ voters: [] }) };
   assert.equal(await memory.codeOf({ from: "n4" }), null);
   assert.equal(await memory.codeOf({ from: "n4", clusterId: "other" }), "wrongCluster");
@@ -157,7 +157,7 @@ test("admission: a node waiting to be added admits peers of its own cluster only
 
 // Rules: 38
 test("admission: an empty node that has joined a cluster refuses other cluster origins, even after a restart", async () => {
-  const memory = new Memory();
+  const memory = new AdmittingNode();
   const shows = (origin: string): Partial<Hello> => ({ origin, capabilities: [ORIGIN_CAPABILITY] });
   memory.members = { ...MEMBERS, configuration: configurationOf({ voters: [] }), isEmpty: true };
   assert.equal(await memory.codeOf(shows("theirs")), null);
@@ -168,7 +168,7 @@ test("admission: an empty node that has joined a cluster refuses other cluster o
   for (const finish of memory.waiting) finish();
   await new Promise(setImmediate);
 
-  const again = new Memory();
+  const again = new AdmittingNode();
   for (const [id, start] of memory.starts) again.starts.set(id, start);
   assert.equal(again.admission.joined, "ours");
   assert.equal(await again.codeOf(shows("theirs")), "otherHistory");
@@ -176,7 +176,7 @@ test("admission: an empty node that has joined a cluster refuses other cluster o
 });
 
 test("admission: during bootstrap, a peer that knows a different node under a member's name is refused", async () => {
-  const memory = new Memory();
+  const memory = new AdmittingNode();
   let news = 0;
   memory.bootstrapPeers = new BootstrapPeers({ id: "n1", incarnation: "i1" }, () => {
     news += 1;
@@ -199,7 +199,7 @@ test("admission: during bootstrap, a peer that knows a different node under a me
 });
 
 test("admission: refusing a same-named node at another address does not suggest replacing the member", async () => {
-  const { admission } = new Memory();
+  const { admission } = new AdmittingNode();
   await admission.check(helloOf({}));
   const remedyAt = async (advertiseAddress: string) =>
     (await admission.check(helloOf({ incarnation: "other", advertiseAddress })))?.remedy ?? "";
@@ -208,7 +208,7 @@ test("admission: refusing a same-named node at another address does not suggest 
 });
 
 test("admission: during bootstrap, `member replace` is suggested only for a wiped node at the member's address", async () => {
-  const memory = new Memory();
+  const memory = new AdmittingNode();
   memory.bootstrapPeers = new BootstrapPeers({ id: "n1", incarnation: "i1" }, () => undefined);
   const remedyOf = async (incarnation: string, advertiseAddress: string) => {
     const hello = helloOf({

@@ -11,11 +11,11 @@ import {
   ORIGIN_CAPABILITY,
 } from "@quorate/wire";
 import type { OwnLog } from "../../src/transport/same-lineage.ts";
-import { refuseLineage, refuseNewcomer } from "../../src/transport/same-lineage.ts";
+import { checkLineage, checkNewMember } from "../../src/transport/same-lineage.ts";
 import { clientHello } from "../server/raw-client.ts";
 
 /** n1, whose lineage got its origin when n1, n2 and n3 were its members; n4 came later. */
-const NAMED: OwnLog = {
+const WITH_ORIGIN: OwnLog = {
   clusterId: "same",
   nodeId: "n1",
   configuration: configurationOf({ voters: ["n1", "n2", "n3", "n4"], retired: ["n9"] }),
@@ -28,10 +28,10 @@ const NAMED: OwnLog = {
   isEmpty: false,
   isWhole: true,
 };
-const NAMELESS: OwnLog = { ...NAMED, origin: null };
-const ALONE: OwnLog = { ...NAMELESS, configuration: configurationOf({ voters: ["n1"] }) };
+const WITHOUT_ORIGIN: OwnLog = { ...WITH_ORIGIN, origin: null };
+const ALONE: OwnLog = { ...WITHOUT_ORIGIN, configuration: configurationOf({ voters: ["n1"] }) };
 
-/** Of a peer that has entries and shows no origin. */
+/** The hello of a peer that has entries and reports no origin. */
 function peer(from: string, changes: Partial<Hello> = {}): Hello {
   const capabilities = [ORIGIN_CAPABILITY];
   return clientHello({
@@ -46,23 +46,26 @@ function peer(from: string, changes: Partial<Hello> = {}): Hello {
 }
 
 function codeOf(own: OwnLog, hello: Hello, wasLetIn = false): string | null {
-  return refuseLineage(own, hello, wasLetIn)?.code ?? null;
+  return checkLineage(own, hello, wasLetIn)?.code ?? null;
 }
 
 // Rules: 38
 test("lineage: a peer with the same cluster origin is admitted, and a peer with another origin is refused", () => {
-  assert.equal(codeOf(NAMED, peer("n7", { origin: "ours" })), null);
-  assert.equal(codeOf(NAMED, peer("n2", { origin: "theirs" })), "otherHistory");
-  assert.equal(codeOf(NAMED, peer("n2", { origin: "theirs", isEmpty: true })), "otherHistory");
+  assert.equal(codeOf(WITH_ORIGIN, peer("n7", { origin: "ours" })), null);
+  assert.equal(codeOf(WITH_ORIGIN, peer("n2", { origin: "theirs" })), "otherHistory");
+  assert.equal(
+    codeOf(WITH_ORIGIN, peer("n2", { origin: "theirs", isEmpty: true })),
+    "otherHistory",
+  );
 });
 
 test("lineage: a node with an empty log may join a cluster of any origin", () => {
-  assert.equal(codeOf(NAMED, peer("n4", { isEmpty: true })), null);
+  assert.equal(codeOf(WITH_ORIGIN, peer("n4", { isEmpty: true })), null);
   assert.equal(codeOf({ ...ALONE, isEmpty: true }, peer("n7", { origin: "theirs" })), null);
 });
 
 test("lineage: a node that joined a cluster while empty refuses other origins, whatever its log holds", () => {
-  const joined = { ...NAMELESS, joined: "ours" };
+  const joined = { ...WITHOUT_ORIGIN, joined: "ours" };
   for (const own of [joined, { ...joined, isEmpty: true }]) {
     assert.equal(codeOf(own, peer("n7", { origin: "ours" })), null);
     assert.equal(codeOf(own, peer("n2", { origin: "theirs" })), "otherHistory");
@@ -72,50 +75,57 @@ test("lineage: a node that joined a cluster while empty refuses other origins, w
 
 // Rules: 38
 test("lineage: a peer without an origin id must be an initial member with its own data, or previously admitted", () => {
-  assert.equal(codeOf(NAMED, peer("n2")), null);
-  assert.equal(codeOf(NAMED, peer("n2", { incarnation: "apart" }), true), "otherHistory");
-  assert.equal(codeOf(NAMED, peer("n4"), true), null);
-  assert.equal(codeOf(NAMED, peer("n4")), "otherHistory");
-  assert.equal(codeOf(NAMED, peer("n7"), true), "otherHistory", "it is no member");
+  assert.equal(codeOf(WITH_ORIGIN, peer("n2")), null);
+  assert.equal(codeOf(WITH_ORIGIN, peer("n2", { incarnation: "apart" }), true), "otherHistory");
+  assert.equal(codeOf(WITH_ORIGIN, peer("n4"), true), null);
+  assert.equal(codeOf(WITH_ORIGIN, peer("n4")), "otherHistory");
+  assert.equal(codeOf(WITH_ORIGIN, peer("n7"), true), "otherHistory", "it is no member");
 });
 
 test("lineage: a release without origin support is refused with an error code that it understands", () => {
   const old = { capabilities: [] };
-  const refusal = refuseLineage(NAMED, peer("n2", old), true);
+  const refusal = checkLineage(WITH_ORIGIN, peer("n2", old), true);
   assert.equal(refusal?.code, "protocolVersion");
   assert.match(refusal.remedy, /upgrade n2 to the version of the other members/u);
-  assert.equal(codeOf(NAMED, peer("n7", old)), "wrongCluster");
+  assert.equal(codeOf(WITH_ORIGIN, peer("n7", old)), "wrongCluster");
 });
 
 test("lineage: a node without an origin id admits peers, but a sole voter refuses unknown peers with data", () => {
-  assert.equal(codeOf(NAMELESS, peer("n2", { capabilities: [] })), null);
-  assert.equal(codeOf(NAMELESS, peer("n7")), null, "a member that this node has not heard of");
+  assert.equal(codeOf(WITHOUT_ORIGIN, peer("n2", { capabilities: [] })), null);
+  assert.equal(
+    codeOf(WITHOUT_ORIGIN, peer("n7")),
+    null,
+    "a member that this node has not heard of",
+  );
   assert.equal(codeOf(ALONE, peer("n7")), "otherHistory");
   assert.equal(codeOf(ALONE, peer("n7", { capabilities: [] })), "wrongCluster");
   assert.equal(codeOf(ALONE, peer("n7", { isEmpty: true })), null);
 });
 
 test("lineage: a node whose member list may be outdated admits unknown peers", () => {
-  // It has the log up to where n9 was alone, and is called by whoever leads today.
+  // Its log ends where n9 was the only member, and the current leader connects to it.
   const isCatchingUp = { ...ALONE, configuration: configurationOf({ voters: ["n9"] }) };
   assert.equal(codeOf(isCatchingUp, peer("n7")), null);
   assert.equal(codeOf({ ...ALONE, isWhole: false }, peer("n7")), null, "damage cut its log");
 });
 
 test("lineage: a new member must be empty or have data from this cluster", () => {
-  assert.equal(refuseNewcomer(NAMED, peer("n7", { isEmpty: true })), null);
-  assert.equal(refuseNewcomer(NAMED, peer("n7", { origin: "ours" })), null);
-  assert.equal(refuseNewcomer(NAMELESS, peer("n7", { isEmpty: true, capabilities: [] })), null);
-  for (const own of [NAMED, NAMELESS, ALONE]) {
-    assert.match(refuseNewcomer(own, peer("n7")) ?? "", /data of its own.*--join/u);
+  assert.equal(checkNewMember(WITH_ORIGIN, peer("n7", { isEmpty: true })), null);
+  assert.equal(checkNewMember(WITH_ORIGIN, peer("n7", { origin: "ours" })), null);
+  assert.equal(
+    checkNewMember(WITHOUT_ORIGIN, peer("n7", { isEmpty: true, capabilities: [] })),
+    null,
+  );
+  for (const own of [WITH_ORIGIN, WITHOUT_ORIGIN, ALONE]) {
+    assert.match(checkNewMember(own, peer("n7")) ?? "", /data of its own.*--join/u);
     for (const isEmpty of [false, true]) {
       const another = peer("n7", { origin: "theirs", isEmpty });
-      assert.match(refuseNewcomer(own, another) ?? "", /data of its own/u);
+      assert.match(checkNewMember(own, another) ?? "", /data of its own/u);
     }
   }
   const old = peer("n7", { isEmpty: true, capabilities: [] });
   assert.match(
-    refuseNewcomer(NAMED, old) ?? "",
+    checkNewMember(WITH_ORIGIN, old) ?? "",
     /upgrade it to the version of the members, then add it/u,
   );
 });
@@ -124,17 +134,20 @@ test("lineage: a member that does not support the store's level is refused", () 
   const codesAt = (level: number): (string | null)[] =>
     [[], [HISTORY_CAPABILITY], [HISTORY_CAPABILITY, BATCHES_CAPABILITY]].map((more) => {
       const hello = peer("n2", { origin: "ours", capabilities: [ORIGIN_CAPABILITY, ...more] });
-      return codeOf({ ...NAMED, level }, hello);
+      return codeOf({ ...WITH_ORIGIN, level }, hello);
     });
   assert.deepEqual(codesAt(2), [null, null, null]);
   assert.deepEqual(codesAt(3), ["protocolVersion", null, null]);
   assert.deepEqual(codesAt(4), ["protocolVersion", "protocolVersion", null]);
   assert.deepEqual(codesAt(5), ["protocolVersion", "protocolVersion", "protocolVersion"]);
   const capabilities = [ORIGIN_CAPABILITY, ACCESS_CAPABILITY];
-  assert.equal(codeOf({ ...NAMED, level: 5 }, peer("n2", { origin: "ours", capabilities })), null);
+  assert.equal(
+    codeOf({ ...WITH_ORIGIN, level: 5 }, peer("n2", { origin: "ours", capabilities })),
+    null,
+  );
   const codeAt = (level: number, ...more: string[]): string | null =>
     codeOf(
-      { ...NAMED, level },
+      { ...WITH_ORIGIN, level },
       peer("n2", { origin: "ours", capabilities: [...capabilities, ...more] }),
     );
   assert.deepEqual([codeAt(6), codeAt(6, LARGE_VALUES_CAPABILITY)], ["protocolVersion", null]);
@@ -142,5 +155,8 @@ test("lineage: a member that does not support the store's level is refused", () 
   assert.equal(codeAt(7, LARGE_REVISIONS_CAPABILITY), null);
   assert.equal(codeAt(8, LARGE_REVISIONS_CAPABILITY), "protocolVersion");
   const newest = { capabilities: [...capabilities, LARGE_REVISIONS_CAPABILITY], newestLevel: 8 };
-  assert.equal(codeOf({ ...NAMED, level: 8 }, peer("n2", { origin: "ours", ...newest })), null);
+  assert.equal(
+    codeOf({ ...WITH_ORIGIN, level: 8 }, peer("n2", { origin: "ours", ...newest })),
+    null,
+  );
 });

@@ -30,8 +30,8 @@ function preVote(term: number): PreVote {
   return { type: "PreVote", term, candidateId: "n1", lastLogIndex: 0, lastLogTerm: 0 };
 }
 
-/** One end: a transport and its listener, and what the transport told. */
-class End implements TransportHandlers {
+/** A transport and its listener, with a record of the transport's callbacks. */
+class TestPeer implements TransportHandlers {
   readonly told: string[] = [];
   readonly received: RaftMessage[] = [];
   readonly transport: TcpTransport;
@@ -118,7 +118,7 @@ class End implements TransportHandlers {
     );
   }
 
-  /** A process of `peer` calls, and says that it is reached at `port`. */
+  /** Connects as a process of `peer` that advertises `port`. */
   async calledBy(
     peer: NodeId,
     { bootId, port }: { readonly bootId: string; readonly port: number },
@@ -132,7 +132,7 @@ class End implements TransportHandlers {
   }
 }
 
-/** What `direction` of the line to `peer` does to messages. */
+/** A fault on one direction of the link to `peer`. By default it drops every message. */
 function fault(
   peer: NodeId,
   direction: LinkFault["direction"],
@@ -141,10 +141,12 @@ function fault(
   return { peer, direction, dropRate: 1, delayMs: 0, ...change };
 }
 
-async function connectedPair(t: TestContext): Promise<{ n1: End; n2: End; port: number }> {
+async function connectedPair(
+  t: TestContext,
+): Promise<{ n1: TestPeer; n2: TestPeer; port: number }> {
   const [port1, port2] = await freePorts(2);
-  const n1 = new End("n1", [{ id: "n2", address: `127.0.0.1:${port2}` }]);
-  const n2 = new End("n2", [{ id: "n1", address: `127.0.0.1:${port1}` }]);
+  const n1 = new TestPeer("n1", [{ id: "n2", address: `127.0.0.1:${port2}` }]);
+  const n2 = new TestPeer("n2", [{ id: "n1", address: `127.0.0.1:${port1}` }]);
   t.after(() => n1.close());
   t.after(() => n2.close());
   await n1.listen("n1", port1);
@@ -188,7 +190,7 @@ test("TcpTransport: a restarted peer is redialed as soon as it connects", async 
   await n1.until("n2 gone");
   n1.told.length = 0;
   const address = `127.0.0.1:${n1.listener?.port ?? 0}`;
-  const back = new End("n2", [{ id: "n1", address }]);
+  const back = new TestPeer("n2", [{ id: "n1", address }]);
   t.after(() => back.close());
   await back.listen("n2", port);
   back.transport.start(back);
@@ -199,7 +201,7 @@ test("TcpTransport: a restarted peer is redialed as soon as it connects", async 
 
 test("TcpTransport: a newer connection of a peer replaces the older one", async (t) => {
   const [port] = await freePorts(1);
-  const n2 = new End("n2", []);
+  const n2 = new TestPeer("n2", []);
   t.after(() => n2.close());
   await n2.listen("n2", port);
   n2.transport.start(n2);
@@ -255,8 +257,8 @@ test("TcpTransport: a client request on a peer connection closes that connection
 
 test("TcpTransport: a refused hello is reported once, with its code", async (t) => {
   const [port2] = await freePorts(1);
-  const n1 = new End("n1", [{ id: "n2", address: `127.0.0.1:${port2}` }]);
-  const n2 = new End("n2", []);
+  const n1 = new TestPeer("n1", [{ id: "n2", address: `127.0.0.1:${port2}` }]);
+  const n2 = new TestPeer("n2", []);
   t.after(() => n1.close());
   t.after(() => n2.close());
   await n2.listen("n2", port2, true);
@@ -268,7 +270,7 @@ test("TcpTransport: a refused hello is reported once, with its code", async (t) 
 test("TcpTransport: a moved peer is reached at its configured address or its advertised address", async (t) => {
   const { n1, n2, port: oldPort } = await connectedPair(t);
   const [port] = await freePorts(1);
-  const moved = new End("n2", []);
+  const moved = new TestPeer("n2", []);
   t.after(() => moved.close());
   await moved.listen("n2", port);
   moved.transport.start(moved);
@@ -277,7 +279,7 @@ test("TcpTransport: a moved peer is reached at its configured address or its adv
   n1.transport.send("n2", preVote(7));
   await moved.until("n1 PreVote 7");
   assert.equal(n2.received.length, 0);
-  // A later process of it calls: the one that was met is gone, or a copy.
+  // A newer process of n2 connects, so the one that n1 had reached has exited or is a copy.
   n2.bootId = "boot-2";
   const caller = await n1.calledBy("n2", { bootId: "boot-2", port: oldPort });
   await n1.untilAt("n2", oldPort);
@@ -289,7 +291,10 @@ test("TcpTransport: a moved peer is reached at its configured address or its adv
 test("TcpTransport: after a peer restarts at a new address, its older process is not connected to", async (t) => {
   const [port1, port2, nobody] = await freePorts(3);
   const expected = `127.0.0.1:${port2}`;
-  const [n1, earlier] = [new End("n1", [{ id: "n2", address: expected }]), new End("n2", [])];
+  const [n1, earlier] = [
+    new TestPeer("n1", [{ id: "n2", address: expected }]),
+    new TestPeer("n2", []),
+  ];
   for (const end of [n1, earlier]) t.after(() => end.close());
   await Promise.all([n1.listen("n1", port1), earlier.listen("n2", port2)]);
   const caller = await n1.calledBy("n2", { bootId: "boot-2", port: nobody });
@@ -307,7 +312,7 @@ test("TcpTransport: a wrong configured address does not break a working connecti
   n1.transport.setPeers([{ id: "n2", address: `127.0.0.1:${nobody}` }], []);
   n1.transport.send("n2", preVote(1));
   await n2.until("n1 PreVote 1");
-  // Nor does it keep a lost one from coming back.
+  // Nor does it prevent a reconnection.
   for (const connection of n2.listener?.connections ?? []) connection.close();
   await n1.until("n2 connected");
   const elsewhere = `n2 is at 127.0.0.1:${port}, not at 127.0.0.1:${nobody}`;
@@ -322,7 +327,7 @@ test("TcpTransport: peers whose configured addresses are swapped are reached at 
     { id: "n2", address: `127.0.0.1:${port3}` },
     { id: "n3", address: `127.0.0.1:${port2}` },
   ];
-  const [n1, n2, n3] = [new End("n1", wrong), new End("n2", []), new End("n3", [])];
+  const [n1, n2, n3] = [new TestPeer("n1", wrong), new TestPeer("n2", []), new TestPeer("n3", [])];
   for (const end of [n1, n2, n3]) t.after(() => end.close());
   await Promise.all([n1.listen("n1", port1), n2.listen("n2", port2), n3.listen("n3", port3)]);
   n1.transport.start(n1);
@@ -338,7 +343,7 @@ test("TcpTransport: a peer that advertises an unreachable address is still reach
   await n1.calledBy("n2", { bootId: "boot-1", port: inner });
   n1.transport.send("n2", preVote(1));
   await n2.until("n1 PreVote 1");
-  // Its process starts anew, and goes on to say so.
+  // It restarts, and still advertises the unreachable address.
   n2.bootId = "boot-2";
   await n1.calledBy("n2", { bootId: "boot-2", port: inner });
   await n1.until("n2 connected");
@@ -348,7 +353,7 @@ test("TcpTransport: a peer that advertises an unreachable address is still reach
 test("TcpTransport: a peer that connects but cannot be dialed is reported once per inbound connection", async (t) => {
   const [port1, nobody] = await freePorts(2);
   const address = `127.0.0.1:${nobody}`;
-  const n1 = new End("n1", [{ id: "n2", address }], { backoffMaxMs: 20 });
+  const n1 = new TestPeer("n1", [{ id: "n2", address }], { backoffMaxMs: 20 });
   t.after(() => n1.close());
   await n1.listen("n1", port1);
   n1.transport.start(n1);
@@ -365,7 +370,7 @@ test("TcpTransport: a connection moves to a new configured address once the peer
   const { n1, n2 } = await connectedPair(t);
   const [port] = await freePorts(1);
   n1.transport.setPeers([{ id: "n2", address: `127.0.0.1:${port}` }], []);
-  const later = new End("n2", []);
+  const later = new TestPeer("n2", []);
   t.after(() => later.close());
   await later.listen("n2", port);
   later.transport.start(later);
@@ -433,7 +438,7 @@ test("TcpTransport: a one-way partition drops only the messages in that directio
   n1.transport.setFaults([]);
   n2.transport.send("n1", preVote(5));
   await n1.until("n2 PreVote 5");
-  const terms = (end: End): number[] => end.received.map(({ term }) => term);
+  const terms = (end: TestPeer): number[] => end.received.map(({ term }) => term);
   assert.deepEqual(terms(n1), [2, 5]);
   assert.deepEqual(terms(n2), [4]);
 });
@@ -456,9 +461,9 @@ test("TcpTransport: a partitioned link times out at both ends, and reconnects on
 test("TcpTransport: a healed link is redialed at once, without waiting for the backoff", async (t) => {
   const [port] = await freePorts(1);
   const peers = [{ id: "n2", address: `127.0.0.1:${port}` }];
-  const n1 = new End("n1", peers, { connectTimeoutMs: 60_000 });
-  // It calls nobody: that would wake n1.
-  const n2 = new End("n2", []);
+  const n1 = new TestPeer("n1", peers, { connectTimeoutMs: 60_000 });
+  // n2 dials no peer, because that would make n1 redial.
+  const n2 = new TestPeer("n2", []);
   t.after(() => n1.close());
   t.after(() => n2.close());
   await n2.listen("n2", port);
@@ -466,7 +471,7 @@ test("TcpTransport: a healed link is redialed at once, without waiting for the b
   n1.transport.start(n1);
   await n1.until("n2 connected");
   n1.transport.setFaults([fault("n2", "to")]);
-  // The loss is found by silence, and the next attempt put off for as long as one may take.
+  // The link times out, and the next dial is postponed by the connect timeout.
   await n1.until("n2 down");
   n1.told.length = 0;
   n1.transport.setFaults([]);
@@ -497,8 +502,8 @@ test("TcpTransport: a slow link delivers messages late but in order, and a lossy
 
 test("TcpTransport: a dial that began during a partition does not report the peer's address as wrong", async (t) => {
   const [port1, port2] = await freePorts(2);
-  const n1 = new End("n1", [{ id: "n2", address: `127.0.0.1:${port2}` }]);
-  const n2 = new End("n2", []);
+  const n1 = new TestPeer("n1", [{ id: "n2", address: `127.0.0.1:${port2}` }]);
+  const n2 = new TestPeer("n2", []);
   for (const end of [n1, n2]) t.after(() => end.close());
   await Promise.all([n1.listen("n1", port1), n2.listen("n2", port2)]);
   // n1 is healed first, so n2 ignores its dial. Then n2 is healed, and connects to n1.

@@ -1,12 +1,12 @@
 import type { SeededRandom } from "@quorate/wire/random";
 import type { Fault, SimulationPlan } from "../campaign/simulation-plan.ts";
-import { settled, type SimProgram } from "../clients/sim-program.ts";
+import { resultOrError, type SimProgram } from "../clients/sim-program.ts";
 import type { Backup } from "./deployment.ts";
 import { Deployment } from "./deployment.ts";
 import { beginOutage, OUTAGE_KINDS } from "./outage.ts";
 import type { SimNode } from "../machine/sim-node.ts";
-import type { Stage } from "../machine/stage.ts";
-import { FaultPhase } from "../machine/stage.ts";
+import type { Testbed } from "../machine/testbed.ts";
+import { FaultPhase } from "../machine/testbed.ts";
 
 const GAP_MEAN_MS = 500;
 /** Long enough for a 2 s lease to expire occasionally. */
@@ -36,7 +36,7 @@ export interface FaultTargets {
 export class ApplicationFaults {
   /** When the random faults begin. */
   readonly delayMs: number = 0;
-  readonly #stage: Stage;
+  readonly #stage: Testbed;
   readonly #targets: FaultTargets;
   readonly #random: SeededRandom;
   readonly #backups: Backup[] = [];
@@ -46,28 +46,31 @@ export class ApplicationFaults {
   readonly #occupied = new Set<string>();
   readonly #phase: FaultPhase;
 
-  constructor(stage: Stage, plan: SimulationPlan, targets: FaultTargets) {
+  constructor(stage: Testbed, plan: SimulationPlan, targets: FaultTargets) {
     this.#stage = stage;
     this.#targets = targets;
     this.#random = stage.random.fork("faults");
     this.#phase = new FaultPhase(stage, this.#random);
     const faults: readonly (readonly [Fault, () => void])[] = [
-      ["crash", () => this.#crash(this.#server())],
-      ["crashLeader", () => this.#crash(targets.cluster.leader ?? this.#server())],
-      ["pause", () => this.#pause(this.#server())],
-      ["partition", () => this.#later(stage.cut(this.#server().host, targets.cluster.hosts))],
-      ["diskStall", () => this.#server().stallDisk(this.#durationMs())],
+      ["crash", () => this.#crash(this.#randomServer())],
+      ["crashLeader", () => this.#crash(targets.cluster.leader ?? this.#randomServer())],
+      ["pause", () => this.#pause(this.#randomServer())],
+      [
+        "partition",
+        () => this.#scheduleRepair(stage.cut(this.#randomServer().host, targets.cluster.hosts)),
+      ],
+      ["diskStall", () => this.#randomServer().stallDisk(this.#durationMs())],
       ["streamReset", () => stage.streams.breakOne()],
-      ["halfOpen", () => stage.streams.deaden()],
+      ["halfOpen", () => stage.streams.blackholeOne()],
       ["clientCut", () => this.#cut(this.#random.pick(targets.programs))],
       ["clientPause", () => this.#stall(this.#random.pick(targets.programs))],
     ];
-    const acts = faults.filter(([fault]) => plan.faults.has(fault)).map(([, act]) => act);
+    const actions = faults.filter(([fault]) => plan.faults.has(fault)).map(([, act]) => act);
     const { onReplaced } = targets;
     const begin = (): void => {
-      if (acts.length > 0) this.#phase.repeat([GAP_MEAN_MS, () => this.#random.pick(acts)()]);
+      if (actions.length > 0) this.#phase.repeat([GAP_MEAN_MS, () => this.#random.pick(actions)()]);
       if (onReplaced === undefined) return;
-      this.#phase.repeat([OPERATOR_GAP_MEAN_MS, () => this.#operate(onReplaced)]);
+      this.#phase.repeat([OPERATOR_GAP_MEAN_MS, () => this.#runOperatorAction(onReplaced)]);
     };
     // Amid other faults, a rollback seldom undoes anything. So most runs begin with an undisturbed one.
     if (onReplaced !== undefined && this.#random.chance(0.7)) {
@@ -79,7 +82,7 @@ export class ApplicationFaults {
 
   /** Ends all faults, and starts all nodes. */
   stop(): void {
-    this.#phase.isOn = false;
+    this.#phase.isActive = false;
     for (const repair of this.#repairs) repair();
     this.#repairs.clear();
     this.#phase.end();
@@ -92,14 +95,14 @@ export class ApplicationFaults {
     return 1 + this.#random.exponential(DURATION_MEAN_MS);
   }
 
-  #later(repair: () => void, durationMs: number = this.#durationMs()): void {
+  #scheduleRepair(repair: () => void, durationMs: number = this.#durationMs()): void {
     this.#repairs.add(repair);
     this.#stage.after(durationMs, () => {
       if (this.#repairs.delete(repair)) repair();
     });
   }
 
-  #server(): SimNode {
+  #randomServer(): SimNode {
     return this.#random.pick(this.#targets.cluster.servers);
   }
 
@@ -111,18 +114,18 @@ export class ApplicationFaults {
 
   #crash(server: SimNode): void {
     server.crash(this.#random.chance(0.5));
-    this.#later(() => this.#startAt(server.host));
+    this.#scheduleRepair(() => this.#startAt(server.host));
   }
 
   #pause({ process, host }: SimNode): void {
     this.#stage.trace.record("pause", host, 0);
     process?.pause();
-    this.#later(() => process?.resume());
+    this.#scheduleRepair(() => process?.resume());
   }
 
   #cut({ name }: SimProgram): void {
     const hosts = this.#random.shuffle(this.#targets.cluster.hosts);
-    this.#later(this.#stage.cut(name, this.#random.chance(0.5) ? hosts : hosts.slice(1)));
+    this.#scheduleRepair(this.#stage.cut(name, this.#random.chance(0.5) ? hosts : hosts.slice(1)));
   }
 
   #stall(program: SimProgram): void {
@@ -132,13 +135,13 @@ export class ApplicationFaults {
     const resume = this.#random.chance(0.5)
       ? program.blockLoop(this.#random.pick([100, 500, 900]))
       : program.pause();
-    this.#later(() => {
+    this.#scheduleRepair(() => {
       this.#occupied.delete(program.name);
       resume();
     });
   }
 
-  #operate(onReplaced: () => void): void {
+  #runOperatorAction(onReplaced: () => void): void {
     const { cluster } = this.#targets;
     const step = this.#random.pick([
       "backUp",
@@ -153,7 +156,7 @@ export class ApplicationFaults {
       const end = beginOutage(this.#stage, cluster, this.#random.pick(OUTAGE_KINDS), (host) =>
         this.#startAt(host),
       );
-      this.#later(end, OUTAGE_MIN_MS + this.#durationMs());
+      this.#scheduleRepair(end, OUTAGE_MIN_MS + this.#durationMs());
       return;
     }
     if (step === "rollBack") {
@@ -161,7 +164,7 @@ export class ApplicationFaults {
       return;
     }
     if (step === "stranger") {
-      this.#takeOver(this.#server());
+      this.#takeOver(this.#randomServer());
       return;
     }
     if (step === "rebuild") {
@@ -186,8 +189,8 @@ export class ApplicationFaults {
   }
 
   /**
-   * Rolls all disks back by a moment. Some programs receive that moment's replies and events late,
-   * when their other connections may already have reached the restarted cluster.
+   * Rolls all disks back by a short interval. Some programs receive the replies and events of that
+   * interval late, when their other connections may already have reached the restarted cluster.
    */
   #rollBack(onReplaced: () => void): void {
     const { cluster, programs, watchers = [] } = this.#targets;
@@ -197,7 +200,7 @@ export class ApplicationFaults {
     const held = slow.map(({ name }) => this.#random.shuffle(this.#stage.streams.hold(name)));
     const disks = cluster.snapshotDisks();
     const rollBack = (): void => {
-      if (this.#phase.isOn) {
+      if (this.#phase.isActive) {
         cluster.restore(disks);
         this.#stage.coverage.add("disksRolledBack");
         onReplaced();
@@ -212,14 +215,14 @@ export class ApplicationFaults {
         }
       }
     };
-    this.#later(rollBack, this.#random.between(150, 350));
+    this.#scheduleRepair(rollBack, this.#random.between(150, 350));
   }
 
   /** The programs ask every node for its status, and so meet nodes that they would not use yet. */
   #checkHealth(programs: readonly SimProgram[]): void {
     for (const program of programs) {
       for (const endpoint of this.#targets.cluster.endpoints) {
-        program.run(() => settled(program.client.status(endpoint)));
+        program.run(() => resultOrError(program.client.status(endpoint)));
       }
     }
   }
@@ -234,11 +237,11 @@ export class ApplicationFaults {
     this.#occupied.add(host);
     this.#stage.coverage.add("addressesTakenOver");
     const name = `stranger${deployments.length}`;
-    const stranger = new Deployment(this.#stage, { name, hosts: [host], clusterId: "main" });
-    deployments.push(stranger);
-    stranger.start();
-    this.#later(() => {
-      stranger.stop();
+    const foreign = new Deployment(this.#stage, { name, hosts: [host], clusterId: "main" });
+    deployments.push(foreign);
+    foreign.start();
+    this.#scheduleRepair(() => {
+      foreign.stop();
       this.#occupied.delete(host);
       this.#startAt(host);
     });

@@ -1,12 +1,12 @@
 import { STORE_LIMITS } from "@quorate/node/internal/kv/state/store-limits";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 import { nodeNames } from "../campaign/simulation-plan.ts";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import { LockLedger } from "../checkers/lock-ledger.ts";
 import { PermitLedger } from "../checkers/permit-ledger.ts";
 import { SimLockUser } from "../clients/sim-lock-user.ts";
 import { SimPermitUser } from "../clients/sim-permit-user.ts";
-import { settled, SimProgram } from "../clients/sim-program.ts";
+import { resultOrError, SimProgram } from "../clients/sim-program.ts";
 import { CALM_STREAMS } from "../network/stream-faults.ts";
 import { ApplicationFaults } from "./application-faults.ts";
 import { checkBusyHolder } from "./busy-holder.ts";
@@ -21,7 +21,7 @@ import { SimQuerier } from "./sim-querier.ts";
 import { SimServices } from "./sim-services.ts";
 import { SimWriter } from "./sim-writer.ts";
 import { checkSlowMember } from "./slow-member.ts";
-import type { Stage } from "../machine/stage.ts";
+import type { Testbed } from "../machine/testbed.ts";
 import { checkTightBudget } from "./tight-budget.ts";
 import { ValueUsers } from "./value-users.ts";
 
@@ -33,14 +33,14 @@ const FAULT_TIME_FACTOR = 3;
 const TIGHT_BUDGET_CHANCE = 0.15;
 const SLOW_MEMBER_CHANCE = 0.1;
 const MISSING_FOUNDER_CHANCE = 0.3;
-const CALM_TURNS = 15;
+const FAULT_FREE_TURNS = 15;
 
 /**
  * Programs use a cluster through the client library while it fails, is rebuilt and is restored. A
  * second cluster runs alongside. Then the faults end, and every program must work again without a
  * restart.
  */
-export async function runApplications(stage: Stage, plan: SimulationPlan): Promise<void> {
+export async function runApplications(stage: Testbed, plan: SimulationPlan): Promise<void> {
   stage.coverage.add("applicationRuns");
   const commands: CommandLedger = new CommandLedger(() => cluster.lineages.length);
   const { cluster, neighbour } = deploy(stage, plan, commands);
@@ -68,18 +68,18 @@ export async function runApplications(stage: Stage, plan: SimulationPlan): Promi
   const mirrors = ["m1", "m2"].map((name) => new SimMirrorUser(program(name), cluster));
   const services = new SimServices(program);
   const lockers = ["l1", "l2", "l3"].map((name) => new SimLockUser(program(name), () => ledger));
-  const sharers = ["p1", "p2"].map((name) => new SimPermitUser(program(name), () => permits));
+  const permitUsers = ["p1", "p2"].map((name) => new SimPermitUser(program(name), () => permits));
   const values = new ValueUsers(stage, cluster, [
     program("v1"),
     program("v2", cluster.endpoints, false),
   ]);
-  await requireProgress(stage, writers, [...lockers, ...sharers], 1);
+  await requireProgress(stage, writers, [...lockers, ...permitUsers], 1);
 
   stage.streams.faults = { ...(plan.streams ?? CALM_STREAMS), slowReaderChance: 0 };
   const faults = new ApplicationFaults(stage, plan, {
     cluster,
     deployments,
-    programs: [...writers, ...caches, ...mirrors, ...lockers, ...lockers, ...sharers]
+    programs: [...writers, ...caches, ...mirrors, ...lockers, ...lockers, ...permitUsers]
       .map((one) => one.program)
       .concat(values.programs, services.programs, querier.program),
     watchers: caches.map((cache) => cache.program),
@@ -92,10 +92,10 @@ export async function runApplications(stage: Stage, plan: SimulationPlan): Promi
   faults.stop();
   for (const user of [...mirrors, services]) user.stop();
 
-  await requireProgress(stage, writers, [...lockers, ...sharers, querier], 1);
-  for (const user of [...sharers, querier]) user.stop();
-  for (const locker of lockers) locker.isHurried = true;
-  await requireProgress(stage, [], lockers, CALM_TURNS);
+  await requireProgress(stage, writers, [...lockers, ...permitUsers, querier], 1);
+  for (const user of [...permitUsers, querier]) user.stop();
+  for (const locker of lockers) locker.releasesAtOnce = true;
+  await requireProgress(stage, [], lockers, FAULT_FREE_TURNS);
   for (const user of [...writers, ...lockers]) user.stop();
   await stage.runFor(100);
   requireInvariant(
@@ -112,7 +112,7 @@ export async function runApplications(stage: Stage, plan: SimulationPlan): Promi
 }
 
 /** Some runs end with a situation that needs a cluster of its own. */
-async function checkSpecialCluster(stage: Stage): Promise<void> {
+async function checkSpecialCluster(stage: Testbed): Promise<void> {
   if (stage.random.fork("has a tight budget").chance(TIGHT_BUDGET_CHANCE)) {
     await checkTightBudget(stage);
   } else if (stage.random.fork("has a slow member").chance(SLOW_MEMBER_CHANCE)) {
@@ -120,24 +120,24 @@ async function checkSpecialCluster(stage: Stage): Promise<void> {
   } else if (stage.random.fork("lacks a founder").chance(MISSING_FOUNDER_CHANCE)) {
     await checkMissingFounder(stage);
   } else {
-    await checkLoneStranger(stage);
+    await checkForeignNode(stage);
   }
 }
 
 /** While a cluster is down, another with the same id has one of its three addresses. */
-async function checkLoneStranger(stage: Stage): Promise<void> {
+async function checkForeignNode(stage: Testbed): Promise<void> {
   const own = new Deployment(stage, { name: "own", hosts: ["own1", "own2", "own3"] });
   own.start();
   const { endpoints } = own;
   const user = new SimProgram("loyal", stage, stage.random.fork("loyal"), { endpoints });
   let isDone = false;
   user.run(async () => {
-    if (!((await settled(user.client.put("k", "v"))) instanceof Error)) {
+    if (!((await resultOrError(user.client.put("k", "v"))) instanceof Error)) {
       own.stop();
       new Deployment(stage, { name: "stranger", hosts: ["own1"], clusterId: "own" }).start();
       // A call during which the client changes its lineage fails anyway.
-      await settled(user.client.get("k"));
-      const read = await settled(user.client.get("k"));
+      await resultOrError(user.client.get("k"));
+      const read = await resultOrError(user.client.get("k"));
       requireInvariant(read instanceof Error, "One History", () => "a client followed a stranger");
     }
     isDone = true;
@@ -149,7 +149,7 @@ async function checkLoneStranger(stage: Stage): Promise<void> {
  * A cluster has no origin until all its founders have been up, which in other runs takes an instant.
  * Meanwhile only its members tell it from another cluster with the same id.
  */
-async function checkMissingFounder(stage: Stage): Promise<void> {
+async function checkMissingFounder(stage: Testbed): Promise<void> {
   const young = new Deployment(stage, { name: "young", hosts: ["young1", "young2", "young3"] });
   const twin = new Deployment(stage, { name: "twin", hosts: ["twin"], clusterId: "young" });
   for (const server of young.servers.slice(1)) server.start();
@@ -158,10 +158,10 @@ async function checkMissingFounder(stage: Stage): Promise<void> {
   let isDone = false;
   user.run(async () => {
     // Without a reply, the client belongs to no cluster yet.
-    if (!((await settled(user.client.delete("k"))) instanceof Error)) {
+    if (!((await resultOrError(user.client.delete("k"))) instanceof Error)) {
       twin.start();
       young.stop();
-      const read = await settled(user.client.get("k"));
+      const read = await resultOrError(user.client.get("k"));
       requireInvariant(
         read instanceof Error,
         "One History",
@@ -174,7 +174,7 @@ async function checkMissingFounder(stage: Stage): Promise<void> {
 }
 
 function deploy(
-  stage: Stage,
+  stage: Testbed,
   plan: SimulationPlan,
   commands: CommandLedger,
 ): Record<"cluster" | "neighbour", Deployment> {
@@ -188,7 +188,7 @@ function deploy(
       new SimApplication(boot, (execution) => {
         // The node would take a violation for a failure of its application.
         try {
-          commands.executed(execution);
+          commands.recordExecution(execution);
         } catch (error) {
           stage.promises.failed(error);
         }
@@ -204,7 +204,7 @@ function deploy(
 
 /** Every writer must get a write acknowledged, and every other user must get `turns` turns. */
 async function requireProgress(
-  stage: Stage,
+  stage: Testbed,
   writers: readonly Writer[],
   lockers: readonly (SimLockUser | SimPermitUser | SimQuerier)[],
   turns: number,

@@ -44,9 +44,9 @@ export class AppliedChanges {
     for (let revision = fromRevision + 1; revision <= machine.revision; revision++) {
       if (this.#changes.has(revision)) continue;
       const events: WatchEvent[] = [];
-      let place = changes.placeOf(revision);
-      for (; place < changes.end && changes.revisionAt(place) === revision; place++) {
-        events.push(machine.eventAt(place, false));
+      let position = changes.placeOf(revision);
+      for (; position < changes.end && changes.revisionAt(position) === revision; position++) {
+        events.push(machine.eventAt(position, false));
       }
       this.#changes.set(revision, events.map(describeChange));
       fresh.push(...events);

@@ -1,9 +1,9 @@
 import { type Lock, RequestError } from "@quorate/client/lib";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
-import { settled, type SimProgram } from "../clients/sim-program.ts";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { resultOrError, type SimProgram } from "../clients/sim-program.ts";
 import { simAddress } from "../network/sim-fabric.ts";
 import type { Deployment } from "./deployment.ts";
-import type { Stage } from "../machine/stage.ts";
+import type { Testbed } from "../machine/testbed.ts";
 
 const TTL_MS = 10_000;
 const BLOCK_MS = 500;
@@ -18,25 +18,25 @@ const CONNECT_LIMIT_MS = 30 * LONG_BLOCK_MS;
  * before its lease expires.
  */
 export async function checkBusyHolder(
-  stage: Stage,
+  testbed: Testbed,
   cluster: Deployment,
   start: (endpoints: string[]) => SimProgram,
 ): Promise<void> {
   const program = start(
     cluster.leader === null ? cluster.endpoints : [simAddress(cluster.leader.host)],
   );
-  await checkConnects(stage, program);
-  const got: Lock[] = [];
-  program.run(async () => got.push(await program.client.lock("busy", { ttlMs: TTL_MS })));
-  await stage.runUntil(() => got.length > 0, TTL_MS);
-  const [lock] = got;
+  await checkConnects(testbed, program);
+  const locks: Lock[] = [];
+  program.run(async () => locks.push(await program.client.lock("busy", { ttlMs: TTL_MS })));
+  await testbed.runUntil(() => locks.length > 0, TTL_MS);
+  const [lock] = locks;
   requireInvariant(lock !== undefined, "Liveness", () => "a free lock is not granted");
 
   const unblock = program.blockLoop(BLOCK_MS);
-  await stage.runFor(program.random.below(TTL_MS / 2));
+  await testbed.runFor(program.random.below(TTL_MS / 2));
   const { leader } = cluster;
   if (cluster.hosts.length > 1) leader?.crash(true);
-  await stage.runFor(TTL_MS + BLOCK_MS);
+  await testbed.runFor(TTL_MS + BLOCK_MS);
   requireInvariant(
     !lock.signal.aborted,
     "Leases Last",
@@ -45,38 +45,38 @@ export async function checkBusyHolder(
 
   cluster.onChange = () => undefined;
   if (program.random.chance(0.5)) {
-    await checkCutOff(stage, cluster, program, lock);
+    await checkCutOff(testbed, cluster, program, lock);
     return;
   }
   unblock();
   program.run(() => program.client.delete(lock.key));
   requireInvariant(
-    await stage.runUntil(() => lock.signal.aborted, NOTICE_LIMIT_MS),
+    await testbed.runUntil(() => lock.signal.aborted, NOTICE_LIMIT_MS),
     "Locks Exclude",
     () => "a holder does not learn that its key was deleted",
   );
 }
 
 /** A failover may need no handshake, so the first connection is made on a blocked loop. */
-async function checkConnects(stage: Stage, program: SimProgram): Promise<void> {
+async function checkConnects(testbed: Testbed, program: SimProgram): Promise<void> {
   let isServed = false;
   const unblock = program.blockLoop(LONG_BLOCK_MS);
   program.run(async () => {
-    const reply = await settled(program.client.get("busy", { timeoutMs: CONNECT_LIMIT_MS }));
+    const reply = await resultOrError(program.client.get("busy", { timeoutMs: CONNECT_LIMIT_MS }));
     isServed = !(reply instanceof RequestError);
   });
   requireInvariant(
-    await stage.runUntil(() => isServed, CONNECT_LIMIT_MS),
+    await testbed.runUntil(() => isServed, CONNECT_LIMIT_MS),
     "Liveness",
     () => `a program that blocks for ${LONG_BLOCK_MS} ms cannot connect`,
   );
   unblock();
   // The loop's last scheduled turn must not interrupt a later block.
-  await stage.runFor(LONG_BLOCK_MS);
+  await testbed.runFor(LONG_BLOCK_MS);
 }
 
 async function checkCutOff(
-  stage: Stage,
+  testbed: Testbed,
   cluster: Deployment,
   { name }: SimProgram,
   lock: Lock,
@@ -91,9 +91,9 @@ async function checkCutOff(
       () => "the lease of a busy holder has ended, but it believes that it holds the lock",
     );
   };
-  stage.cut(name, cluster.hosts);
+  testbed.cut(name, cluster.hosts);
   requireInvariant(
-    await stage.runUntil(() => isDeleted, 2 * TTL_MS),
+    await testbed.runUntil(() => isDeleted, 2 * TTL_MS),
     "Leases Last",
     () => "the lock of a holder that is cut off is not freed",
   );

@@ -1,8 +1,11 @@
 import { RequestError } from "@quorate/client/lib";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { Execution } from "./sim-application.ts";
 
-/** Compares what the members' applications did with each other, and with what the senders were told. */
+/**
+ * Compares the members' command executions with each other, and with the replies that clients
+ * received.
+ */
 export class CommandLedger {
   /** By lineage and index. */
   readonly #replyAt = new Map<string, string>();
@@ -11,7 +14,7 @@ export class CommandLedger {
   readonly #notApplied = new Set<string>();
   /** Every state that an application has been in. */
   readonly #states = new Set(["0 commands with checksum 0"]);
-  /** By lineage, the most commands in a state that any client was told of. */
+  /** By lineage, the highest command count that any client has observed. */
   readonly #seenCounts = new Map<number, number>();
   readonly #lineage: () => number;
 
@@ -25,9 +28,10 @@ export class CommandLedger {
   }
 
   /**
-   * Call when a command or query begins, and the result with its answer. The states of a lineage form
-   * one sequence, so the calls are linearizable if each sees a real state, and none an earlier one than
-   * a call that ended before it began. `minCount`: below it, a query has no answer.
+   * Call this when a command or query begins, and call the returned function with its answer. The
+   * states of a lineage form one sequence, so the calls are linearizable if each sees a real state
+   * that is no older than the state seen by any call that ended before it began. A query returns
+   * null while the state has fewer than `minCount` commands.
    */
   begin(isLinearizable: boolean, minCount = 0): (answer: Uint8Array | null) => void {
     const lineage = this.#lineage();
@@ -50,26 +54,26 @@ export class CommandLedger {
     };
   }
 
-  executed({ id, index, reply, isRepeat }: Execution): void {
+  recordExecution({ id, index, reply, isRepeat }: Execution): void {
     requireInvariant(
       !isRepeat,
       "Exactly Once",
       () => `command ${id} was applied again at ${index}`,
     );
-    const place = `${this.#lineage()}/${index}`;
-    const first = this.#replyAt.get(place) ?? reply;
+    const position = `${this.#lineage()}/${index}`;
+    const first = this.#replyAt.get(position) ?? reply;
     requireInvariant(
       reply === first,
       "Determinism",
       () => `at ${index}, one application has ${first}, and another ${reply}`,
     );
-    this.#replyAt.set(place, reply);
+    this.#replyAt.set(position, reply);
     this.#states.add(reply);
     this.#replies.set(id, (this.#replies.get(id) ?? new Set<string>()).add(reply));
     this.#checkOutcome(id);
   }
 
-  settled(id: string, result: Uint8Array | RequestError): void {
+  checkResult(id: string, result: Uint8Array | RequestError): void {
     if (result instanceof RequestError) {
       // These replies are too small and too few to be dropped.
       requireInvariant(

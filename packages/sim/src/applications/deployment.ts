@@ -5,7 +5,7 @@ import type { KvStateMachine } from "@quorate/node/internal/kv/kv-state-machine"
 import { nodeNames } from "../campaign/simulation-plan.ts";
 import { simAddress } from "../network/sim-fabric.ts";
 import { SimNode } from "../machine/sim-node.ts";
-import type { Stage } from "../machine/stage.ts";
+import type { Testbed } from "../machine/testbed.ts";
 import { AppliedChanges } from "./applied-changes.ts";
 import { forkLineage, MemberData } from "../disk/sim-volume.ts";
 import type { NodeSettings, ServingNode } from "../machine/node-settings.ts";
@@ -40,15 +40,15 @@ export class Deployment {
   /** The current lineage is the last. */
   readonly lineages: AppliedChanges[] = [];
   onChange: (event: WatchEvent) => void = () => undefined;
-  readonly #stage: Stage;
+  readonly #testbed: Testbed;
   readonly #options: DeploymentOptions;
   #servers: readonly SimNode[] = [];
   #lineage: AppliedChanges;
 
   /** The nodes are initially down. */
-  constructor(stage: Stage, options: DeploymentOptions) {
+  constructor(testbed: Testbed, options: DeploymentOptions) {
     this.hosts = options.hosts;
-    this.#stage = stage;
+    this.#testbed = testbed;
     this.#options = options;
     this.#lineage = new AppliedChanges(options.name);
     this.#install(this.#emptyData());
@@ -86,14 +86,14 @@ export class Deployment {
 
   /** Copies all disks at one moment, while the nodes keep running. */
   snapshotDisks(): Backup {
-    this.#stage.trace.record("back up", this.#options.name, this.#lineage.revision);
+    this.#testbed.trace.record("back up", this.#options.name, this.#lineage.revision);
     return { lineage: this.#lineage, data: this.#servers.map(({ data }) => data.copy()) };
   }
 
   restore({ lineage, data }: Backup): void {
     this.stop();
-    this.#stage.trace.record("restore", this.#options.name, 0);
-    this.#lineage.endedAtMs = this.#stage.nowMs;
+    this.#testbed.trace.record("restore", this.#options.name, 0);
+    this.#lineage.endedAtMs = this.#testbed.nowMs;
     this.#lineage = new AppliedChanges(this.#options.name, lineage);
     const copies = data.map((one) => one.copy());
     forkLineage(copies);
@@ -103,15 +103,15 @@ export class Deployment {
   /** New, empty data directories, with the same names, addresses and cluster id. */
   rebuild(): void {
     this.stop();
-    this.#stage.trace.record("rebuild", this.#options.name, 0);
-    this.#lineage.endedAtMs = this.#stage.nowMs;
+    this.#testbed.trace.record("rebuild", this.#options.name, 0);
+    this.#lineage.endedAtMs = this.#testbed.nowMs;
     this.#lineage = new AppliedChanges(this.#options.name);
     this.#install(this.#emptyData());
   }
 
   #emptyData(): MemberData[] {
     const configuration = configurationOf({ voters: nodeNames(this.hosts.length) });
-    const checker = this.#stage.newChecker(configuration);
+    const checker = this.#testbed.newChecker(configuration);
     return configuration.voters.map((nodeId) => {
       const incarnation = `${this.#options.name}-${this.lineages.length + 1}-${nodeId}`;
       return new MemberData({ nodeId, incarnation, configuration, staysLearner: false }, checker);
@@ -129,8 +129,8 @@ export class Deployment {
     this.#servers = members.map((data, at) => {
       const machine = hosts[at] ?? data.id;
       const serial = `${name}-${number}-${machine}`;
-      const own = { name: data.id, machine, serial, servesEtcd: etcd !== undefined };
-      return new SimNode(this.#stage, { ...shared, ...own, ...this.#recorder() }, data);
+      const perNode = { name: data.id, machine, serial, servesEtcd: etcd !== undefined };
+      return new SimNode(this.#testbed, { ...shared, ...perNode, ...this.#recorder() }, data);
     });
   }
 
@@ -141,12 +141,12 @@ export class Deployment {
     return {
       onServing: (node, machine) => {
         revision = machine.revision;
-        lineage.record(machine, revision, this.#stage.nowMs);
+        lineage.record(machine, revision, this.#testbed.nowMs);
         this.#options.etcd?.onServing(node);
       },
       observerOf: (machine) => ({
         onApplied: (entry, result) => {
-          const events = lineage.record(machine, revision, this.#stage.nowMs);
+          const events = lineage.record(machine, revision, this.#testbed.nowMs);
           for (const event of events) this.onChange(event);
           revision = machine.revision;
           this.#options.onApplied?.(entry, result, machine);

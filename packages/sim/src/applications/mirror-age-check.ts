@@ -1,16 +1,17 @@
 import type { Mirror } from "@quorate/client/lib";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { SimProgram } from "../clients/sim-program.ts";
 import type { AppliedChanges } from "./applied-changes.ts";
 
-/** What the manual promises. */
+/** The maximum age that the manual promises for a mirror in the state `current`. */
 const CURRENT_MAX_AGE_MS = 6000;
 
 /**
- * A mirror's real age is the time since any node applied its next revision, or since its lineage was
- * replaced. `lineages` are those that it may be a copy of.
+ * Checks that a mirror does not understate its age. Its real age is the time since any node applied
+ * its next revision, or since its lineage was replaced. `lineages` are those that it may be a copy
+ * of.
  */
-export function requireHonestAge(
+export function checkMirrorAge(
   { name, world }: SimProgram,
   { state, ageMs, revision }: Mirror<unknown>,
   lineages: readonly AppliedChanges[],

@@ -1,14 +1,17 @@
 import type { LeaseId } from "@quorate/wire";
 import { RequestError } from "@quorate/client/lib";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
-import { settled, type SimProgram } from "../clients/sim-program.ts";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { resultOrError, type SimProgram } from "../clients/sim-program.ts";
 import type { Deployment } from "./deployment.ts";
 import { beginOutage, OUTAGE_KINDS, type OutageKind } from "./outage.ts";
-import type { Stage } from "../machine/stage.ts";
+import type { Testbed } from "../machine/testbed.ts";
 
 const PREFIX = "outlast/";
 const TTLS_MS = [2000, 3000, 5000];
-/** What the manual promises, and not the node's constant, which a bug might change. */
+/**
+ * The grace period that the manual promises. The node's constant is not used, since a bug might
+ * change it.
+ */
 const GRACE_MS = 10_000;
 /** An election, a client's reconnection, and the leader's next check. */
 const SLACK_MS = 3000;
@@ -24,7 +27,7 @@ export interface OutagePlan {
   readonly hasFailover: boolean;
 }
 
-function drawOutages({ random: all }: Stage): OutagePlan {
+function drawOutages({ random: all }: Testbed): OutagePlan {
   const random = all.fork("outages");
   const outages = Array.from({ length: random.pick([1, 1, 2]) }, () => ({
     kind: random.pick(OUTAGE_KINDS),
@@ -38,18 +41,20 @@ function drawOutages({ random: all }: Stage): OutagePlan {
  * and registered services must never disappear, and the key of a dead client must.
  */
 export async function checkOutages(
-  stage: Stage,
+  testbed: Testbed,
   cluster: Deployment,
   start: (name: string) => SimProgram,
-  { outages, gapMs, hasFailover }: OutagePlan = drawOutages(stage),
+  { outages, gapMs, hasFailover }: OutagePlan = drawOutages(testbed),
 ): Promise<void> {
-  const holders = new Holders(start("holders"));
+  const holders = new LeaseHolders(start("holders"));
   requireInvariant(
-    await stage.runUntil(() => holders.isReady, SETUP_LIMIT_MS),
+    await testbed.runUntil(() => holders.isReady, SETUP_LIMIT_MS),
     "Liveness",
     () => "a healthy cluster grants no leases",
   );
-  const story = outages.map(({ kind, durationMs }) => `${kind} for ${durationMs} ms`).join(", ");
+  const description = outages
+    .map(({ kind, durationMs }) => `${kind} for ${durationMs} ms`)
+    .join(", ");
   const { onChange } = cluster;
   let isDeadKeyGone = false;
   cluster.onChange = (event) => {
@@ -60,32 +65,32 @@ export async function checkOutages(
     requireInvariant(
       key === `${PREFIX}dead`,
       "Leases Last",
-      () => `${key} was being renewed, but expired after an outage: ${story}`,
+      () => `${key} was being renewed, but expired after an outage: ${description}`,
     );
   };
-  await stage.runFor(holders.program.random.below(1500));
+  await testbed.runFor(holders.program.random.below(1500));
   for (const { kind, durationMs } of outages) {
-    const end = beginOutage(stage, cluster, kind);
-    await stage.runFor(durationMs);
+    const end = beginOutage(testbed, cluster, kind);
+    await testbed.runFor(durationMs);
     end();
-    await stage.runFor(gapMs);
+    await testbed.runFor(gapMs);
   }
   const failed = hasFailover && cluster.hosts.length > 1 ? cluster.leader : null;
   failed?.crash(true);
-  await stage.runFor(SLACK_MS);
+  await testbed.runFor(SLACK_MS);
   failed?.start();
-  await stage.runFor(GRACE_MS + Math.max(...TTLS_MS));
+  await testbed.runFor(GRACE_MS + Math.max(...TTLS_MS));
   requireInvariant(
     isDeadKeyGone,
     "Leases Last",
-    () => `the key of a dead client has not expired after an outage: ${story}`,
+    () => `the key of a dead client has not expired after an outage: ${description}`,
   );
   cluster.onChange = onChange;
   holders.stop();
 }
 
 /** A registered service, a lease that nobody renews, and leases that are renewed as etcd's clients do. */
-class Holders {
+class LeaseHolders {
   readonly program: SimProgram;
   isReady = false;
   #isActive = true;
@@ -119,8 +124,10 @@ class Holders {
   async #renew(id: LeaseId, ttlMs: number): Promise<void> {
     let backoffMs = BACKOFF.firstMs;
     while (this.#isActive) {
-      const kept = await settled(this.program.client.keepLeaseAlive(id, { timeoutMs: 1000 }));
-      const hasFailed = kept instanceof RequestError;
+      const renewal = await resultOrError(
+        this.program.client.keepLeaseAlive(id, { timeoutMs: 1000 }),
+      );
+      const hasFailed = renewal instanceof RequestError;
       await this.program.sleep(hasFailed ? backoffMs : ttlMs / 3);
       backoffMs = hasFailed ? Math.min(BACKOFF.maxMs, backoffMs * BACKOFF.factor) : BACKOFF.firstMs;
     }

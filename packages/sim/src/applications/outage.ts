@@ -1,5 +1,5 @@
 import type { Deployment } from "./deployment.ts";
-import type { Stage } from "../machine/stage.ts";
+import type { Testbed } from "../machine/testbed.ts";
 
 /** The ways in which a whole cluster stops committing. In the last four, its leader may stay leader. */
 export const OUTAGE_KINDS = [
@@ -16,19 +16,19 @@ export type OutageKind = (typeof OUTAGE_KINDS)[number];
 
 /** Stops the cluster from committing until the returned function is called. */
 export function beginOutage(
-  stage: Stage,
+  testbed: Testbed,
   cluster: Deployment,
   kind: OutageKind,
   restart: (host: string) => void = (host) => cluster.servers[cluster.hosts.indexOf(host)]?.start(),
 ): () => void {
   const { hosts, leader } = cluster;
-  const random = stage.random.fork(`outage ${stage.trace.count}`);
+  const random = testbed.random.fork(`outage ${testbed.trace.count}`);
   const all = random.shuffle(cluster.servers);
   const followers = all.length === 1 ? all : all.filter((server) => server !== leader);
   const majority = all.slice(0, Math.floor(all.length / 2) + 1);
   const affected = kind === "quorumDown" ? majority : kind === "followersStalled" ? followers : all;
-  stage.trace.record("outage", kind, 0);
-  stage.coverage.add("outages");
+  testbed.trace.record("outage", kind, 0);
+  testbed.coverage.add("outages");
   const repairs = affected.map((server): (() => void) => {
     const { host, process, data } = server;
     switch (kind) {
@@ -37,7 +37,7 @@ export function beginOutage(
         server.crash(random.chance(0.5));
         return () => restart(host);
       case "partition":
-        return stage.cut(host, hosts);
+        return testbed.cut(host, hosts);
       case "frozen":
         process?.pause();
         return () => process?.resume();

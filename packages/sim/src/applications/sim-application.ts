@@ -45,7 +45,10 @@ export class SimApplication implements StreamingApplication, QueryHandler {
     return Buffer.from(reply);
   }
 
-  /** Describes the state, once it has as many commands as the query names. */
+  /**
+   * Returns the state hash, or null until the number of commands given in the query has been
+   * applied.
+   */
   query(query: Uint8Array): Uint8Array | null {
     return this.#ids.length < Number(Buffer.from(query).toString())
       ? null

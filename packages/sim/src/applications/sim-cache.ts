@@ -1,6 +1,6 @@
 import { RequestError } from "@quorate/client/lib";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
-import { settled, type SimProgram } from "../clients/sim-program.ts";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { resultOrError, type SimProgram } from "../clients/sim-program.ts";
 import type { Deployment } from "./deployment.ts";
 import { DATA_PREFIX } from "./sim-writer.ts";
 import { describeChange, type AppliedChanges } from "./applied-changes.ts";
@@ -25,8 +25,8 @@ export class SimCache {
     this.#deployment = deployment;
     program.run(async () => {
       for (;;) {
-        const ended = await settled(this.#follow());
-        const code = ended instanceof RequestError ? ended.code : "end";
+        const result = await resultOrError(this.#follow());
+        const code = result instanceof RequestError ? result.code : "end";
         program.world.trace.record("unwatched", program.name, code);
         if (code === "historyChanged") program.world.coverage.add("watchesEndedByNewHistories");
         await program.sleep(20);
@@ -37,7 +37,7 @@ export class SimCache {
   /** Whether it has received every change to the writers' keys so far. */
   get isCaughtUp(): boolean {
     const { lineage } = this.#deployment;
-    return this.#fits(lineage, this.#startRevision, Math.max(lineage.revision, this.#revision));
+    return this.#matches(lineage, this.#startRevision, Math.max(lineage.revision, this.#revision));
   }
 
   async #follow(): Promise<void> {
@@ -51,14 +51,14 @@ export class SimCache {
     for await (const change of watch) {
       world.trace.record("watched", name, change.revision);
       this.#seen.set(change.revision, change.events.map(describeChange).join());
-      const fitting = this.#deployment.lineages.filter((lineage) => {
-        const fits = this.#fits(lineage, this.#startRevision, change.revision);
+      const matching = this.#deployment.lineages.filter((lineage) => {
+        const matches = this.#matches(lineage, this.#startRevision, change.revision);
         // A restored cluster applies the end of its log again only once it has a leader.
-        if (!fits && lineage.revision >= change.revision) this.#excluded.add(lineage);
-        return fits && !this.#excluded.has(lineage);
+        if (!matches && lineage.revision >= change.revision) this.#excluded.add(lineage);
+        return matches && !this.#excluded.has(lineage);
       });
       requireInvariant(
-        change.revision > this.#revision && fitting.length > 0,
+        change.revision > this.#revision && matching.length > 0,
         "One History",
         () =>
           `${name} saw revision ${change.revision} after ${this.#revision}: no lineage has both`,
@@ -67,7 +67,7 @@ export class SimCache {
     }
   }
 
-  #fits(lineage: AppliedChanges, from: number, to: number): boolean {
+  #matches(lineage: AppliedChanges, from: number, to: number): boolean {
     for (let revision = to; revision >= from; revision--) {
       const changes = lineage.changesAt(revision).filter((one) => one.includes(` ${DATA_PREFIX}`));
       if (changes.join() !== (this.#seen.get(revision) ?? "")) return false;

@@ -1,5 +1,5 @@
 import { RequestError } from "@quorate/client/lib";
-import { settled, type SimProgram } from "../clients/sim-program.ts";
+import { resultOrError, type SimProgram } from "../clients/sim-program.ts";
 import type { CommandLedger } from "./command-ledger.ts";
 
 const PAUSE_MEAN_MS = 120;
@@ -34,9 +34,9 @@ export class SimCommander {
     const { client, name, world } = this.program;
     const id = `${name}-${++this.#sent}`;
     const check = this.#ledger.begin(true);
-    const result = await settled(client.apply(id));
+    const result = await resultOrError(client.apply(id));
     world.trace.record("command", name, result instanceof RequestError ? result.code : id);
-    this.#ledger.settled(id, result);
+    this.#ledger.checkResult(id, result);
     if (result instanceof RequestError) return;
     check(result);
     this.writes += 1;

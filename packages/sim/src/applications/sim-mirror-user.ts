@@ -1,9 +1,9 @@
 import { type Mirror, op, RequestError } from "@quorate/client/lib";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
-import { settled, type SimProgram } from "../clients/sim-program.ts";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { resultOrError, type SimProgram } from "../clients/sim-program.ts";
 import type { Deployment } from "./deployment.ts";
-import { requireHonestAge } from "./mirror-age-check.ts";
-import type { Stage } from "../machine/stage.ts";
+import { checkMirrorAge } from "./mirror-age-check.ts";
+import type { Testbed } from "../machine/testbed.ts";
 import type { AppliedChanges } from "./applied-changes.ts";
 
 const PREFIX = "mirrored/";
@@ -39,9 +39,9 @@ export class SimMirrorUser {
   }
 
   /** On a healthy cluster, the mirror says that it is current, and both copies are. */
-  async check(stage: Stage): Promise<void> {
+  async check(testbed: Testbed): Promise<void> {
     requireInvariant(
-      await stage.runUntil(() => this.#isCaughtUp(), CATCH_UP_LIMIT_MS),
+      await testbed.runUntil(() => this.#isCaughtUp(), CATCH_UP_LIMIT_MS),
       "Mirrors Match",
       () => `${this.program.name}'s mirror of a healed cluster is not current`,
     );
@@ -49,10 +49,12 @@ export class SimMirrorUser {
 
   #isCaughtUp(): boolean {
     const { lineage } = this.#deployment;
-    const wanted = textOf(this.#contentAt(lineage, lineage.revision));
+    const expected = formatContent(this.#contentAt(lineage, lineage.revision));
     const mirror = this.#mirror;
     if (mirror?.state !== "current") return false;
-    return textOf(contentOf(mirror)) === wanted && textOf(this.#copy) === wanted;
+    return (
+      formatContent(readContent(mirror)) === expected && formatContent(this.#copy) === expected
+    );
   }
 
   stop(): void {
@@ -63,7 +65,7 @@ export class SimMirrorUser {
   #checkAge(mirror: Mirror<string>): void {
     if (!this.#isActive) return;
     const { program } = this;
-    requireHonestAge(program, mirror, this.#lineagesWith(mirror.revision, contentOf(mirror)));
+    checkMirrorAge(program, mirror, this.#lineagesWith(mirror.revision, readContent(mirror)));
     const delayUs = Math.ceil(program.random.exponential(AGE_CHECK_MEAN_US));
     program.world.scheduler.schedule(delayUs, () => this.#checkAge(mirror));
   }
@@ -74,7 +76,7 @@ export class SimMirrorUser {
     const json = async (value: unknown): Promise<string> => {
       if (random.chance(0.2)) await this.program.sleep(random.exponential(10));
       if (this.#mirror !== null) {
-        this.#compare("mirror", this.#mirror.revision, contentOf(this.#mirror));
+        this.#compare("mirror", this.#mirror.revision, readContent(this.#mirror));
       }
       return JSON.stringify(value);
     };
@@ -84,7 +86,9 @@ export class SimMirrorUser {
       }
     };
     for (;;) {
-      const mirror = await settled(client.mirror({ prefix: PREFIX }, { json, onStateChange }));
+      const mirror = await resultOrError(
+        client.mirror({ prefix: PREFIX }, { json, onStateChange }),
+      );
       if (!(mirror instanceof RequestError)) return mirror;
     }
   }
@@ -119,20 +123,20 @@ export class SimMirrorUser {
       const [first = "", second = "", third = ""] = random.shuffle(KEYS);
       const value = `"${name}-${count}"`;
       const success = [op.put(first, value), op.put(second, value), op.deleteRange(third)];
-      const written = await settled(client.txn({ success }));
+      const written = await resultOrError(client.txn({ success }));
       if (!(written instanceof RequestError)) {
         const { revision } = written;
-        const waited = await settled(mirror.waitFor(revision));
+        const waitResult = await resultOrError(mirror.waitFor(revision));
         const hasWrite = (lineage: AppliedChanges): boolean =>
           lineage.changesAt(revision).includes(`put ${first} ${value}`);
         requireInvariant(
-          waited instanceof RequestError ||
+          waitResult instanceof RequestError ||
             (mirror.revision >= revision &&
-              this.#lineagesWith(mirror.revision, contentOf(mirror)).some(hasWrite)),
+              this.#lineagesWith(mirror.revision, readContent(mirror)).some(hasWrite)),
           "Mirrors Match",
           () => `${name} has waited for revision ${revision}, but its mirror lacks that write`,
         );
-        if (random.chance(0.05)) await settled(client.compact(revision));
+        if (random.chance(0.05)) await resultOrError(client.compact(revision));
       }
       await this.program.sleep(random.exponential(random.pick([20, 400])));
     }
@@ -143,15 +147,15 @@ export class SimMirrorUser {
       this.#lineagesWith(revision, content).length > 0,
       "Mirrors Match",
       () =>
-        `${this.program.name}'s ${what} has ${textOf(content)} at revision ${revision}, which the store never had`,
+        `${this.program.name}'s ${what} has ${formatContent(content)} at revision ${revision}, which the store never had`,
     );
   }
 
   #lineagesWith(revision: number, content: Content): AppliedChanges[] {
-    const text = textOf(content);
+    const text = formatContent(content);
     return this.#deployment.lineages.filter(
       (lineage) =>
-        revision <= lineage.revision && textOf(this.#contentAt(lineage, revision)) === text,
+        revision <= lineage.revision && formatContent(this.#contentAt(lineage, revision)) === text,
     );
   }
 
@@ -171,10 +175,10 @@ export class SimMirrorUser {
   }
 }
 
-function contentOf(mirror: Mirror<string>): Content {
+function readContent(mirror: Mirror<string>): Content {
   return new Map(mirror.entries().map(({ key, value }) => [key, value]));
 }
 
-function textOf(content: Content): string {
+function formatContent(content: Content): string {
   return KEYS.map((key) => content.get(key) ?? "-").join();
 }

@@ -1,5 +1,5 @@
 import { RequestError } from "@quorate/client/lib";
-import { settled, type SimProgram } from "../clients/sim-program.ts";
+import { resultOrError, type SimProgram } from "../clients/sim-program.ts";
 import type { CommandLedger } from "./command-ledger.ts";
 
 const PAUSE_MEAN_MS = 60;
@@ -36,7 +36,7 @@ export class SimQuerier {
     const minCount = waitMs === 0 ? 0 : this.#ledger.seenCount + random.below(2);
     const member = random.chance(0.6) ? { endpoint: random.pick(this.#endpoints) } : {};
     const check = this.#ledger.begin(consistency === "linearizable", minCount);
-    const result = await settled(
+    const result = await resultOrError(
       client.query(String(minCount), { consistency, waitMs, ...member }),
     );
     world.trace.record("query", name, result instanceof RequestError ? result.code : minCount);

@@ -1,7 +1,7 @@
 import { type Discovery, type Registration, RequestError } from "@quorate/client/lib";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
-import { settled, type SimProgram } from "../clients/sim-program.ts";
-import type { Stage } from "../machine/stage.ts";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { resultOrError, type SimProgram } from "../clients/sim-program.ts";
+import type { Testbed } from "../machine/testbed.ts";
 
 const SERVICE = "web";
 const TTL_MS = 2000;
@@ -9,7 +9,7 @@ const SETTLE_LIMIT_MS = 30_000;
 /** Two processes share an id, as a process and its replacement do. */
 const IDS = ["a", "a", "b"] as const;
 
-/** A process that registers, changes its value, and now and then starts anew. */
+/** A process that registers, updates its value, and occasionally deregisters and registers again. */
 class SimInstance {
   readonly program: SimProgram;
   readonly id: string;
@@ -34,12 +34,14 @@ class SimInstance {
     while (this.isActive || this.registration === null) {
       if (this.registration === null) {
         const options = { id: this.id, ttlMs: TTL_MS, onStateChange };
-        const registered = await settled(client.register(SERVICE, this.#newValue(), options));
+        const registered = await resultOrError(client.register(SERVICE, this.#newValue(), options));
         if (!(registered instanceof RequestError)) this.registration = registered;
       } else if (random.chance(0.1)) {
         await this.registration[Symbol.asyncDispose]();
         this.registration = null;
-      } else if (random.chance(0.5)) await settled(this.registration.update(this.#newValue()));
+      } else if (random.chance(0.5)) {
+        await resultOrError(this.registration.update(this.#newValue()));
+      }
       await this.program.sleep(random.exponential(700));
     }
     this.isIdle = true;
@@ -76,20 +78,20 @@ export class SimServices {
    * On a healthy cluster, each id is listed with the latest value of the one process that says it
    * is registered, and stays so without a write. As the processes leave, so do their keys.
    */
-  async check(stage: Stage): Promise<void> {
+  async check(testbed: Testbed): Promise<void> {
     const requireListed = async (): Promise<void> => {
       requireInvariant(
-        await stage.runUntil(() => this.#isSettled(), SETTLE_LIMIT_MS),
+        await testbed.runUntil(() => this.#isSettled(), SETTLE_LIMIT_MS),
         "Services Stay Listed",
         () => `discovery lists [${this.#listed()}], but the processes are ${this.#states()}`,
       );
     };
     await requireListed();
     // A lease that was renewed late during the faults may still be given up within one TTL.
-    await stage.runFor(TTL_MS);
+    await testbed.runFor(TTL_MS);
     await requireListed();
     const before = this.#discovery?.instances;
-    await stage.runFor(TTL_MS / 2);
+    await testbed.runFor(TTL_MS / 2);
     requireInvariant(
       this.#discovery?.instances === before,
       "Services Stay Listed",
@@ -124,16 +126,18 @@ export class SimServices {
   async #tamper(program: SimProgram): Promise<void> {
     const { client, random } = program;
     while (this.#discovery === null) {
-      const discovery = await settled(client.discover(SERVICE));
+      const discovery = await resultOrError(client.discover(SERVICE));
       if (!(discovery instanceof RequestError)) this.#discovery = discovery;
     }
     while (this.#isActive) {
       const key = `services/${SERVICE}/${random.pick(IDS)}`;
-      if (random.chance(0.5)) await settled(client.delete(key));
+      if (random.chance(0.5)) await resultOrError(client.delete(key));
       else {
         // Like a process that registers and then dies.
-        const lease = await settled(client.grantLease(TTL_MS, { keepAlive: false }));
-        if (!(lease instanceof RequestError)) await settled(client.put(key, "dead", { lease }));
+        const lease = await resultOrError(client.grantLease(TTL_MS, { keepAlive: false }));
+        if (!(lease instanceof RequestError)) {
+          await resultOrError(client.put(key, "dead", { lease }));
+        }
       }
       await program.sleep(random.exponential(1500));
     }

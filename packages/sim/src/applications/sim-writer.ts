@@ -1,11 +1,11 @@
 import { RequestError } from "@quorate/client/lib";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
-import { settled, type SimProgram } from "../clients/sim-program.ts";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { resultOrError, type SimProgram } from "../clients/sim-program.ts";
 import type { AppliedChanges } from "./applied-changes.ts";
 
 export const DATA_PREFIX = "data/";
 
-interface Acknowledged {
+interface AcknowledgedWrite {
   readonly revision: number;
   readonly change: string;
   readonly cluster: string;
@@ -16,7 +16,7 @@ export class SimWriter {
   readonly program: SimProgram;
   writes = 0;
   readonly #lineages: () => readonly AppliedChanges[];
-  #last: Acknowledged | null = null;
+  #last: AcknowledgedWrite | null = null;
   #mayChangeLineage = false;
   #isActive = true;
 
@@ -43,17 +43,17 @@ export class SimWriter {
 
   async #put(key: string, value: string): Promise<void> {
     const { client, name, world } = this.program;
-    const result = await settled(client.put(key, value));
+    const result = await resultOrError(client.put(key, value));
     world.trace.record("put", name, result instanceof RequestError ? result.code : result.revision);
     if (!(result instanceof RequestError)) {
-      this.#acknowledged(result.revision, `put ${key} ${value}`);
+      this.#checkAcknowledgement(result.revision, `put ${key} ${value}`);
     } else if (result.code === "historyChanged") {
       this.#mayChangeLineage = true;
       world.coverage.add("historyChangesReported");
     }
   }
 
-  #acknowledged(revision: number, change: string): void {
+  #checkAcknowledgement(revision: number, change: string): void {
     const { name } = this.program;
     const lineage = this.#lineages().find((one) => one.changesAt(revision).includes(change));
     requireInvariant(

@@ -1,8 +1,8 @@
 import { op, RequestError } from "@quorate/client/lib";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
-import { settled, SimProgram } from "../clients/sim-program.ts";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { resultOrError, SimProgram } from "../clients/sim-program.ts";
 import { Deployment } from "./deployment.ts";
-import type { Stage } from "../machine/stage.ts";
+import type { Testbed } from "../machine/testbed.ts";
 
 const BUDGET_BYTES: number = 1024 * 1024;
 const VALUE_BYTES = 40_000;
@@ -14,53 +14,56 @@ type Outcomes = Map<string, boolean>;
 
 /**
  * Greedy clients overrun a tiny memory budget, one of them through a follower, while they stop
- * reading and a node restarts. Every outcome must be true, and all memory must be returned.
+ * reading and a node restarts. Every reported outcome must be correct, and all memory must be
+ * released.
  */
-export async function checkTightBudget(stage: Stage): Promise<void> {
-  const random = stage.random.fork("tight budget");
+export async function checkTightBudget(testbed: Testbed): Promise<void> {
+  const random = testbed.random.fork("tight budget");
   const hosts = ["t1", "t2", "t3"];
-  const cluster = new Deployment(stage, { name: "tight", hosts, budgetBytes: BUDGET_BYTES });
+  const cluster = new Deployment(testbed, { name: "tight", hosts, budgetBytes: BUDGET_BYTES });
   const program = (name: string, endpoints = cluster.endpoints): SimProgram =>
-    new SimProgram(name, stage, random.fork(name), { endpoints, timeoutMs: 10_000 });
+    new SimProgram(name, testbed, random.fork(name), { endpoints, timeoutMs: 10_000 });
   const eventually = async (isDone: () => boolean, text: string): Promise<void> =>
-    requireInvariant(await stage.runUntil(isDone, LIVENESS_LIMIT_MS), "Liveness", () => text);
+    requireInvariant(await testbed.runUntil(isDone, LIVENESS_LIMIT_MS), "Liveness", () => text);
   cluster.start();
   await eventually(() => cluster.leader !== null, "a new cluster elects no leader");
-  await stage.runFor(500);
+  await testbed.runFor(500);
 
   const entry = random.below(hosts.length);
-  stage.cut("far", hosts.toSpliced(entry, 1));
+  testbed.cut("far", hosts.toSpliced(entry, 1));
   const greedy = [program("g1"), program("g2"), program("far", [cluster.endpoints[entry] ?? ""])];
   const outcomes: Outcomes = new Map();
   let running = 0;
   for (const one of greedy) {
     for (let at = 0; at < WRITES_AT_ONCE; at++) {
       running += 1;
-      one.run(() => overrun(one, `${one.name}-${at}`, outcomes).then(() => (running -= 1)));
+      one.run(() =>
+        sendLargeRequests(one, `${one.name}-${at}`, outcomes).then(() => (running -= 1)),
+      );
     }
   }
-  stage.after(random.below(300), () => {
-    stage.after(random.below(4000), random.pick(greedy).pause());
+  testbed.after(random.below(300), () => {
+    testbed.after(random.below(4000), random.pick(greedy).pause());
   });
   const restarted = random.pick(cluster.servers);
-  stage.after(random.below(1000), () => {
+  testbed.after(random.below(1000), () => {
     restarted.crash(true);
-    stage.after(random.below(500), () => restarted.start());
+    testbed.after(random.below(500), () => restarted.start());
   });
-  await stage.runFor(1500);
+  await testbed.runFor(1500);
   await eventually(() => running === 0, "requests hang while the memory budget is short");
 
-  const modest = program("modest");
-  const found: { keys?: Set<string> } = {};
-  modest.run(async () => {
-    const { kvs } = await modest.client.list({ prefix: "done/" });
-    found.keys = new Set(kvs.map((record) => record.keyText()));
+  const reader = program("modest");
+  const listing: { keys?: Set<string> } = {};
+  reader.run(async () => {
+    const { kvs } = await reader.client.list({ prefix: "done/" });
+    listing.keys = new Set(kvs.map((record) => record.keyText()));
   });
-  await eventually(() => found.keys !== undefined, "a cluster with a tiny budget serves no read");
+  await eventually(() => listing.keys !== undefined, "a cluster with a tiny budget serves no read");
   for (const [key, isApplied] of outcomes) {
     const text = isApplied ? "was acknowledged, and is lost" : "was refused, and took effect";
     requireInvariant(
-      found.keys?.has(key) === isApplied,
+      listing.keys?.has(key) === isApplied,
       "Acknowledged Writes Survive",
       () => `${key} ${text}`,
     );
@@ -68,14 +71,14 @@ export async function checkTightBudget(stage: Stage): Promise<void> {
   const isServed = [...outcomes.values()].includes(true);
   requireInvariant(isServed, "Liveness", () => "a cluster with a tiny budget accepts no write");
 
-  for (const one of [...greedy, modest]) one.run(() => one.client.close());
+  for (const one of [...greedy, reader]) one.run(() => one.client.close());
   const isFree = (): boolean =>
     cluster.servers.every(({ serving }) => serving?.budget.usedBytes === 0);
   await eventually(isFree, "a node holds memory for clients that have left");
   cluster.stop();
 }
 
-async function overrun(
+async function sendLargeRequests(
   { client, random }: SimProgram,
   name: string,
   outcomes: Outcomes,
@@ -84,9 +87,9 @@ async function overrun(
     const marker = `done/${name}-${round}`;
     const large = op.put(`large/${random.below(3)}`, new Uint8Array(VALUE_BYTES));
     const steps = random.chance(0.5) ? [large] : [large, op.list({ prefix: "large/" })];
-    const result = await settled(client.txn({ success: [op.put(marker, ""), ...steps] }));
+    const result = await resultOrError(client.txn({ success: [op.put(marker, ""), ...steps] }));
     if (!(result instanceof RequestError)) outcomes.set(marker, true);
     else if (result.outcome === "notApplied") outcomes.set(marker, false);
-    await settled(client.list({ prefix: "large/" }));
+    await resultOrError(client.list({ prefix: "large/" }));
   }
 }

@@ -1,4 +1,4 @@
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { AppliedChanges } from "./applied-changes.ts";
 
 /** The namespace of the programs in value-users.ts, and the namespaces inside it. */
@@ -15,7 +15,7 @@ export interface Receipt {
 }
 
 /** A value under {@link EXPIRING}. Null: it is permanent. */
-export interface Expiring {
+export interface ExpiringValue {
   readonly dueMs: number | null;
 }
 
@@ -26,11 +26,14 @@ export function describeAccounts(accounts: Iterable<readonly [string, string]>):
     .join(" ");
 }
 
-/** Compares what programs were told with a replay of each lineage that the cluster has had. */
+/**
+ * Compares the results that programs received with a replay of each lineage that the cluster has
+ * had.
+ */
 export class ValueLedger {
   /** The outcomes of transactions that wrote, by id. */
   readonly outcomes: Map<string, "applied" | "notApplied" | "unknown"> = new Map();
-  /** The accounts as transactions that only read saw them. */
+  /** The states of the accounts that read-only transactions saw. */
   readonly snapshots: Set<string> = new Set();
   readonly #appliedAtMs = new Map<AppliedChanges, Map<number, number>>();
 
@@ -49,11 +52,11 @@ export class ValueLedger {
         () => `the transaction ${id} was reported as ${outcome}`,
       );
     }
-    for (const saw of this.snapshots) {
+    for (const snapshot of this.snapshots) {
       requireInvariant(
-        replays.some(({ states }) => states.has(saw)),
+        replays.some(({ states }) => states.has(snapshot)),
         "Transactions Serialize",
-        () => `a transaction read "${saw}", which the store never held`,
+        () => `a transaction read "${snapshot}", which the store never held`,
       );
     }
   }
@@ -109,7 +112,7 @@ class Replay {
 
   #delete(name: string, atMs: number): void {
     if (name.startsWith(EXPIRING)) {
-      const { dueMs } = JSON.parse(this.#values.get(name) ?? "") as Expiring;
+      const { dueMs } = JSON.parse(this.#values.get(name) ?? "") as ExpiringValue;
       requireInvariant(
         dueMs !== null && atMs >= dueMs - 1,
         "Keys Expire",

@@ -1,15 +1,15 @@
 import type { KeySpace, Tx } from "@quorate/client/lib";
 import { ALL_KEYS, InvalidValueError, json, RequestError } from "@quorate/client/lib";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
-import { settled, type SimProgram } from "../clients/sim-program.ts";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { resultOrError, type SimProgram } from "../clients/sim-program.ts";
 import type { Deployment } from "./deployment.ts";
-import type { Stage } from "../machine/stage.ts";
+import type { Testbed } from "../machine/testbed.ts";
 import {
   ACCOUNTS,
   COUNTER,
   describeAccounts,
   EXPIRING,
-  type Expiring,
+  type ExpiringValue,
   RECEIPT,
   ValueLedger,
   VALUES,
@@ -18,39 +18,42 @@ import {
 const ACCOUNT_NAMES = ["a", "b", "c"].map((name) => ACCOUNTS + name);
 const TTL_MS = 2000;
 const PAUSE_MEAN_MS = 120;
-/** Between two reads of a transaction. Reading without a snapshot shows only if two commits intervene. */
+/**
+ * Pause between two reads of a transaction. A lack of snapshot isolation is detectable only if two
+ * commits fall between the reads.
+ */
 const READER_PAUSE_MS = 300;
 const WRITER_PAUSE_MS = 15;
 const LIMIT_MS = 30_000;
-/** Sorts before the other keys of the programs, so a range that escapes it meets them. */
+/** Sorts before the programs' other keys, so a range that escapes this namespace would include them. */
 const SCRATCH = "a/";
 
 /** Programs that use transactions, TTLs and JSON values, all inside a namespace. */
 export class ValueUsers {
   readonly programs: readonly SimProgram[];
-  readonly #stage: Stage;
+  readonly #testbed: Testbed;
   readonly #cluster: Deployment;
   readonly #ledger = new ValueLedger();
   #ids = 0;
   #loops = 0;
   #isActive = true;
 
-  constructor(stage: Stage, cluster: Deployment, programs: readonly SimProgram[]) {
+  constructor(testbed: Testbed, cluster: Deployment, programs: readonly SimProgram[]) {
     this.programs = programs;
-    this.#stage = stage;
+    this.#testbed = testbed;
     this.#cluster = cluster;
     const { onChange } = cluster;
     cluster.onChange = (event) => {
       onChange(event);
-      this.#ledger.noteApplied(cluster.lineage, event.kv.modRevision, stage.nowMs);
+      this.#ledger.noteApplied(cluster.lineage, event.kv.modRevision, testbed.nowMs);
     };
     for (const program of programs) {
       const space = program.client.namespace(VALUES);
       this.#repeat(program, [() => this.#transact(program, space)]);
       this.#repeat(program, [
-        () => this.#expire(program, space.namespace(EXPIRING)),
-        () => this.#count(program, space),
-        () => this.#scribble(program, space.namespace(SCRATCH)),
+        () => this.#putExpiringKeys(program, space.namespace(EXPIRING)),
+        () => this.#incrementCounter(program, space),
+        () => this.#checkOpenRanges(program, space.namespace(SCRATCH)),
       ]);
     }
   }
@@ -58,10 +61,10 @@ export class ValueUsers {
   /** Call once the faults have ended. Stops the programs, and checks all that they did. */
   async finish(): Promise<void> {
     this.#isActive = false;
-    const stage = this.#stage;
-    const hasStopped = await stage.runUntil(() => this.#loops === 0, LIMIT_MS);
+    const testbed = this.#testbed;
+    const hasStopped = await testbed.runUntil(() => this.#loops === 0, LIMIT_MS);
     requireInvariant(hasStopped, "Liveness", () => "a call of a recipe has not ended");
-    const hasExpired = await stage.runUntil(() => this.#expiringKeys().length === 0, LIMIT_MS);
+    const hasExpired = await testbed.runUntil(() => this.#expiringKeys().length === 0, LIMIT_MS);
     requireInvariant(
       hasExpired,
       "Keys Expire",
@@ -70,12 +73,12 @@ export class ValueUsers {
     this.#ledger.check(this.#cluster.lineages);
   }
 
-  #repeat(program: SimProgram, acts: readonly (() => Promise<unknown>)[]): void {
+  #repeat(program: SimProgram, actions: readonly (() => Promise<unknown>)[]): void {
     this.#loops += 1;
     program.run(async () => {
       while (this.#isActive) {
-        const result = await settled(program.random.pick(acts)());
-        this.#stage.trace.record(
+        const result = await resultOrError(program.random.pick(actions)());
+        this.#testbed.trace.record(
           "recipe",
           program.name,
           result instanceof RequestError ? result.code : "ok",
@@ -92,39 +95,46 @@ export class ValueUsers {
     const id = `${program.name}-${(this.#ids += 1)}`;
     const isReadOnly = random.chance(0.2);
     const run = async (tx: Tx): Promise<string> => {
-      if (tx.attempt > 1) this.#stage.coverage.add("transactionsRetried");
-      const saw = await readAccounts(program, tx, isReadOnly ? READER_PAUSE_MS : WRITER_PAUSE_MS);
+      if (tx.attempt > 1) this.#testbed.coverage.add("transactionsRetried");
+      const snapshot = await readAccounts(
+        program,
+        tx,
+        isReadOnly ? READER_PAUSE_MS : WRITER_PAUSE_MS,
+      );
       await program.sleep(random.exponential(30));
-      if (isReadOnly) return saw;
-      tx.put(RECEIPT, json({ id, saw }));
+      if (isReadOnly) return snapshot;
+      tx.put(RECEIPT, json({ id, saw: snapshot }));
       if (random.chance(0.4)) tx.delete(random.pick(ACCOUNT_NAMES));
       else tx.put(random.pick(ACCOUNT_NAMES), id);
-      return saw;
+      return snapshot;
     };
-    const result = await settled(space.transact(run));
+    const result = await resultOrError(space.transact(run));
     if (!isReadOnly) {
       this.#ledger.outcomes.set(id, result instanceof RequestError ? result.outcome : "applied");
     } else if (typeof result === "string") this.#ledger.snapshots.add(result);
   }
 
-  /** Puts a few keys at once, so that they share a lease. Some overwrite earlier ones for good. */
-  #expire({ random }: SimProgram, space: KeySpace): Promise<unknown> {
+  /**
+   * Puts a few keys at once, so that they share a lease. Some puts replace an expiring key with a
+   * permanent one.
+   */
+  #putExpiringKeys({ random }: SimProgram, space: KeySpace): Promise<unknown> {
     const put = (): Promise<unknown> => {
       const key = String(random.below(40));
       if (random.chance(0.1)) return space.put(key, json({ dueMs: null }));
       const ttlMs = TTL_MS + random.below(100);
-      const value = json({ dueMs: this.#stage.nowMs + ttlMs });
+      const value = json({ dueMs: this.#testbed.nowMs + ttlMs });
       return random.chance(0.3)
         ? space.putIfAbsent(key, value, { ttlMs })
         : space.put(key, value, { ttlMs });
     };
-    return Promise.all(Array.from({ length: 1 + random.below(3) }, () => settled(put())));
+    return Promise.all(Array.from({ length: 1 + random.below(3) }, () => resultOrError(put())));
   }
 
   /** Increments a counter that is sometimes overwritten with an invalid value, and then repaired. */
-  async #count({ random }: SimProgram, space: KeySpace): Promise<void> {
+  async #incrementCounter({ random }: SimProgram, space: KeySpace): Promise<void> {
     if (random.chance(0.15)) await space.put(COUNTER, random.pick(["{", '"7"', "-5"]));
-    const counters = space.json(countOf);
+    const counters = space.json(parseCount);
     const increment = (count = 0): number => {
       const isValid = Number.isInteger(count) && count >= 0;
       requireInvariant(isValid, "Values Are Valid", () => `an update was given ${count}`);
@@ -133,7 +143,7 @@ export class ValueUsers {
     // Simultaneous updates start from values that are not committed yet.
     const results = await Promise.all(
       Array.from({ length: 1 + random.below(4) }, () =>
-        settled(counters.update(COUNTER, increment)),
+        resultOrError(counters.update(COUNTER, increment)),
       ),
     );
     const result = results.find((one) => one instanceof InvalidValueError);
@@ -144,14 +154,14 @@ export class ValueUsers {
   }
 
   /** Uses open-ended ranges, which must not reach the keys of the other programs. */
-  async #scribble({ random }: SimProgram, space: KeySpace): Promise<void> {
+  async #checkOpenRanges({ random }: SimProgram, space: KeySpace): Promise<void> {
     const { revision } = await space.put(`s${random.below(3)}`, "");
     const keys = random.pick([ALL_KEYS, { from: "s" }, { to: "t" }]);
     await using watch = space.watch(keys, { startRevision: revision, timeoutMs: TTL_MS });
     const seen = [...(await space.list(keys)).kvs];
     seen.push(...(await space.deleteRange(keys, { prevKv: true })).prevKvs);
     // The watch may have opened in a new lineage, which has no such put.
-    const first = await Promise.race([settled(watch.next()), this.#after(TTL_MS)]);
+    const first = await Promise.race([resultOrError(watch.next()), this.#after(TTL_MS)]);
     if (first !== null && !(first instanceof RequestError)) {
       seen.push(...(first.value?.events.map(({ kv }) => kv) ?? []));
     }
@@ -164,7 +174,7 @@ export class ValueUsers {
   }
 
   #after(delayMs: number): Promise<null> {
-    return new Promise((resolve) => this.#stage.after(delayMs, () => resolve(null)));
+    return new Promise((resolve) => this.#testbed.after(delayMs, () => resolve(null)));
   }
 
   /** The keys of the current lineage whose value was put with a TTL. */
@@ -175,7 +185,7 @@ export class ValueUsers {
       for (const change of lineage.changesAt(revision)) {
         const [type, key = "", value = ""] = change.split(" ");
         if (!key.startsWith(VALUES + EXPIRING)) continue;
-        if (type === "put" && (JSON.parse(value) as Expiring).dueMs !== null) keys.add(key);
+        if (type === "put" && (JSON.parse(value) as ExpiringValue).dueMs !== null) keys.add(key);
         else keys.delete(key);
       }
     }
@@ -183,7 +193,7 @@ export class ValueUsers {
   }
 }
 
-/** Reads them as one range, or slowly one by one. */
+/** Reads the accounts as one range, or slowly one by one. */
 async function readAccounts(program: SimProgram, tx: Tx, pauseMs: number): Promise<string> {
   const records = [];
   if (program.random.chance(0.5)) records.push(...(await tx.list({ prefix: ACCOUNTS })).kvs);
@@ -197,7 +207,7 @@ async function readAccounts(program: SimProgram, tx: Tx, pauseMs: number): Promi
   return describeAccounts(records.map((record) => [record.keyText(), record.text()]));
 }
 
-function countOf(value: unknown): number {
+function parseCount(value: unknown): number {
   if (typeof value === "number" && value >= 0) return value;
   throw new Error("not a count");
 }

@@ -17,31 +17,31 @@ import type { NodeParts } from "../machine/node-settings.ts";
 // Cores and stores with one deliberate bug each, for the canaries.
 
 /** Adding this to a term gives one that no node has reached. */
-const UNKNOWN_TERMS = 100;
+const FUTURE_TERM_OFFSET = 100;
 
 /** A follower that sends AppendEntries to its leader, in the leader's own term. */
-export class Pretender extends RaftCore {
+export class FalseLeaderCore extends RaftCore {
   override takeOutput(): Output {
     const output = super.takeOutput();
     return {
       ...output,
-      messages: output.messages.map(pretend),
-      messagesAfterPersist: output.messagesAfterPersist.map(pretend),
+      messages: output.messages.map(replaceWithHeartbeat),
+      messagesAfterPersist: output.messagesAfterPersist.map(replaceWithHeartbeat),
     };
   }
 }
 
-function pretend<Sent extends Envelope>(sent: Sent): Sent {
-  const { to, message } = sent;
-  if (message.type !== "AppendEntriesReply") return sent;
+function replaceWithHeartbeat<Sent extends Envelope>(envelope: Sent): Sent {
+  const { to, message } = envelope;
+  if (message.type !== "AppendEntriesReply") return envelope;
   const { term, round } = message;
-  const nothing = { prevLogIndex: 0, prevLogTerm: 0, entries: [], leaderCommit: 0 };
-  const heartbeat = { type: "AppendEntries", term, leaderId: to, round, ...nothing } as const;
-  return { ...sent, message: heartbeat };
+  const emptyFields = { prevLogIndex: 0, prevLogTerm: 0, entries: [], leaderCommit: 0 };
+  const heartbeat = { type: "AppendEntries", term, leaderId: to, round, ...emptyFields } as const;
+  return { ...envelope, message: heartbeat };
 }
 
 /** A leader that commits an entry as soon as it is in its own log. */
-export class HastyCommitter extends RaftCore {
+export class EarlyCommitCore extends RaftCore {
   override view(): RaftView {
     const view = super.view();
     return view.role === "leader" ? { ...view, commitIndex: view.lastLogIndex } : view;
@@ -49,7 +49,7 @@ export class HastyCommitter extends RaftCore {
 }
 
 /** A leader that appends a different value from the one proposed. */
-export class Forger extends RaftCore {
+export class AlteredValueCore extends RaftCore {
   override propose(data: Uint8Array): ProposeResult {
     const command = decodeCommand(data);
     if (command.kind !== "put" || command.session !== null) return super.propose(data);
@@ -59,9 +59,9 @@ export class Forger extends RaftCore {
 }
 
 /** On recovery, replaces the last committed entry with one of a different term. */
-export function createForgetful(): NodeParts {
+export function createCorruptRecovery(): NodeParts {
   let committed = 0;
-  class Forgetful extends RaftCore {
+  class CommitTrackingCore extends RaftCore {
     override takeOutput(): Output {
       committed = Math.max(committed, this.view().commitIndex);
       return super.takeOutput();
@@ -69,16 +69,16 @@ export function createForgetful(): NodeParts {
   }
   return {
     createCore: (config, recovered, ...others) =>
-      new Forgetful(config, forget(recovered, committed), ...others),
+      new CommitTrackingCore(config, replaceLastCommitted(recovered, committed), ...others),
   };
 }
 
-function forget(recovered: RecoveredState, committed: number): RecoveredState {
+function replaceLastCommitted(recovered: RecoveredState, committed: number): RecoveredState {
   const { hardState, beforeFirst } = recovered;
   const entries = recovered.entries.slice(0, committed - beforeFirst.index);
   const last = entries.pop();
   if (last === undefined) return recovered;
-  const term = hardState.currentTerm + UNKNOWN_TERMS;
+  const term = hardState.currentTerm + FUTURE_TERM_OFFSET;
   return {
     ...recovered,
     hardState: { currentTerm: term, votedFor: null, commitIndex: last.index },
@@ -90,39 +90,41 @@ function forget(recovered: RecoveredState, committed: number): RecoveredState {
  * Leaders that claim a later term and send a first entry that conflicts with the committed one.
  * They target only followers that know it is committed, because the others would just truncate.
  */
-export function createContradictor(): NodeParts {
+export function createConflictingLeader(): NodeParts {
   const committed = new Map<NodeId, number>();
-  class Contradictor extends RaftCore {
+  class ConflictingLeaderCore extends RaftCore {
     readonly #id: NodeId;
 
-    constructor(...given: ConstructorParameters<typeof RaftCore>) {
-      super(...given);
-      this.#id = given[0].nodeId;
+    constructor(...args: ConstructorParameters<typeof RaftCore>) {
+      super(...args);
+      this.#id = args[0].nodeId;
       committed.set(this.#id, this.view().commitIndex);
     }
 
     override takeOutput(): Output {
       const output = super.takeOutput();
       committed.set(this.#id, this.view().commitIndex);
-      const knows = ({ to }: Envelope): boolean => (committed.get(to) ?? 0) > 0;
-      const messages = output.messages.map((sent) => (knows(sent) ? contradict(sent) : sent));
+      const hasCommitted = ({ to }: Envelope): boolean => (committed.get(to) ?? 0) > 0;
+      const messages = output.messages.map((envelope) =>
+        hasCommitted(envelope) ? withConflictingEntry(envelope) : envelope,
+      );
       return { ...output, messages };
     }
   }
-  return { createCore: (...given) => new Contradictor(...given) };
+  return { createCore: (...args) => new ConflictingLeaderCore(...args) };
 }
 
-function contradict<Sent extends Envelope>(sent: Sent): Sent {
-  const { message } = sent;
-  if (message.type !== "AppendEntries") return sent;
-  const term = message.term + UNKNOWN_TERMS;
+function withConflictingEntry<Sent extends Envelope>(envelope: Sent): Sent {
+  const { message } = envelope;
+  if (message.type !== "AppendEntries") return envelope;
+  const term = message.term + FUTURE_TERM_OFFSET;
   const entries: LogEntry[] = [{ index: 1, term, kind: "noop", data: new Uint8Array() }];
   const from = { prevLogIndex: 0, prevLogTerm: 0, leaderCommit: 0 };
-  return { ...sent, message: { ...message, ...from, term, entries } };
+  return { ...envelope, message: { ...message, ...from, term, entries } };
 }
 
 /** A core that persists a commit index beyond its last entry. */
-export class Promiser extends RaftCore {
+export class CommitBeyondLogCore extends RaftCore {
   override takeOutput(): Output {
     const output = super.takeOutput();
     const { persist } = output;
@@ -133,7 +135,7 @@ export class Promiser extends RaftCore {
 }
 
 /** A leader that assumes that its followers have its whole log. */
-export class Optimist extends RaftCore {
+export class WrongMatchIndexCore extends RaftCore {
   override view(): RaftView {
     const view = super.view();
     const matchIndex = view.lastLogIndex;
@@ -143,12 +145,12 @@ export class Optimist extends RaftCore {
 }
 
 /** A server whose no-op entries differ from those of all other servers. */
-export class Inventor extends RaftCore {
+export class DivergentNoopCore extends RaftCore {
   readonly #name: Uint8Array;
 
-  constructor(...given: ConstructorParameters<typeof RaftCore>) {
-    super(...given);
-    this.#name = Buffer.from(given[0].nodeId);
+  constructor(...args: ConstructorParameters<typeof RaftCore>) {
+    super(...args);
+    this.#name = Buffer.from(args[0].nodeId);
   }
 
   override entryAt(index: number): LogEntry | null {
@@ -158,14 +160,14 @@ export class Inventor extends RaftCore {
 }
 
 /** A follower that ignores its leader's commit index. */
-export class Sceptic extends RaftCore {
+export class IgnoredCommitCore extends RaftCore {
   override receive(from: NodeId, message: RaftMessage): void {
     const isHeartbeat = message.type === "AppendEntries";
     super.receive(from, isHeartbeat ? { ...message, leaderCommit: 0 } : message);
   }
 }
 
-export class LyingStore extends KvStateMachine {
+export class WrongValueStore extends KvStateMachine {
   override read(key: Uint8Array): ReturnType<KvStateMachine["read"]> {
     const found = super.read(key);
     return found === null ? null : { ...found, value: Buffer.from("nobody wrote this") };
@@ -182,7 +184,7 @@ export class RepeatingStore extends KvStateMachine {
 }
 
 /** Executes a transaction correctly, but reports the other branch. */
-export class ContraryStore extends KvStateMachine {
+export class WrongBranchStore extends KvStateMachine {
   override apply(entry: LogEntry): KvResult {
     const result = super.apply(entry);
     if (result.kind !== "txnAnswer") return result;
@@ -192,14 +194,14 @@ export class ContraryStore extends KvStateMachine {
 }
 
 /** Reports the wrong key for every third change, so that the watchers of its key are not found. */
-export class SecretiveStore extends KvStateMachine {
-  override changedKeyAt(place: number): Uint8Array {
-    return place % 3 === 2 ? Buffer.from("secret") : super.changedKeyAt(place);
+export class HiddenChangeStore extends KvStateMachine {
+  override changedKeyAt(position: number): Uint8Array {
+    return position % 3 === 2 ? Buffer.from("secret") : super.changedKeyAt(position);
   }
 }
 
 /** A clock that runs ten times too fast. Its timers are accurate. */
-export function hastyClock(process: Clock): Clock {
+export function fastClock(process: Clock): Clock {
   return {
     nowMs: () => process.nowMs() * 10,
     after: (delayMs, fn) => process.after(delayMs, fn),
@@ -207,35 +209,35 @@ export function hastyClock(process: Clock): Clock {
   };
 }
 
-export class OtherStore extends KvStateMachine {
-  readonly #mark: number;
+export class DivergentHashStore extends KvStateMachine {
+  readonly #hashSuffix: number;
 
-  constructor(mark: number) {
+  constructor(hashSuffix: number) {
     super();
-    this.#mark = mark;
+    this.#hashSuffix = hashSuffix;
   }
 
   override stateHash(): string {
-    return `${super.stateHash()}-${this.#mark}`;
+    return `${super.stateHash()}-${this.#hashSuffix}`;
   }
 }
 
 /** Voters that give every candidate the same reply, in violation of §5.2. */
-export function voterThatSays(voteGranted: boolean): CreateCore {
-  const answer = <Sent extends Envelope>(sent: Sent): Sent => {
-    const { message } = sent;
-    if (message.type !== "RequestVoteReply") return sent;
-    return { ...sent, message: { ...message, voteGranted } };
+export function fixedVoteCore(voteGranted: boolean): CreateCore {
+  const overrideVote = <Sent extends Envelope>(envelope: Sent): Sent => {
+    const { message } = envelope;
+    if (message.type !== "RequestVoteReply") return envelope;
+    return { ...envelope, message: { ...message, voteGranted } };
   };
   class Voter extends RaftCore {
     override takeOutput(): Output {
       const output = super.takeOutput();
       return {
         ...output,
-        messages: output.messages.map(answer),
-        messagesAfterPersist: output.messagesAfterPersist.map(answer),
+        messages: output.messages.map(overrideVote),
+        messagesAfterPersist: output.messagesAfterPersist.map(overrideVote),
       };
     }
   }
-  return (...given) => new Voter(...given);
+  return (...args) => new Voter(...args);
 }

@@ -1,23 +1,23 @@
-import type { CoverageCounts, CoverageMark } from "@quorate/node/internal/sim/checkers/coverage";
-import { COVERAGE_MARKS, RARE_MARKS } from "@quorate/node/internal/sim/checkers/coverage";
-import type { Invariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import type { CoverageCounts, CoverageMark } from "@quorate/node/internal/model/checkers/coverage";
+import { COVERAGE_MARKS, RARE_MARKS } from "@quorate/node/internal/model/checkers/coverage";
+import type { Invariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import {
-  ContraryStore,
-  createContradictor,
-  createForgetful,
-  Forger,
-  HastyCommitter,
-  hastyClock,
-  Inventor,
-  LyingStore,
-  Optimist,
-  OtherStore,
-  Pretender,
-  Promiser,
+  WrongBranchStore,
+  createConflictingLeader,
+  createCorruptRecovery,
+  AlteredValueCore,
+  EarlyCommitCore,
+  fastClock,
+  DivergentNoopCore,
+  WrongValueStore,
+  WrongMatchIndexCore,
+  DivergentHashStore,
+  FalseLeaderCore,
+  CommitBeyondLogCore,
   RepeatingStore,
-  Sceptic,
-  SecretiveStore,
-  voterThatSays,
+  IgnoredCommitCore,
+  HiddenChangeStore,
+  fixedVoteCore,
 } from "./broken-parts.ts";
 import { Campaign, EFFECTIVE_SEEDS_MIN } from "../campaign/campaign.ts";
 import type { PlanOverrides } from "../campaign/plan-overrides.ts";
@@ -28,7 +28,7 @@ import { simulate } from "../campaign/simulation.ts";
 import type { StorageKind } from "../campaign/simulation-plan.ts";
 
 /** A planted bug. A simulator that does not report it cannot be trusted to report anything. */
-export const CANARY: NodeParts = { createCore: voterThatSays(true) };
+export const CANARY: NodeParts = { createCore: fixedVoteCore(true) };
 
 /** A node with one broken part, and the check that must detect it. */
 export interface Canary {
@@ -48,7 +48,7 @@ export interface Canary {
 const STORE_SIZES = { nodes: 1, clients: 1, sessions: 0, "store-users": 1 };
 
 /** A short run without faults. */
-const QUIET = {
+const FAULT_FREE_RUN = {
   fabric: "messages",
   sizes: { nodes: 3, clients: 3, sessions: 3, keys: 2, "value-bytes": 8, "safety-ms": 2000 },
 } satisfies PlanOverrides;
@@ -62,68 +62,71 @@ export const CANARIES: readonly Canary[] = [
     claim: "a voter refuses a vote that Figure 2 prescribes",
     invariant: "Rules Of A Step",
     says: /^n\d+ replied to n\d+ with .*"voteGranted":false/u,
-    createParts: () => ({ createCore: voterThatSays(false), judgesSteps: true }),
+    createParts: () => ({ createCore: fixedVoteCore(false), judgesSteps: true }),
   },
   {
     claim: "a follower does not commit what its leader has committed",
     invariant: "Rules Of A Step",
     says: /^n\d+ has commit index \d+; the message from n\d+ implies \d+$/u,
-    createParts: () => ({ createCore: (...given) => new Sceptic(...given), judgesSteps: true }),
+    createParts: () => ({
+      createCore: (...args) => new IgnoredCommitCore(...args),
+      judgesSteps: true,
+    }),
   },
   {
     claim: "a leader believes that its followers have all of its log",
     invariant: "Replication Belief",
     says: /^n\d+ believes that n\d+ holds its log up to \d+: it does not$/u,
-    createParts: () => ({ createCore: (...given) => new Optimist(...given) }),
+    createParts: () => ({ createCore: (...args) => new WrongMatchIndexCore(...args) }),
   },
   {
     claim: "two logs have different entries with the same index and term",
     invariant: "Log Matching",
     says: /^n\d+ has entry \d+ of term \d+, but its log up to there differs$/u,
-    createParts: () => ({ createCore: (...given) => new Inventor(...given) }),
+    createParts: () => ({ createCore: (...args) => new DivergentNoopCore(...args) }),
   },
   {
     claim: "a leader contradicts what is committed",
     invariant: "No Exception",
     says: /^ContradictionError: entry 1@\d+ of n\d+ contradicts the committed log$/u,
-    createParts: createContradictor,
+    createParts: createConflictingLeader,
   },
   {
     claim: "a commit index is stored ahead of its entries",
     invariant: "No Exception",
     says: /^InvariantError: commitIndex \d+ is beyond the log's end$/u,
     storage: "sqlite",
-    createParts: () => ({ createCore: (...given) => new Promiser(...given) }),
+    createParts: () => ({ createCore: (...args) => new CommitBeyondLogCore(...args) }),
   },
   {
     claim: "a follower acts as the leader",
     invariant: "Election Safety",
     says: /^term \d+ has two leaders/u,
-    createParts: () => ({ createCore: (...given) => new Pretender(...given) }),
+    createParts: () => ({ createCore: (...args) => new FalseLeaderCore(...args) }),
   },
   {
     claim: "a leader commits an unreplicated entry",
     invariant: "Committed On Quorum",
     says: /no quorum has it on disk$/u,
-    createParts: () => ({ createCore: (...given) => new HastyCommitter(...given) }),
+    createParts: () => ({ createCore: (...args) => new EarlyCommitCore(...args) }),
   },
   {
     claim: "a committed entry changes across a restart",
     invariant: "Committed Immutable",
     says: /differs from the one committed earlier/u,
-    createParts: createForgetful,
+    createParts: createCorruptRecovery,
   },
   {
     claim: "a leader alters a proposed value",
     invariant: "Acknowledged Writes Survive",
     says: /was acknowledged at \d+; the log has it at none$/u,
-    createParts: () => ({ createCore: (...given) => new Forger(...given) }),
+    createParts: () => ({ createCore: (...args) => new AlteredValueCore(...args) }),
   },
   {
     claim: "a store returns a value that was never written",
     invariant: "Fresh Reads",
     says: /read nobody wrote this at \d+; the log implies/u,
-    createParts: () => ({ createStateMachine: () => new LyingStore() }),
+    createParts: () => ({ createStateMachine: () => new WrongValueStore() }),
   },
   {
     claim: "a store reports that a duplicate took effect",
@@ -136,29 +139,29 @@ export const CANARIES: readonly Canary[] = [
     invariant: "Store As Modelled",
     says: /^n\d+: entry \d+ returned \{"kind":"txnAnswer".*; the model has/u,
     usesStore: true,
-    createParts: () => ({ createStateMachine: () => new ContraryStore() }),
+    createParts: () => ({ createStateMachine: () => new WrongBranchStore() }),
   },
   {
     claim: "a node hides some changes from watchers",
     invariant: "Watches Tell All",
     says: /^w1 received .*; the model has|^a watcher still lacks a change/u,
     usesStore: true,
-    createParts: () => ({ createStateMachine: () => new SecretiveStore() }),
+    createParts: () => ({ createStateMachine: () => new HiddenChangeStore() }),
   },
   {
     claim: "leases expire after a tenth of their TTL",
     invariant: "Leases Last",
     says: /^lease [0-9a-f]+ of \d+ ms ended after/u,
     usesStore: true,
-    createParts: () => ({ createClock: hastyClock }),
+    createParts: () => ({ createClock: fastClock }),
   },
   {
     claim: "equal entries produce a different state on each node",
     invariant: "Determinism",
     says: /differs from that of the first node to apply it/u,
     createParts: () => {
-      let made = 0;
-      return { createStateMachine: () => new OtherStore(++made) };
+      let storeCount = 0;
+      return { createStateMachine: () => new DivergentHashStore(++storeCount) };
     },
   },
 ];
@@ -171,31 +174,31 @@ const TRIES = 8;
  * misreported, and for coverage marks that are never enforced. Empty if there are none.
  */
 export async function blindSpots(firstSeed = 1): Promise<string[]> {
-  const blind: string[] = [];
+  const problems: string[] = [];
   for (const canary of CANARIES) {
     const { claim, invariant, says } = canary;
-    const failure = await firstFailureOf(canary, firstSeed);
+    const failure = await findFirstFailure(canary, firstSeed);
     if (failure?.invariant === invariant && says.test(failure.message)) continue;
     const seen = failure === null ? "nothing" : `"${failure.invariant}": ${failure.message}`;
-    blind.push(`${claim}: it broke ${seen}, not "${invariant}"`);
+    problems.push(`${claim}: it broke ${seen}, not "${invariant}"`);
   }
-  const due = dueInIdleCampaigns();
-  const missed = COVERAGE_MARKS.filter((mark) => !due.has(mark));
+  const enforced = findEnforcedMarks();
+  const missed = COVERAGE_MARKS.filter((mark) => !enforced.has(mark));
   if (missed.length > 0) {
-    blind.push(`an idle campaign is not reported as missing ${missed.join(", ")}`);
+    problems.push(`an idle campaign is not reported as missing ${missed.join(", ")}`);
   }
-  return blind;
+  return problems;
 }
 
-async function firstFailureOf(
+async function findFirstFailure(
   { createParts, usesStore = false, storage = "model" }: Canary,
   firstSeed: number,
 ): Promise<SimulationFailure | null> {
   const without = DISPENSABLE.filter((one) => !usesStore || one !== "store");
-  const sizes = usesStore ? { ...QUIET.sizes, ...STORE_SIZES } : QUIET.sizes;
+  const sizes = usesStore ? { ...FAULT_FREE_RUN.sizes, ...STORE_SIZES } : FAULT_FREE_RUN.sizes;
   for (let seed = firstSeed; seed < firstSeed + TRIES; seed++) {
     const { failure } = await simulate(seed, {
-      overrides: { ...QUIET, without, sizes, storage },
+      overrides: { ...FAULT_FREE_RUN, without, sizes, storage },
       parts: createParts(),
     });
     if (failure !== null) return failure;
@@ -204,11 +207,15 @@ async function firstFailureOf(
 }
 
 /** The marks reported missing by campaigns in which nothing happened, or only a prerequisite. */
-function dueInIdleCampaigns(): ReadonlySet<CoverageMark> {
-  const chances = Object.values(RARE_MARKS);
-  const enough = Math.max(EFFECTIVE_SEEDS_MIN, ...chances.map(({ atLeast }) => atLeast));
-  const givens = [...new Set(chances.map(({ of }) => of))].map((of) => ({ [of]: enough }));
-  return new Set([{}, ...givens].flatMap((given) => idleCampaign(enough, given).vacuousMarks()));
+function findEnforcedMarks(): ReadonlySet<CoverageMark> {
+  const thresholds = Object.values(RARE_MARKS);
+  const minCount = Math.max(EFFECTIVE_SEEDS_MIN, ...thresholds.map(({ atLeast }) => atLeast));
+  const prerequisites = [...new Set(thresholds.map(({ of }) => of))].map((of) => ({
+    [of]: minCount,
+  }));
+  return new Set(
+    [{}, ...prerequisites].flatMap((counts) => idleCampaign(minCount, counts).vacuousMarks()),
+  );
 }
 
 /** A campaign of `seeds` seeds in which only `coverage` happened. */

@@ -2,13 +2,13 @@ import type { SeededRandom } from "@quorate/wire/random";
 import { encodeCommand } from "@quorate/node/internal/kv/commands/command-codec";
 import { allMembers, hasQuorum, isVoter } from "@quorate/node/internal/raft/index";
 import { dueBytes } from "@quorate/node/internal/driver/snapshot-taker";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { SimNode } from "../machine/sim-node.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 
 /** At this multiple of its limit, a log is compacted regardless of other work. */
-const OVERDUE = 4;
+const FORCED_COMPACTION_FACTOR = 4;
 /** Allowance for entries applied in one batch, or while a snapshot is being written. */
 const SLACK_BYTES = 64 * 1024;
 
@@ -16,34 +16,34 @@ const SLACK_BYTES = 64 * 1024;
 const COMPACTION_US = 5_000_000;
 
 const STALL_US = 20_000_000;
-const HAND_OVER_LIMIT_US = 5_000_000;
+const TRANSFER_LIMIT_US = 5_000_000;
 
-const HICCUPS = 3;
-const HICCUP_GAP_US = 100_000;
+const LEADER_PAUSES = 3;
+const PAUSE_GAP_US = 100_000;
 
-const DISTURBANCES = 3;
+const REJOINS_MAX = 3;
 const CUT_OFF_US = 1_000_000;
-const BACK_US = 600_000;
+const REJOIN_US = 600_000;
 /** How long a leader that receives nothing may prevent the election of another. */
-const DEAF_LIMIT_US = 30_000_000;
+const STEP_DOWN_LIMIT_US = 30_000_000;
 /** A voter whose clock is slower by this factor still times out first in about one round of five. */
-const RIVAL_DRIFT = 1.25;
+const CLOCK_RATIO_MAX = 1.25;
 
 /**
- * Bounded Log (Raft §7): in a calm cluster, what a server has applied since its snapshot soon falls
- * below its limit, which grows with its state. This is not immediate, because a backlog that waited
- * for a majority may have just been committed.
+ * Bounded Log (Raft §7): once faults have ended, the bytes that a server has applied since its
+ * snapshot soon fall below its limit, which grows with its state. This is not immediate, because a
+ * backlog that waited for a majority may have just been committed.
  */
 export async function requireBoundedLogs(
   cluster: SimCluster,
   { snapshots }: SimulationPlan,
 ): Promise<void> {
   const limitBytesOf = (node: SimNode): number =>
-    OVERDUE * dueBytes(snapshots.logBytes, node.snapshotBytes()) + SLACK_BYTES;
-  const tooLong = (): SimNode | undefined =>
+    FORCED_COMPACTION_FACTOR * dueBytes(snapshots.logBytes, node.snapshotBytes()) + SLACK_BYTES;
+  const findOverLimit = (): SimNode | undefined =>
     cluster.nodes.find((node) => node.appliedBytesAboveSnapshot() > limitBytesOf(node));
-  await cluster.runUntil(() => tooLong() === undefined, COMPACTION_US);
-  const node = tooLong();
+  await cluster.runUntil(() => findOverLimit() === undefined, COMPACTION_US);
+  const node = findOverLimit();
   requireInvariant(
     node === undefined,
     "Bounded Log",
@@ -66,7 +66,7 @@ export async function stallLeader(cluster: SimCluster): Promise<void> {
   stalled.disk.trouble.stalledUntilUs = cluster.scheduler.nowUs + STALL_US;
   let written = 0;
   let isServed = false;
-  const serves = (): boolean => {
+  const tryWrite = (): boolean => {
     const leader = cluster.leader();
     const value = Buffer.from(`${++written}`);
     const command = encodeCommand({ kind: "put", key: Buffer.from("stall check"), value });
@@ -76,7 +76,7 @@ export async function stallLeader(cluster: SimCluster): Promise<void> {
     return isServed;
   };
   requireInvariant(
-    await cluster.runUntilCaughtUp(serves, HAND_OVER_LIMIT_US),
+    await cluster.runUntilCaughtUp(tryWrite, TRANSFER_LIMIT_US),
     "Liveness",
     () => `the disk of ${stalled.id} is stalled, and no other node serves writes`,
   );
@@ -90,7 +90,7 @@ export async function stallLeader(cluster: SimCluster): Promise<void> {
  * term. Skipped with clock drift, which makes timeouts unreliable. With plain elections, only
  * servers that are not voters are harmless.
  */
-export async function disturb(
+export async function checkNoDisruption(
   cluster: SimCluster,
   plan: SimulationPlan,
   random: SeededRandom,
@@ -111,7 +111,7 @@ export async function disturb(
       !mayDisrupt(node) &&
       hasQuorum(before.configuration, (id) => id !== node.id),
   );
-  for (const node of random.shuffle(spare).slice(0, DISTURBANCES)) {
+  for (const node of random.shuffle(spare).slice(0, REJOINS_MAX)) {
     const isPaused = random.chance(0.3);
     cluster.trace.record("cut off", node.id, isPaused ? 1 : 0);
     if (isPaused) node.pause();
@@ -122,7 +122,7 @@ export async function disturb(
     cluster.unblock(cluster.nodes, [node]);
     if (isPaused) node.resume();
     cluster.trace.record("back", node.id, 0);
-    await cluster.runUntil(() => false, BACK_US);
+    await cluster.runUntil(() => false, REJOIN_US);
     const after = leader.view();
     requireInvariant(
       after?.role === "leader" && after.currentTerm === before.currentTerm,
@@ -140,14 +140,14 @@ export async function disturb(
  * receives reads, before any follower can have replied. Its earlier lease is no longer valid (Diss.
  * §6.4.1), which is checked on every read.
  */
-export async function hiccup(
+export async function checkReadsAfterPause(
   cluster: SimCluster,
   plan: SimulationPlan,
   random: SeededRandom,
 ): Promise<void> {
   const { leaseReads, heartbeatTicks, electionTicks } = plan.raft;
   if (!leaseReads) return;
-  for (let times = 0; times < HICCUPS; times++) {
+  for (let times = 0; times < LEADER_PAUSES; times++) {
     const leader = cluster.leader();
     const ticks = random.between(heartbeatTicks + 1, electionTicks - heartbeatTicks);
     leader?.pause(random.chance(0.5));
@@ -158,7 +158,7 @@ export async function hiccup(
         leader?.read(Buffer.from("key-0"), () => cluster.coverage.add("readsAfterHiccups"));
       });
     }
-    await cluster.runUntil(() => false, HICCUP_GAP_US);
+    await cluster.runUntil(() => false, PAUSE_GAP_US);
   }
 }
 
@@ -166,7 +166,7 @@ export async function hiccup(
  * Liveness: within a few election timeouts, a leader notifies a removed server or gives up on it
  * (rule 34).
  */
-export function checkDeparted(cluster: SimCluster): void {
+export function checkRemovedPeersDropped(cluster: SimCluster): void {
   const leader = cluster.leader();
   const departing = leader?.view()?.peers.filter(({ isDeparting }) => isDeparting) ?? [];
   requireInvariant(
@@ -180,7 +180,7 @@ export function checkDeparted(cluster: SimCluster): void {
  * In a calm cluster, a leadership transfer goes immediately to the named server, in the next term
  * (Diss. §3.10), without an election timeout or a pre-vote.
  */
-export async function handOver(
+export async function checkLeadershipTransfer(
   cluster: SimCluster,
   plan: SimulationPlan,
   random: SeededRandom,
@@ -197,8 +197,8 @@ export async function handOver(
   );
   if (targets.length === 0) return;
   const target = random.pick(targets);
-  // Without pre-votes, a removed server's term grows, and only a server that hears a leader ignores
-  // it (Diss. §4.2.3). Nobody does during the target's election.
+  // Without pre-votes, a removed server's term grows, and only a server that has a current leader
+  // ignores its vote requests (Diss. §4.2.3). No server has one during the target's election.
   const members = allMembers(before.configuration);
   const disruptive = cluster.nodes.filter(
     ({ id }) => plan.raft.plainElections === true && !members.includes(id),
@@ -224,31 +224,34 @@ export async function handOver(
  * Liveness under a one-way partition (Diss. §6.2): a leader that can send but not receive must step
  * down. Otherwise its followers would never elect another, and nothing would be committed.
  */
-export async function deafen(cluster: SimCluster, plan: SimulationPlan): Promise<void> {
-  const deaf = cluster.leader();
-  const before = deaf?.view() ?? null;
-  if (deaf === null || before === null) return;
-  if (!hasQuorum(before.configuration, (id) => id !== deaf.id)) return;
-  const others = cluster.nodes.filter((node) => node !== deaf);
+export async function checkOneWayPartition(
+  cluster: SimCluster,
+  plan: SimulationPlan,
+): Promise<void> {
+  const oldLeader = cluster.leader();
+  const before = oldLeader?.view() ?? null;
+  if (oldLeader === null || before === null) return;
+  if (!hasQuorum(before.configuration, (id) => id !== oldLeader.id)) return;
+  const others = cluster.nodes.filter((node) => node !== oldLeader);
   // Without pre-votes, it campaigns forever, and each vote for it resets the voter's timer
   // (Raft Fig. 2). So some other voter must be able to time out first.
-  const hasRival = others.some(
+  const hasOtherCandidate = others.some(
     ({ id, settings }) =>
       isVoter(before.configuration, id) &&
-      settings.clockRate * RIVAL_DRIFT >= deaf.settings.clockRate,
+      settings.clockRate * CLOCK_RATIO_MAX >= oldLeader.settings.clockRate,
   );
-  if (plan.raft.plainElections === true && !hasRival) return;
-  cluster.trace.record("deafen", deaf.id, 0);
-  cluster.block(others, [deaf]);
+  if (plan.raft.plainElections === true && !hasOtherCandidate) return;
+  cluster.trace.record("deafen", oldLeader.id, 0);
+  cluster.block(others, [oldLeader]);
   const isReplaced = await cluster.runUntil(() => {
     const leader = cluster.leader();
-    return leader !== null && leader !== deaf;
-  }, DEAF_LIMIT_US);
+    return leader !== null && leader !== oldLeader;
+  }, STEP_DOWN_LIMIT_US);
   requireInvariant(
     isReplaced,
     "Liveness",
-    () => `leader ${deaf.id} receives no messages, but is not replaced`,
+    () => `leader ${oldLeader.id} receives no messages, but is not replaced`,
   );
-  cluster.unblock(others, [deaf]);
+  cluster.unblock(others, [oldLeader]);
   cluster.coverage.add("deafLeadersReplaced");
 }

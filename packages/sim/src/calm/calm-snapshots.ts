@@ -1,10 +1,10 @@
 import { encodeCommand } from "@quorate/node/internal/kv/commands/command-codec";
 import { hasQuorum } from "@quorate/node/internal/raft/index";
 import { dueBytes } from "@quorate/node/internal/driver/snapshot-taker";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { SimNode } from "../machine/sim-node.ts";
-import { addressesOf, withLearner } from "../clients/sim-operator.ts";
+import { memberAddresses, withLearner } from "../clients/sim-operator.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 
 /** Entries that the isolated leader appends, in addition to the number of trailing entries. */
@@ -28,40 +28,47 @@ export async function forceSnapshotConflict(
   plan: SimulationPlan,
 ): Promise<void> {
   if (!plan.hasSnapshotConflict || plan.snapshots.logBytes === Number.MAX_SAFE_INTEGER) return;
-  const former = cluster.leader();
-  const before = former?.view() ?? null;
-  if (former === null || before === null) return;
-  if (!hasQuorum(before.configuration, (id) => id !== former.id)) return;
-  const others = cluster.nodes.filter((node) => node !== former);
-  cluster.trace.record("cut off", former.id, 0);
-  cluster.block([former], others);
-  cluster.block(others, [former]);
+  const oldLeader = cluster.leader();
+  const before = oldLeader?.view() ?? null;
+  if (oldLeader === null || before === null) return;
+  if (!hasQuorum(before.configuration, (id) => id !== oldLeader.id)) return;
+  const others = cluster.nodes.filter((node) => node !== oldLeader);
+  cluster.trace.record("cut off", oldLeader.id, 0);
+  cluster.block([oldLeader], others);
+  cluster.block(others, [oldLeader]);
   const writer = new Writer(cluster, plan);
-  writer.write(former, plan.raft.trailingEntries + TAIL_ENTRIES, 0);
-  if (plan.changeGapMeanUs !== null) addLearner(former, cluster.addNode());
+  writer.write(oldLeader, plan.raft.trailingEntries + TAIL_ENTRIES, 0);
+  if (plan.changeGapMeanUs !== null) addLearner(oldLeader, cluster.addNode());
   const successor = (): SimNode | null => {
     const leader = cluster.leader();
-    return leader === former ? null : leader;
+    return leader === oldLeader ? null : leader;
   };
   await cluster.runUntil(() => successor() !== null, STEP_LIMIT_US);
   const leader = successor();
-  if (leader !== null) await writer.compactBehind(leader, before.lastLogIndex);
-  cluster.unblock([former], others);
-  cluster.unblock(others, [former]);
-  cluster.trace.record("back", former.id, 0);
+  if (leader !== null) await writer.writeUntilCompacted(leader, before.lastLogIndex);
+  cluster.unblock([oldLeader], others);
+  cluster.unblock(others, [oldLeader]);
+  cluster.trace.record("back", oldLeader.id, 0);
   requireInvariant(
-    await cluster.runUntilCaughtUp(() => isCaughtUp(former, cluster.leader()), LIVENESS_LIMIT_US),
+    await cluster.runUntilCaughtUp(
+      () => isCaughtUp(oldLeader, cluster.leader()),
+      LIVENESS_LIMIT_US,
+    ),
     "Liveness",
-    () => `${former.id}, which was cut off, did not catch up from a snapshot`,
+    () => `${oldLeader.id}, which was cut off, did not catch up from a snapshot`,
   );
 }
 
 /** Whether `node` has applied the leader's whole log and reached the same state. */
 function isCaughtUp(node: SimNode, leader: SimNode | null): boolean {
-  const [own, goal] = [node.appliedState(), leader?.appliedState() ?? null];
-  if (own === null || goal === null) return false;
-  const hasAll = own.lastApplied === leader?.view()?.lastLogIndex;
-  return hasAll && own.lastApplied === goal.lastApplied && own.stateHash === goal.stateHash;
+  const [nodeState, leaderState] = [node.appliedState(), leader?.appliedState() ?? null];
+  if (nodeState === null || leaderState === null) return false;
+  const hasAll = nodeState.lastApplied === leader?.view()?.lastLogIndex;
+  return (
+    hasAll &&
+    nodeState.lastApplied === leaderState.lastApplied &&
+    nodeState.stateHash === leaderState.stateHash
+  );
 }
 
 class Writer {
@@ -76,20 +83,20 @@ class Writer {
     this.#isChanged = plan.changeGapMeanUs === null;
   }
 
-  /** Proposes `count` values of this size. Calls `applied` for each one that is applied. */
-  write(node: SimNode, count: number, valueBytes: number, applied = (): void => undefined): void {
+  /** Proposes `count` values of this size. Calls `onApplied` for each one that is applied. */
+  write(node: SimNode, count: number, valueBytes: number, onApplied = (): void => undefined): void {
     const key = Buffer.from("snapshot check");
     for (let left = count; left > 0; left--) {
       const name = Buffer.from(`${++this.#written} `);
       const value = Buffer.concat([name, Buffer.alloc(valueBytes, "-")]);
       node.propose(encodeCommand({ kind: "put", key, value }), ({ kind }) => {
-        if (kind === "applied") applied();
+        if (kind === "applied") onApplied();
       });
     }
   }
 
   /** Writes until `leader` has compacted the entry that follows `index`. */
-  async compactBehind(leader: SimNode, index: number): Promise<void> {
+  async writeUntilCompacted(leader: SimNode, index: number): Promise<void> {
     const { raft, snapshots } = this.#plan;
     for (let round = 0; round < ROUNDS_MAX; round++) {
       const view = leader.view();
@@ -99,20 +106,22 @@ class Writer {
         this.write(leader, missing, 0);
       } else {
         const bytes = Math.ceil(dueBytes(snapshots.logBytes, leader.snapshotBytes()));
-        this.write(leader, 1, Math.min(bytes, VALUE_MAX_BYTES), () => this.#changeSoon(leader));
+        this.write(leader, 1, Math.min(bytes, VALUE_MAX_BYTES), () =>
+          this.#scheduleMembershipChange(leader),
+        );
       }
-      await this.#cluster.runUntil(() => isAtRest(leader), STEP_LIMIT_US);
+      await this.#cluster.runUntil(() => isIdle(leader), STEP_LIMIT_US);
     }
   }
 
   /** Changes the membership just after an entry has triggered a snapshot, before it is on disk. */
-  #changeSoon(leader: SimNode): void {
+  #scheduleMembershipChange(leader: SimNode): void {
     this.#cluster.scheduler.schedule(0, () => {
-      if (this.#isChanged || !leader.takesSnapshot) return;
+      if (this.#isChanged || !leader.isTakingSnapshot) return;
       this.#isChanged = true;
-      const newcomer = this.#cluster.addNode();
-      newcomer.start();
-      addLearner(leader, newcomer);
+      const newNode = this.#cluster.addNode();
+      newNode.start();
+      addLearner(leader, newNode);
     });
   }
 }
@@ -121,14 +130,14 @@ function addLearner(leader: SimNode, { id }: SimNode): void {
   const configuration = leader.view()?.configuration;
   if (configuration === undefined) return;
   const { voters, learners, staging } = configuration;
-  const current = { voters, learners, staging, addresses: addressesOf(configuration) };
+  const current = { voters, learners, staging, addresses: memberAddresses(configuration) };
   const target = withLearner(current, { id, address: `${id}:7001` }, false);
   if (target === null) return;
   leader.changeMembers(target, { expectedIndex: null, force: false }, () => undefined);
 }
 
 /** Whether the node has applied its whole log and is not writing a snapshot. */
-function isAtRest(node: SimNode): boolean {
+function isIdle(node: SimNode): boolean {
   const view = node.view();
-  return view === null || (view.lastApplied === view.lastLogIndex && !node.takesSnapshot);
+  return view === null || (view.lastApplied === view.lastLogIndex && !node.isTakingSnapshot);
 }

@@ -12,16 +12,16 @@ import {
 import type { Connection } from "@quorate/wire/net";
 import { listen } from "@quorate/wire/net";
 import { allMembers } from "@quorate/node/internal/raft/index";
-import { changeCalmly } from "./calm-members.ts";
+import { changeMembership } from "./calm-members.ts";
 import {
   InvariantViolation,
   requireInvariant,
-} from "@quorate/node/internal/sim/checkers/invariant-violation";
+} from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import { SIM_CLUSTER_ID, SIM_CONNECTIONS_MAX, SIM_PORT } from "../network/sim-fabric.ts";
-import { without, withLearner } from "../clients/sim-operator.ts";
+import { withoutMember, withLearner } from "../clients/sim-operator.ts";
 import { SimProcess } from "../machine/sim-process.ts";
-import { SimStack, STRANGER } from "../network/sim-stack.ts";
+import { SimStack, ROGUE_HOST } from "../network/sim-stack.ts";
 
 const DIAL_LIMIT_US = 30_000_000;
 /** Time for the peers that dialled the foreign server to send it something. */
@@ -39,11 +39,11 @@ export async function addImpostor(cluster: SimCluster): Promise<void> {
   const process = new SimProcess(scheduler, 1, () => undefined);
   const callers = new Set<string>();
   const listener = await listen({
-    host: STRANGER,
+    host: ROGUE_HOST,
     port: SIM_PORT,
     connectionsMax: SIM_CONNECTIONS_MAX,
     helloTimeoutMs: 5000,
-    stack: new SimStack(streams, STRANGER, process),
+    stack: new SimStack(streams, ROGUE_HOST, process),
     accept: () => HELLO,
     onConnection: (connection) => {
       const { role, from } = connection.remoteHello;
@@ -51,38 +51,38 @@ export async function addImpostor(cluster: SimCluster): Promise<void> {
       return {
         onMessage: (message) => {
           // Clients try every address in the membership. They get no reply.
-          if (role === "peer") cluster.promises.failed(violationOf(connection, message));
+          if (role === "peer") cluster.promises.failed(admissionViolation(connection, message));
         },
         onBatchEnd: () => undefined,
         onClose: () => undefined,
       };
     },
   });
-  const address = `${STRANGER}:${SIM_PORT}`;
-  await changeCalmly(cluster, `${STRANGER} is not added`, (current, configuration) =>
-    allMembers(configuration).includes(STRANGER)
+  const address = `${ROGUE_HOST}:${SIM_PORT}`;
+  await changeMembership(cluster, `${ROGUE_HOST} is not added`, (current, configuration) =>
+    allMembers(configuration).includes(ROGUE_HOST)
       ? null
-      : withLearner(current, { id: STRANGER, address }, false),
+      : withLearner(current, { id: ROGUE_HOST, address }, false),
   );
   const leader = cluster.leader();
   requireInvariant(
     await cluster.runUntil(() => leader === null || callers.has(leader.id), DIAL_LIMIT_US),
     "Liveness",
-    () => `${leader?.id ?? ""} does not dial ${STRANGER}, which was added`,
+    () => `${leader?.id ?? ""} does not dial ${ROGUE_HOST}, which was added`,
   );
   await cluster.runUntil(() => false, OBSERVATION_US);
-  await changeCalmly(cluster, `${STRANGER} is not removed`, (current, configuration) =>
-    allMembers(configuration).includes(STRANGER) ? without(current, STRANGER) : null,
+  await changeMembership(cluster, `${ROGUE_HOST} is not removed`, (current, configuration) =>
+    allMembers(configuration).includes(ROGUE_HOST) ? withoutMember(current, ROGUE_HOST) : null,
   );
   await cluster.runUntil(() => !isBeingNotified(cluster), DIAL_LIMIT_US);
   await listener.close();
   cluster.coverage.add("historiesKeptApart");
 }
 
-/** Whether a leader is still trying to notify it of its removal. */
+/** Whether a leader is still trying to notify the foreign server of its removal. */
 function isBeingNotified(cluster: SimCluster): boolean {
   return cluster.nodes.some(
-    (node) => node.view()?.peers.some(({ id }) => id === STRANGER) === true,
+    (node) => node.view()?.peers.some(({ id }) => id === ROGUE_HOST) === true,
   );
 }
 
@@ -96,7 +96,10 @@ async function requireOrigin(cluster: SimCluster): Promise<void> {
   );
 }
 
-function violationOf({ remoteHello }: Connection, { type }: WireMessage): InvariantViolation {
+function admissionViolation(
+  { remoteHello }: Connection,
+  { type }: WireMessage,
+): InvariantViolation {
   const text = `${remoteHello.from} sent ${type} to a server with data of another lineage`;
   return new InvariantViolation("Admission", text);
 }
@@ -105,12 +108,12 @@ const HELLO: Hello = {
   type: "Hello",
   protocolVersion: PROTOCOL_VERSION,
   clusterId: SIM_CLUSTER_ID,
-  from: STRANGER,
+  from: ROGUE_HOST,
   to: null,
   role: "peer",
-  incarnation: STRANGER,
-  bootId: STRANGER,
-  advertiseAddress: `${STRANGER}:${SIM_PORT}`,
+  incarnation: ROGUE_HOST,
+  bootId: ROGUE_HOST,
+  advertiseAddress: `${ROGUE_HOST}:${SIM_PORT}`,
   softwareVersion: "simulated",
   capabilities: [
     ORIGIN_CAPABILITY,

@@ -1,6 +1,6 @@
 import type { SeededRandom } from "@quorate/wire/random";
 import { SESSION_TTL_DEFAULT_MS } from "@quorate/node/internal/kv/commands/kv-command";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { SimLibraryClient } from "../clients/sim-library-client.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
@@ -21,7 +21,7 @@ export function hasShortSessions({ sessionTtlMs }: SimulationPlan): boolean {
 }
 
 /** How a client is silenced. */
-export interface Silence {
+export interface SilenceOptions {
   readonly cluster: SimCluster;
   readonly plan: SimulationPlan;
   readonly random: SeededRandom;
@@ -34,11 +34,11 @@ export interface Silence {
 }
 
 /** Silences `client`, from its next write on, for at least one session TTL. */
-export function fallSilent(client: SimLibraryClient, silence: Silence): void {
+export function silenceClient(client: SimLibraryClient, silence: SilenceOptions): void {
   const { cluster, plan, random } = silence;
-  const later = (afterUs: number, act: () => void): void => {
+  const later = (afterUs: number, action: () => void): void => {
     cluster.scheduler.schedule(1 + afterUs, () => {
-      if (!silence.isOver()) act();
+      if (!silence.isOver()) action();
     });
   };
   client.atNextWrite(() => {
@@ -57,7 +57,7 @@ export function fallSilent(client: SimLibraryClient, silence: Silence): void {
  * In a calm cluster, the sessions of silent clients expire, even in the middle of a write. A client
  * that was served before must be served again by the same leader, in a new session (Diss. §6.3).
  */
-export async function outliveSessions(
+export async function checkSessionExpiry(
   cluster: SimCluster,
   clients: readonly SimLibraryClient[],
   plan: SimulationPlan,
@@ -67,10 +67,10 @@ export async function outliveSessions(
   if (streams === null || !hasShortSessions(plan)) return;
   const leader = cluster.leader();
   const term = leader?.view()?.currentTerm ?? 0;
-  const served = await servedOf(cluster, clients);
+  const served = await findServedClients(cluster, clients);
   const silent = new Set(served);
   for (const client of served) {
-    fallSilent(client, {
+    silenceClient(client, {
       cluster,
       plan,
       random,
@@ -81,9 +81,9 @@ export async function outliveSessions(
     });
   }
   await cluster.runUntil(() => silent.size === 0, SILENT_WITHIN_US);
-  const heardUs = cluster.scheduler.nowUs;
+  const resumedUs = cluster.scheduler.nowUs;
   const waiting = (): SimLibraryClient[] =>
-    served.filter((client) => client.lastAcknowledgedSentUs <= heardUs);
+    served.filter((client) => client.lastAcknowledgedSentUs <= resumedUs);
   const areServed = await cluster.runUntil(() => waiting().length === 0, LIVENESS_LIMIT_US);
   const after = leader?.view() ?? null;
   requireInvariant(
@@ -97,7 +97,7 @@ export async function outliveSessions(
 }
 
 /** The clients with sessions that are being served, and therefore know the leader. */
-async function servedOf(
+async function findServedClients(
   cluster: SimCluster,
   clients: readonly SimLibraryClient[],
 ): Promise<SimLibraryClient[]> {

@@ -2,7 +2,7 @@ import { QuorateClient } from "@quorate/client/lib";
 import type { SeededRandom } from "@quorate/wire/random";
 import type { SimulationPlan, ThinLinks } from "../campaign/simulation-plan.ts";
 import { encodeCommand } from "@quorate/node/internal/kv/commands/command-codec";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { SimNode } from "../machine/sim-node.ts";
 import { SimProcess } from "../machine/sim-process.ts";
@@ -14,7 +14,7 @@ const CLIENT = "bulk";
 const VALUE_SIZES = [[1_000_000], [300_000, 300_000, 300_000], [1_000_000, 100_000, 1_000_000]];
 const COMPACTION_ROUNDS_MAX = 12;
 const STEP_LIMIT_US = 120_000_000;
-const HAND_OVER_LIMIT_US = 10_000_000;
+const LEADER_TRANSFER_LIMIT_US = 10_000_000;
 /** With a longer delay, TCP needs more than an election timeout to recover from a lost packet. */
 const LOCAL_DELAY_US = 1_000;
 /** Two confirmation rounds behind short queues, regardless of how much bulk data is waiting. */
@@ -43,11 +43,12 @@ export function limitLinks(cluster: SimCluster, plan: SimulationPlan, random: Se
 }
 
 /**
- * In a healthy cluster, large values go to the leader, its followers, a watcher and a reader, and a
- * snapshot goes to a follower that was down. Each must cross the network only once, and the leader
- * must keep its term until it is asked to transfer leadership.
+ * Checks bulk transfers over thin (low-bandwidth) links. In a healthy cluster, large values go to
+ * the leader, its followers, a watcher and a reader, and a snapshot goes to a follower that was
+ * down. Each must cross the network only once, and the leader must keep its term until it is asked
+ * to transfer leadership.
  */
-export async function crossThinLinks(
+export async function checkThinLinks(
   cluster: SimCluster,
   { shape, delayUs }: ThinLinks,
   random: SeededRandom,
@@ -58,41 +59,43 @@ export async function crossThinLinks(
   requireInvariant(streams !== null && leader !== null, "Liveness", () => "there is no leader");
   const followers = followersOf(cluster, leader);
   const transfers = new Transfers(cluster, streams, leader);
-  const client = clientOf(cluster, streams, leader, random);
+  const client = createClient(cluster, streams, leader, random);
   const values = random.pick(VALUE_SIZES).map((size, at) => Buffer.alloc(size, `${at}`));
   const bytes = values.reduce((sum, { length }) => sum + length, 0);
   const putAll = (): Promise<unknown> =>
     Promise.all(values.map((value, at) => client.put(`large/${at}`, value)));
-  const replicated = { client: bytes, leader: bytes * followers.length };
+  const putPayload = { client: bytes, leader: bytes * followers.length };
 
   const absent = followers.length < 2 ? null : random.pick(followers);
   const absentIndex = absent?.view()?.lastLogIndex ?? 0;
   if (absent !== null) cluster.crash(absent);
   if (shape === "all" && delayUs > LOCAL_DELAY_US) transfers.stallOnce();
-  await transfers.check("puts", replicated, putAll);
+  await transfers.check("puts", putPayload, putAll);
   await transfers.check("gets", { client: 0, leader: bytes }, () =>
     Promise.all(values.map((_, at) => client.get(`large/${at}`))),
   );
   if (absent !== null) {
     const isCompacted = (): boolean => (leader.view()?.firstLogIndex ?? 0) > absentIndex + 1;
     for (let round = 0; round < COMPACTION_ROUNDS_MAX && !isCompacted(); round++) {
-      await transfers.check("more puts", replicated, putAll);
+      await transfers.check("more puts", putPayload, putAll);
     }
     if (isCompacted()) cluster.coverage.add("snapshotsOverThinLinks");
     // The size of a new snapshot is reported a little later than its log is compacted.
     await cluster.runUntil(() => false, READ_LIMIT_US);
-    const missed = leader.snapshotBytes() + leader.appliedBytesAboveSnapshot();
+    const missedBytes = leader.snapshotBytes() + leader.appliedBytesAboveSnapshot();
     cluster.start(absent);
-    await transfers.check("catching up", { client: 0, leader: missed }, () => Promise.resolve());
+    await transfers.check("catching up", { client: 0, leader: missedBytes }, () =>
+      Promise.resolve(),
+    );
   }
-  const watched = { ...replicated, leader: replicated.leader + bytes };
-  await transfers.check("watched puts", watched, async () => {
+  const watchPayload = { ...putPayload, leader: putPayload.leader + bytes };
+  await transfers.check("watched puts", watchPayload, async () => {
     const { revision } = await client.put("small", "");
     const stopReading = keepReading(cluster, leader);
     await Promise.all([receiveEvents(client, revision + 1, values.length), putAll()]);
     stopReading();
   });
-  await handOverBehindLargeEntry(cluster, leader, random);
+  await transferLeadershipAfterLargeEntry(cluster, leader, random);
 }
 
 /** Sequential linearizable reads at the leader. Their heartbeats must overtake the entries. */
@@ -118,7 +121,7 @@ function keepReading(cluster: SimCluster, leader: SimNode): () => void {
 }
 
 /** The target needs several election timeouts to receive the last entry. */
-async function handOverBehindLargeEntry(
+async function transferLeadershipAfterLargeEntry(
   cluster: SimCluster,
   leader: SimNode,
   random: SeededRandom,
@@ -133,7 +136,7 @@ async function handOverBehindLargeEntry(
   leader.propose(encodeCommand({ kind: "put", key: Buffer.from("last"), value }), () => undefined);
   leader.transferLeadership(target.id, () => undefined);
   requireInvariant(
-    await cluster.runUntil(() => cluster.leader() === target, HAND_OVER_LIMIT_US),
+    await cluster.runUntil(() => cluster.leader() === target, LEADER_TRANSFER_LIMIT_US),
     "Liveness",
     () =>
       `${leader.id} was asked to transfer leadership on thin links, but ${target.id} does not ` +
@@ -162,9 +165,9 @@ class Transfers {
     const cluster = this.#cluster;
     const leader = this.#leader;
     const { links } = this.#streams;
-    const dueBytes = links.sentBytes(leader.id) + STALL_AFTER_BYTES;
+    const stallAtBytes = links.sentBytes(leader.id) + STALL_AFTER_BYTES;
     const poll = (): void => {
-      if (links.sentBytes(leader.id) < dueBytes) {
+      if (links.sentBytes(leader.id) < stallAtBytes) {
         cluster.scheduler.schedule(10_000, poll);
         return;
       }
@@ -226,7 +229,7 @@ class Transfers {
     const goal = this.#leader.view()?.lastLogIndex;
     const running = followersOf(this.#cluster, this.#leader).filter((node) => node.isRunning);
     return (
-      !this.#leader.takesSnapshot && running.every((node) => node.view()?.lastApplied === goal)
+      !this.#leader.isTakingSnapshot && running.every((node) => node.view()?.lastApplied === goal)
     );
   }
 }
@@ -236,7 +239,7 @@ function followersOf(cluster: SimCluster, leader: SimNode): SimNode[] {
   return cluster.nodes.filter((node) => peers.some(({ id }) => id === node.id));
 }
 
-function clientOf(
+function createClient(
   cluster: SimCluster,
   streams: SimStreams,
   leader: SimNode,

@@ -1,4 +1,4 @@
-import type { CoverageCounts, CoverageMark } from "@quorate/node/internal/sim/checkers/coverage";
+import type { CoverageCounts, CoverageMark } from "@quorate/node/internal/model/checkers/coverage";
 import {
   APPLICATION_MARKS,
   ETCD_MARKS,
@@ -6,7 +6,7 @@ import {
   Coverage,
   COVERAGE_MARKS,
   RARE_MARKS,
-} from "@quorate/node/internal/sim/checkers/coverage";
+} from "@quorate/node/internal/model/checkers/coverage";
 import type { PlanOverrides } from "./plan-overrides.ts";
 import { overrideArguments } from "./plan-overrides.ts";
 import type { SimulationFailure, SimulationResult } from "./simulation.ts";
@@ -74,14 +74,14 @@ export class Campaign {
   /** Marks that were never reached although enough seeds ran. Such a campaign proves little. */
   vacuousMarks(): CoverageMark[] {
     if (this.#seeds < EFFECTIVE_SEEDS_MIN) return [];
-    return this.coverage.missing(this.marks).filter((mark) => this.#isDue(mark));
+    return this.coverage.missing(this.marks).filter((mark) => this.#isExpected(mark));
   }
 
   /** Whether the mark had enough opportunities to occur. */
-  #isDue(mark: CoverageMark): boolean {
-    const chances = RARE_MARKS[mark];
-    if (chances === undefined) return true;
-    const { of, atLeast } = chances;
+  #isExpected(mark: CoverageMark): boolean {
+    const threshold = RARE_MARKS[mark];
+    if (threshold === undefined) return true;
+    const { of, atLeast } = threshold;
     return (of === "seeds" ? this.#seeds : this.coverage.count(of)) >= atLeast;
   }
 }
@@ -98,8 +98,8 @@ export interface FailureOrigin {
 /** The command that replays a seed. */
 export function replayCommand(seed: number, origin: FailureOrigin = {}): string {
   const { overrides = {}, more = [] } = origin;
-  const given = ["--seed", String(seed), ...overrideArguments(overrides), ...more];
-  return `npm run simulate -- ${given.join(" ")}`;
+  const args = ["--seed", String(seed), ...overrideArguments(overrides), ...more];
+  return `npm run simulate -- ${args.join(" ")}`;
 }
 
 /** A readable failure report: the violation, the last events, and the command that replays it. */

@@ -13,9 +13,9 @@ import type { NetworkFaults } from "../network/sim-network.ts";
 import type { DiskSpeed } from "../disk/sim-storage.ts";
 import type { Fabric, Fault, SimulationPlan, StoreSettings } from "./simulation-plan.ts";
 import { COMMON_FAULTS, ELECTION_FAULTS, nodeNames, STREAM_FAULTS } from "./simulation-plan.ts";
-import { NOT_ON_THIN_LINKS, thinPlanOf } from "./thin-plan.ts";
+import { NOT_ON_THIN_LINKS, withThinLinks } from "./thin-plan.ts";
 
-const SIZES = [1, 2, 3, 3, 3, 3, 4, 4, 5, 5, 5, 5, 6, 7] as const;
+const CLUSTER_SIZES = [1, 2, 3, 3, 3, 3, 4, 4, 5, 5, 5, 5, 6, 7] as const;
 
 /**
  * Picks the faults of a plan. Omitted faults still consume their random numbers, so omitting one
@@ -33,10 +33,10 @@ class FaultPicker {
     this.faults = new Set([...this.#drawn].filter((fault) => !without.includes(fault)));
   }
 
-  /** One of `choices` if `fault` is enabled, otherwise `calm`. */
-  pick<Value>(fault: Fault, choices: readonly Value[], calm: Value): Value {
-    const value = this.#drawn.has(fault) ? this.#random.pick(choices) : calm;
-    return this.faults.has(fault) ? value : calm;
+  /** One of `choices` if `fault` is enabled, otherwise `fallback`. */
+  pick<Value>(fault: Fault, choices: readonly Value[], fallback: Value): Value {
+    const value = this.#drawn.has(fault) ? this.#random.pick(choices) : fallback;
+    return this.faults.has(fault) ? value : fallback;
   }
 }
 
@@ -79,20 +79,20 @@ export function drawPlan(
 ): SimulationPlan {
   if (fabric === "thin") {
     const plan = drawPlan(random, [...without, ...NOT_ON_THIN_LINKS], "streams");
-    return thinPlanOf(plan, random.fork("thin links"));
+    return withThinLinks(plan, random.fork("thin links"));
   }
   const picker = new FaultPicker(random, COMMON_FAULTS, without);
   const streamRandom = random.fork("streams");
   const streamPicker = new FaultPicker(streamRandom, STREAM_FAULTS, without);
-  const isOfStreams = fabric === "streams";
+  const usesStreams = fabric === "streams";
   const faults = new Set([
     ...picker.faults,
-    ...(isOfStreams ? streamPicker.faults : []),
+    ...(usesStreams ? streamPicker.faults : []),
     ...drawElectionFaults(random.fork("elections"), without),
   ]);
   const heartbeatTicks = random.between(1, 3);
   return {
-    configuration: configurationOf({ voters: nodeNames(random.pick(SIZES)) }),
+    configuration: configurationOf({ voters: nodeNames(random.pick(CLUSTER_SIZES)) }),
     tickIntervalMs: 10,
     raft: {
       heartbeatTicks,
@@ -108,7 +108,7 @@ export function drawPlan(
     },
     faults,
     network: drawNetwork(random, picker),
-    streams: isOfStreams ? drawStreams(streamRandom, streamPicker) : null,
+    streams: usesStreams ? drawStreams(streamRandom, streamPicker) : null,
     thinLinks: null,
     disk: drawDisk(random, picker),
     turnMeanUs: random.fork("turns").pick([0, 100, 1_000]),
@@ -127,7 +127,7 @@ export function drawPlan(
     sessionTtlMs: random.fork("ttl").chance(SHORT_SESSIONS_SHARE)
       ? SESSION_TTL_MIN_MS
       : SESSION_TTL_DEFAULT_MS,
-    store: drawStore(random.fork("store"), isOfStreams),
+    store: drawStore(random.fork("store"), usesStreams),
     keyCount: random.pick([1, 3, 10, 50]),
     valueBytes: random.pick([0, 0, 100, 500]),
     thinkMeanUs: random.pick([3_000, 10_000, 40_000]),
@@ -141,8 +141,8 @@ export function drawPlan(
 }
 
 /** Runs over streams always have a store, because the daemon's own components enable it. */
-function drawStore(random: SeededRandom, isOfStreams: boolean): StoreSettings | null {
-  if (!random.chance(STORE_SHARE) && !isOfStreams) return null;
+function drawStore(random: SeededRandom, usesStreams: boolean): StoreSettings | null {
+  if (!random.chance(STORE_SHARE) && !usesStreams) return null;
   // Usually so few old revisions that leaders compact the store automatically.
   const historyBytes = random.pick([200, 2000, STORE_LIMITS.historyBytes]);
   const retention = { historyBytes, historyRevisions: random.pick([10, 100]), historyMs: 1000 };

@@ -6,7 +6,7 @@ import type { Fault, SimulationPlan } from "./simulation-plan.ts";
 const DOWN_MEAN_US = 250_000;
 const PAUSE_MEAN_US = 250_000;
 /** Like a garbage collection pause: about as long as a leader lease. */
-const HICCUP_MEAN_US = 50_000;
+const SHORT_PAUSE_MEAN_US = 50_000;
 const PARTITION_MEAN_US = 600_000;
 /** Usually longer than any election timeout. */
 const DISK_TROUBLE_MEAN_US = 700_000;
@@ -19,16 +19,16 @@ export class FaultInjector {
   readonly #cluster: SimCluster;
   readonly #plan: SimulationPlan;
   readonly #random: SeededRandom;
-  readonly #acts: readonly (() => void)[];
+  readonly #actions: readonly (() => void)[];
   /** Disk and clock faults have their own schedule, so they do not make the others rarer. */
-  readonly #machineActs: readonly (() => void)[];
+  readonly #machineActions: readonly (() => void)[];
   #isActive = true;
 
   constructor(cluster: SimCluster, plan: SimulationPlan, random: SeededRandom) {
     this.#cluster = cluster;
     this.#plan = plan;
     this.#random = random;
-    const acts: readonly (readonly [Fault, () => void])[] = [
+    const actions: readonly (readonly [Fault, () => void])[] = [
       ["crash", () => this.#crash(this.#anyNode())],
       ["crashLeader", () => this.#crash(cluster.leader())],
       ["powerCut", () => this.#cutPower()],
@@ -40,7 +40,7 @@ export class FaultInjector {
       ["transfer", () => this.#transfer()],
       ["earlyTimeout", () => this.#someNodes().forEach((node) => node.expireTimer())],
     ];
-    const machineActs: readonly (readonly [Fault, () => void])[] = [
+    const machineActions: readonly (readonly [Fault, () => void])[] = [
       ["diskFull", () => this.#fillDisks()],
       ["diskStall", () => this.#stallDisk(this.#leaderOrAny())],
       ["syncFailure", () => this.#failSync(this.#leaderOrAny())],
@@ -50,34 +50,34 @@ export class FaultInjector {
       ["clockStall", () => this.#stallClock(this.#leaderOrAny())],
       ["longPause", () => this.#pauseLong(this.#anyNode())],
     ];
-    const allowed = (all: typeof acts): readonly (() => void)[] =>
-      all.filter(([fault]) => plan.faults.has(fault)).map(([, act]) => act);
-    this.#acts = allowed(acts);
-    this.#machineActs = allowed(machineActs);
+    const allowed = (all: typeof actions): readonly (() => void)[] =>
+      all.filter(([fault]) => plan.faults.has(fault)).map(([, action]) => action);
+    this.#actions = allowed(actions);
+    this.#machineActions = allowed(machineActions);
   }
 
   start(): void {
     const { faultGapMeanUs } = this.#plan;
-    this.#scheduleNext(this.#acts, faultGapMeanUs);
-    this.#scheduleNext(this.#machineActs, 2 * faultGapMeanUs);
+    this.#scheduleNext(this.#actions, faultGapMeanUs);
+    this.#scheduleNext(this.#machineActions, 2 * faultGapMeanUs);
   }
 
-  /** Stops injecting. Existing faults remain until {@link SimCluster.calm}. */
+  /** Stops injecting. Existing faults remain until {@link SimCluster.endFaults}. */
   stop(): void {
     this.#isActive = false;
   }
 
-  #scheduleNext(acts: readonly (() => void)[], gapMeanUs: number): void {
-    if (acts.length === 0) return;
+  #scheduleNext(actions: readonly (() => void)[], gapMeanUs: number): void {
+    if (actions.length === 0) return;
     this.#later(gapMeanUs, () => {
-      this.#random.pick(acts)();
-      this.#scheduleNext(acts, gapMeanUs);
+      this.#random.pick(actions)();
+      this.#scheduleNext(actions, gapMeanUs);
     });
   }
 
-  #later(meanUs: number, act: () => void): void {
+  #later(meanUs: number, action: () => void): void {
     this.#cluster.scheduler.schedule(1 + this.#random.exponential(meanUs), () => {
-      if (this.#isActive) act();
+      if (this.#isActive) action();
     });
   }
 
@@ -96,7 +96,7 @@ export class FaultInjector {
     if (!node.isRunning || node.isPaused) return;
     this.#cluster.coverage.add("pauses");
     node.pause();
-    this.#later(this.#random.pick([PAUSE_MEAN_US, HICCUP_MEAN_US]), () => node.resume());
+    this.#later(this.#random.pick([PAUSE_MEAN_US, SHORT_PAUSE_MEAN_US]), () => node.resume());
   }
 
   /** Cuts `side` off from all other nodes: in both directions, or only outbound. */

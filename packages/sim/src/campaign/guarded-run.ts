@@ -1,5 +1,5 @@
-import type { Invariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
-import { InvariantViolation } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import type { Invariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { InvariantViolation } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { PromiseLoop } from "../machine/promise-loop.ts";
 import type { Trace } from "../machine/trace.ts";
 
@@ -15,20 +15,20 @@ export interface SimulationFailure {
   readonly stack: string | null;
 }
 
-let earlier: Promise<unknown> = Promise.resolve();
+let lastRun: Promise<unknown> = Promise.resolve();
 
 /** Serializes runs that use promises, because the promises of two runs would interleave. */
-export async function alone<Result>(
+export async function runExclusively<Result>(
   promises: PromiseLoop,
-  act: () => Promise<Result>,
+  run: () => Promise<Result>,
 ): Promise<Result> {
-  const before = earlier;
+  const previousRun = lastRun;
   const { promise, resolve } = Promise.withResolvers<void>();
-  earlier = promise;
-  await before;
+  lastRun = promise;
+  await previousRun;
   promises.start();
   try {
-    return await act();
+    return await run();
   } finally {
     await promises.stop();
     resolve();
@@ -37,10 +37,10 @@ export async function alone<Result>(
 
 export async function catchFailure(
   trace: Trace,
-  act: () => Promise<void>,
+  run: () => Promise<void>,
 ): Promise<SimulationFailure | null> {
   try {
-    await act();
+    await run();
     return null;
   } catch (error) {
     // Anything that a node throws is a failure, whether it is a core assertion or a TypeError.

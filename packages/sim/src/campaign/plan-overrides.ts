@@ -74,11 +74,11 @@ export function isStorageKind(name: string): name is StorageKind {
 }
 
 /** The kinds of fault that are left out. */
-export function faultsWithout({ without = [] }: PlanOverrides): Fault[] {
+export function omittedFaults({ without = [] }: PlanOverrides): Fault[] {
   return FAULTS.filter((fault) => without.includes(fault));
 }
 
-/** Applies the remaining overrides to a plan that was drawn without {@link faultsWithout}. */
+/** Applies the remaining overrides to a plan that was drawn without the {@link omittedFaults}. */
 export function overridePlan(plan: SimulationPlan, overrides: PlanOverrides): SimulationPlan {
   const { without = [], sizes = {}, storage } = overrides;
   const { nodes } = sizes;
@@ -122,7 +122,7 @@ function planWithout(plan: SimulationPlan, without: readonly Dispensable[]): Sim
 }
 
 /** The faults and activities of a plan that could still be omitted. */
-export function dispensablesOf(plan: SimulationPlan): Dispensable[] {
+export function enabledFeatures(plan: SimulationPlan): Dispensable[] {
   const activities = ACTIVITIES.filter((activity) => {
     if (activity === "changes") return plan.changeGapMeanUs !== null;
     if (activity === "leases") return plan.raft.leaseReads;
@@ -139,7 +139,7 @@ export function dispensablesOf(plan: SimulationPlan): Dispensable[] {
   return [...FAULTS.filter((fault) => plan.faults.has(fault)), ...activities];
 }
 
-export function sizesOf(plan: SimulationPlan): Record<SizeName, number> {
+export function planSizes(plan: SimulationPlan): Record<SizeName, number> {
   return {
     "safety-ms": Math.ceil(plan.safetyUs / 1000),
     nodes: plan.configuration.voters.length,
@@ -154,16 +154,16 @@ export function sizesOf(plan: SimulationPlan): Record<SizeName, number> {
 /** The command-line arguments for `overrides`. */
 export function overrideArguments(overrides: PlanOverrides): string[] {
   const { fabric, storage, without = [], sizes = {} } = overrides;
-  const carried = fabric === undefined ? [] : ["--fabric", fabric];
-  const kept = storage === undefined ? [] : ["--storage", storage];
-  const left = without.length === 0 ? [] : ["--without", without.join(",")];
+  const fabricArgs = fabric === undefined ? [] : ["--fabric", fabric];
+  const storageArgs = storage === undefined ? [] : ["--storage", storage];
+  const withoutArgs = without.length === 0 ? [] : ["--without", without.join(",")];
   return [
     ...(overrides.applications === true ? ["--applications"] : []),
     ...(overrides.permissions === true ? ["--permissions"] : []),
     ...(overrides.etcd === true ? ["--etcd"] : []),
-    ...carried,
-    ...kept,
-    ...left,
+    ...fabricArgs,
+    ...storageArgs,
+    ...withoutArgs,
     ...Object.entries(sizes).flatMap(([name, size]) => [`--${name}`, String(size)]),
   ];
 }

@@ -1,12 +1,12 @@
 import type { Dispensable, PlanOverrides, SizeName } from "./plan-overrides.ts";
-import { dispensablesOf, SIZE_MINIMA, sizesOf } from "./plan-overrides.ts";
+import { enabledFeatures, SIZE_MINIMA, planSizes } from "./plan-overrides.ts";
 import type { SimulationFailure } from "./simulation.ts";
-import { planOf } from "./simulation.ts";
+import { planForSeed } from "./simulation.ts";
 
 /** Further rounds rarely shrink a failure much. */
 const ROUNDS_MAX = 4;
 /** Durations are bisected to this precision. */
-const SAFETY_GRAIN_MS = 10;
+const DURATION_PRECISION_MS = 10;
 
 /** A failing run: its overrides and its length. */
 export interface FailingRun {
@@ -55,7 +55,7 @@ class Shrinker {
   constructor(options: ShrinkOptions) {
     this.#options = options;
     this.#best = options.failing;
-    this.#kind = kindOf(options.failing.failure);
+    this.#kind = failureKind(options.failing.failure);
   }
 
   smallest(): Shrunk {
@@ -66,56 +66,58 @@ class Shrinker {
     await this.#endAtFailure();
     for (let round = 0; round < ROUNDS_MAX; round++) {
       const before = this.#best;
-      await this.#leaveOut();
+      await this.#omitFeatures();
       for (const name of COUNTS) {
-        await this.#lower(name, 1);
+        await this.#reduceSize(name, 1);
       }
-      await this.#lower("safety-ms", SAFETY_GRAIN_MS);
+      await this.#reduceSize("safety-ms", DURATION_PRECISION_MS);
       if (this.#best === before) return;
     }
   }
 
   /** Ends the fault phase just after the failure. */
   async #endAtFailure(): Promise<void> {
-    const endMs = Math.ceil(this.#best.simulatedMs) + SAFETY_GRAIN_MS;
+    const endMs = Math.ceil(this.#best.simulatedMs) + DURATION_PRECISION_MS;
     if (endMs < this.#sizes()["safety-ms"]) await this.#trySize("safety-ms", endMs);
   }
 
   /** Tries to omit everything, then each half, then one item at a time. */
-  async #leaveOut(): Promise<void> {
-    const plan = planOf(this.#options.seed, this.#best.overrides);
+  async #omitFeatures(): Promise<void> {
+    const plan = planForSeed(this.#options.seed, this.#best.overrides);
     // Whole messages are easier to follow than byte streams.
     if (plan.streams !== null) await this.#try({ ...this.#best.overrides, fabric: "messages" });
     // Likewise, prefer the storage model to a real database.
     if (plan.usesSqlite) await this.#try({ ...this.#best.overrides, storage: "model" });
-    const parts = dispensablesOf(planOf(this.#options.seed, this.#best.overrides));
-    const half = Math.floor(parts.length / 2);
-    for (const some of [parts, parts.slice(0, half), parts.slice(half)]) {
-      if (some.length > 1) await this.#tryWithout(some);
+    const features = enabledFeatures(planForSeed(this.#options.seed, this.#best.overrides));
+    const half = Math.floor(features.length / 2);
+    for (const subset of [features, features.slice(0, half), features.slice(half)]) {
+      if (subset.length > 1) await this.#tryWithout(subset);
     }
-    for (const part of parts) {
-      if (this.#best.overrides.without?.includes(part) !== true) await this.#tryWithout([part]);
+    for (const feature of features) {
+      if (this.#best.overrides.without?.includes(feature) !== true) {
+        await this.#tryWithout([feature]);
+      }
     }
   }
 
-  #tryWithout(parts: readonly Dispensable[]): Promise<boolean> {
+  #tryWithout(features: readonly Dispensable[]): Promise<boolean> {
     const { without = [], ...others } = this.#best.overrides;
-    const missing = parts.filter((part) => !without.includes(part));
+    const missing = features.filter((feature) => !without.includes(feature));
     return this.#try({ ...others, without: [...without, ...missing] });
   }
 
   /** Tries the minimum first, which often still fails, and then bisects. */
-  async #lower(name: SizeName, grain: number): Promise<void> {
-    let passes: number = SIZE_MINIMA[name];
-    if (this.#sizes()[name] <= passes || (await this.#trySize(name, passes))) return;
-    while (this.#sizes()[name] - passes > grain) {
-      const middle = Math.floor((passes + this.#sizes()[name]) / 2);
-      if (!(await this.#trySize(name, middle))) passes = middle;
+  async #reduceSize(name: SizeName, precision: number): Promise<void> {
+    let passingSize: number = SIZE_MINIMA[name];
+    if (this.#sizes()[name] <= passingSize || (await this.#trySize(name, passingSize))) return;
+    while (this.#sizes()[name] - passingSize > precision) {
+      const middle = Math.floor((passingSize + this.#sizes()[name]) / 2);
+      if (!(await this.#trySize(name, middle))) passingSize = middle;
     }
   }
 
   #sizes(): Record<SizeName, number> {
-    return sizesOf(planOf(this.#options.seed, this.#best.overrides));
+    return planSizes(planForSeed(this.#options.seed, this.#best.overrides));
   }
 
   #trySize(name: SizeName, size: number): Promise<boolean> {
@@ -127,7 +129,7 @@ class Shrinker {
   async #try(overrides: PlanOverrides): Promise<boolean> {
     this.#runs++;
     const { failure, eventCount, simulatedMs } = await this.#options.rerun(overrides);
-    if (failure === null || kindOf(failure) !== this.#kind) return false;
+    if (failure === null || failureKind(failure) !== this.#kind) return false;
     this.#best = { overrides, failure, eventCount, simulatedMs };
     this.#options.onSmaller?.(this.#best, this.#runs);
     return true;
@@ -135,6 +137,6 @@ class Shrinker {
 }
 
 /** Two exceptions are of the same kind if their messages differ only in numbers. */
-function kindOf({ invariant, message }: SimulationFailure): string {
+function failureKind({ invariant, message }: SimulationFailure): string {
   return invariant === "No Exception" ? message.replaceAll(/\d+/gu, "#") : invariant;
 }

@@ -1,39 +1,39 @@
 import { SeededRandom } from "@quorate/wire/random";
-import { Coverage } from "@quorate/node/internal/sim/checkers/coverage";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { Coverage } from "@quorate/node/internal/model/checkers/coverage";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import { allMembers, isVoter } from "@quorate/node/internal/raft/index";
 import { FaultInjector } from "./fault-injector.ts";
 import { runApplications } from "../applications/application-run.ts";
 import { runEtcd } from "../etcd/etcd-run.ts";
 import { runPermissions } from "../permissions/permission-run.ts";
-import { Stage } from "../machine/stage.ts";
+import { Testbed } from "../machine/testbed.ts";
 import type { SimulationFailure } from "./guarded-run.ts";
-import { alone, catchFailure } from "./guarded-run.ts";
+import { runExclusively, catchFailure } from "./guarded-run.ts";
 import type { PlanOverrides } from "./plan-overrides.ts";
-import { PromptReader } from "../clients/prompt-reader.ts";
-import { faultsWithout, overridePlan } from "./plan-overrides.ts";
-import { outliveSessions } from "../calm/session-silence.ts";
+import { ReadBackClient } from "../clients/read-back-client.ts";
+import { omittedFaults, overridePlan } from "./plan-overrides.ts";
+import { checkSessionExpiry } from "../calm/session-silence.ts";
 import { SimClient } from "../clients/sim-client.ts";
 import { SimCluster } from "../machine/sim-cluster.ts";
 import { StreamInjector } from "./stream-injector.ts";
-import { replaceLost, SimOperator } from "../clients/sim-operator.ts";
+import { replaceLostMembers, SimOperator } from "../clients/sim-operator.ts";
 import { SimStoreUser } from "../clients/sim-store-user.ts";
 import { SimWatcher } from "../clients/sim-watcher.ts";
 import { SimLibraryWatcher } from "../clients/sim-library-watcher.ts";
 import type { SimStreams } from "../network/sim-streams.ts";
 import { SimSessionClient } from "../clients/sim-session-client.ts";
 import {
-  checkDeparted,
-  deafen,
-  hiccup,
-  disturb,
-  handOver,
+  checkRemovedPeersDropped,
+  checkOneWayPartition,
+  checkReadsAfterPause,
+  checkNoDisruption,
+  checkLeadershipTransfer,
   requireBoundedLogs,
   stallLeader,
 } from "../calm/calm-checks.ts";
-import { exerciseMembers } from "../calm/calm-members.ts";
+import { checkMembershipChanges } from "../calm/calm-members.ts";
 import { forceSnapshotConflict } from "../calm/calm-snapshots.ts";
-import { crossThinLinks, limitLinks } from "../calm/thin-links.ts";
+import { checkThinLinks, limitLinks } from "../calm/thin-links.ts";
 import { addImpostor } from "../calm/impostor.ts";
 import type { NodeParts } from "../machine/node-settings.ts";
 import type { SimNode } from "../machine/sim-node.ts";
@@ -45,19 +45,19 @@ import { simAddress } from "../network/sim-fabric.ts";
 import { SimSubscriber } from "../clients/sim-subscriber.ts";
 import type { SimulationPlan } from "./simulation-plan.ts";
 import { drawPlan } from "./draw-plan.ts";
-import { refuseStrangers } from "../calm/strangers.ts";
+import { checkInvalidCallers } from "../calm/invalid-callers.ts";
 
 /** Time allowed for a healed majority to serve a write, and for a healed cluster to converge. */
 const LIVENESS_LIMIT_US = 30_000_000;
 
-const AWAKENING_US = 1_000;
+const RESUME_US = 1_000;
 /** Probability that a run over streams has a subscriber. */
 const SUBSCRIBER_CHANCE = 0.5;
 
 const OPERATOR_RETRY_US = 1_000_000;
 
 /** By this time a leader has stopped trying to notify an unreachable removed server. */
-const DEPARTURE_LIMIT_US = 3_000_000;
+const REMOVAL_NOTICE_LIMIT_US = 3_000_000;
 
 export interface SimulationOptions {
   /** Called with each event, as one line. */
@@ -89,32 +89,38 @@ export async function simulate(
   seed: number,
   options: SimulationOptions = {},
 ): Promise<SimulationResult> {
-  const random = randomOf(seed);
-  const plan = planOf(seed, options.overrides);
+  const random = createRandom(seed);
+  const plan = planForSeed(seed, options.overrides);
   const onEvent = options.onEvent ?? null;
-  const staged = stagedRunOf(options.overrides ?? {});
-  if (staged !== null) {
-    const stage = new Stage(random, onEvent, options.parts);
-    const act = (): Promise<void> => staged(stage, plan);
-    return resultOf(seed, stage, await alone(stage.promises, () => catchFailure(stage.trace, act)));
+  const scenario = selectScenario(options.overrides ?? {});
+  if (scenario !== null) {
+    const testbed = new Testbed(random, onEvent, options.parts);
+    const runScenario = (): Promise<void> => scenario(testbed, plan);
+    return collectResult(
+      seed,
+      testbed,
+      await runExclusively(testbed.promises, () => catchFailure(testbed.trace, runScenario)),
+    );
   }
   const cluster = new SimCluster({ plan, random, parts: options.parts ?? {}, onEvent });
-  const guarded = (): Promise<SimulationFailure | null> =>
+  const runGuarded = (): Promise<SimulationFailure | null> =>
     catchFailure(cluster.trace, async () => {
       await run(cluster, plan, random, options.parts?.createClient);
       // Surface any unhandled rejections from the last events.
       if (cluster.streams !== null) await cluster.promises.throwIfRejected();
     });
-  const failure = await (cluster.streams === null ? guarded() : alone(cluster.promises, guarded));
-  const result = resultOf(seed, cluster, failure);
+  const failure = await (cluster.streams === null
+    ? runGuarded()
+    : runExclusively(cluster.promises, runGuarded));
+  const result = collectResult(seed, cluster, failure);
   // The result is already taken, so the effects of disposal are not part of the run.
   cluster.dispose();
   return result;
 }
 
-function resultOf(
+function collectResult(
   seed: number,
-  world: Pick<Stage, "trace" | "coverage" | "scheduler">,
+  world: Pick<Testbed, "trace" | "coverage" | "scheduler">,
   failure: SimulationFailure | null,
 ): SimulationResult {
   const coverage = new Coverage();
@@ -130,21 +136,21 @@ function resultOf(
 }
 
 /** The plan that {@link simulate} uses for this seed. */
-export function planOf(seed: number, overrides: PlanOverrides = {}): SimulationPlan {
-  const random = randomOf(seed).fork("plan");
-  const fabric = stagedRunOf(overrides) === null ? overrides.fabric : "streams";
-  const drawn = drawPlan(random, faultsWithout(overrides), fabric);
+export function planForSeed(seed: number, overrides: PlanOverrides = {}): SimulationPlan {
+  const random = createRandom(seed).fork("plan");
+  const fabric = selectScenario(overrides) === null ? overrides.fabric : "streams";
+  const drawn = drawPlan(random, omittedFaults(overrides), fabric);
   return overridePlan(drawn, overrides);
 }
 
-/** The run that replaces the ordinary one, if any. */
-function stagedRunOf(overrides: PlanOverrides): typeof runApplications | null {
+/** The scenario that replaces the default single-cluster run, if any. */
+function selectScenario(overrides: PlanOverrides): typeof runApplications | null {
   if (overrides.etcd === true) return runEtcd;
   if (overrides.permissions === true) return runPermissions;
   return overrides.applications === true ? runApplications : null;
 }
 
-function randomOf(seed: number): SeededRandom {
+function createRandom(seed: number): SeededRandom {
   return new SeededRandom(`seed ${seed}`);
 }
 
@@ -168,7 +174,7 @@ async function run(
   for (const node of cluster.nodes) {
     cluster.scheduler.schedule(bootRandom.below(20_000), () => node.start());
   }
-  const reader = startPromptReader(cluster, plan, random.fork("prompt reads"));
+  const reader = startReadBackClient(cluster, plan, random.fork("prompt reads"));
   const subscriber = startSubscriber(cluster, random.fork("dashboards"));
   const users = startUsers(cluster, plan, random, createClient);
   const injector = new FaultInjector(cluster, plan, random.fork("faults"));
@@ -179,13 +185,13 @@ async function run(
   injector.stop();
   users.injector?.stop();
   operator?.stop();
-  cluster.calm();
+  cluster.endFaults();
   // A paused server now handles its queued requests, which may include a membership change.
-  await cluster.runUntil(() => true, AWAKENING_US);
+  await cluster.runUntil(() => true, RESUME_US);
   healMajority(cluster, random.fork("heal"));
-  const writers = [...users.writers, ...users.startNewcomers()];
+  const writers = [...users.writers, ...users.startLateClients()];
   await requireWrites(cluster, writers);
-  await outliveSessions(cluster, users.library, plan, random.fork("silence"));
+  await checkSessionExpiry(cluster, users.library, plan, random.fork("silence"));
   for (const client of [...writers, ...users.others]) client.stop();
   reader?.stop();
 
@@ -196,23 +202,25 @@ async function run(
     "Liveness",
     () => `the healed nodes do not agree: ${describe(cluster.nodes)}`,
   );
-  const agreedUs = cluster.scheduler.nowUs;
-  await requireWatched(cluster, users.watchers);
-  await subscriber?.requireTruth();
+  const convergedUs = cluster.scheduler.nowUs;
+  await requireWatchersCaughtUp(cluster, users.watchers);
+  await subscriber?.requireConvergence();
   await requireBoundedLogs(cluster, plan);
   await requireNoHalfOpen(cluster);
   // The checks below assume the round trips of a local network.
-  if (plan.thinLinks !== null) return crossThinLinks(cluster, plan.thinLinks, random.fork("bulk"));
-  await refuseStrangers(cluster);
+  if (plan.thinLinks !== null) return checkThinLinks(cluster, plan.thinLinks, random.fork("bulk"));
+  await checkInvalidCallers(cluster);
   await addImpostor(cluster);
-  await disturb(cluster, plan, random.fork("disturb"));
-  if (cluster.scheduler.nowUs - agreedUs > DEPARTURE_LIMIT_US) checkDeparted(cluster);
-  await handOver(cluster, plan, random.fork("hand over"));
-  await deafen(cluster, plan);
+  await checkNoDisruption(cluster, plan, random.fork("disturb"));
+  if (cluster.scheduler.nowUs - convergedUs > REMOVAL_NOTICE_LIMIT_US) {
+    checkRemovedPeersDropped(cluster);
+  }
+  await checkLeadershipTransfer(cluster, plan, random.fork("hand over"));
+  await checkOneWayPartition(cluster, plan);
   if (plan.faults.has("diskStall")) await stallLeader(cluster);
-  await hiccup(cluster, plan, random.fork("hiccup"));
-  await exerciseMembers(cluster, plan, random.fork("members"));
-  await requireLeaseEnds(cluster);
+  await checkReadsAfterPause(cluster, plan, random.fork("hiccup"));
+  await checkMembershipChanges(cluster, plan, random.fork("members"));
+  await requireLeasesExpire(cluster);
   await forceSnapshotConflict(cluster, plan);
 }
 
@@ -225,7 +233,7 @@ interface Users {
   readonly others: readonly { stop(): void }[];
   readonly watchers: readonly AnyWatcher[];
   /** Starts clients that know the running nodes. The nodes that the others know may all be gone. */
-  startNewcomers(): readonly WritingClient[];
+  startLateClients(): readonly WritingClient[];
   readonly injector: StreamInjector | null;
   /** The initial clients that use the client library. */
   readonly library: readonly SimLibraryClient[];
@@ -245,29 +253,29 @@ function startUsers(
       ...startStoreUsers(cluster, plan, random),
     ];
     const watchers = startWatchers(cluster, plan, random);
-    return { writers, others, watchers, startNewcomers: () => [], injector: null, library: [] };
+    return { writers, others, watchers, startLateClients: () => [], injector: null, library: [] };
   }
   const count = Math.min(plan.clientCount + plan.sessionCount, LIBRARY_CLIENTS_MAX);
   const writers = Array.from({ length: count }, (_, offset) => {
     const hasSessions = random.fork(`sessions ${offset}`).chance(0.6);
     const name = `${hasSessions ? "s" : "c"}${offset + 1}`;
-    const given = { cluster, streams, plan, random: random.fork(`client ${name}`), create };
-    return new SimLibraryClient(name, hasSessions, given);
+    const options = { cluster, streams, plan, random: random.fork(`client ${name}`), create };
+    return new SimLibraryClient(name, hasSessions, options);
   });
   for (const client of writers) client.start();
   const faultRandom = random.fork("stream faults");
   const lockers = startLockUsers(cluster, streams, plan, random.fork("locks"));
   const injector = new StreamInjector(cluster, streams, writers, { plan, random: faultRandom });
   injector.start();
-  const startNewcomers = (): readonly WritingClient[] => {
+  const startLateClients = (): readonly WritingClient[] => {
     const nodes = cluster.nodes.filter((node) => node.isRunning).map(({ id }) => id);
-    const given = { cluster, streams, plan, random: random.fork("newcomer"), create, nodes };
-    const newcomer = new SimLibraryClient("newcomer", false, given);
-    newcomer.start();
-    return [newcomer];
+    const options = { cluster, streams, plan, random: random.fork("newcomer"), create, nodes };
+    const lateClient = new SimLibraryClient("newcomer", false, options);
+    lateClient.start();
+    return [lateClient];
   };
   const watchers = startLibraryWatchers(cluster, streams, plan, random);
-  return { writers, others: lockers, watchers, startNewcomers, injector, library: writers };
+  return { writers, others: lockers, watchers, startLateClients, injector, library: writers };
 }
 
 /** In half of the runs over streams, two programs contend for locks and leaderships. */
@@ -287,12 +295,12 @@ function startLockUsers(
   });
 }
 
-function startPromptReader(
+function startReadBackClient(
   cluster: SimCluster,
   { promptReadShare }: SimulationPlan,
   random: SeededRandom,
-): PromptReader | null {
-  return promptReadShare === 0 ? null : new PromptReader(cluster, promptReadShare, random);
+): ReadBackClient | null {
+  return promptReadShare === 0 ? null : new ReadBackClient(cluster, promptReadShare, random);
 }
 
 function startSubscriber(cluster: SimCluster, random: SeededRandom): SimSubscriber | null {
@@ -358,14 +366,17 @@ function startLibraryWatchers(
   random: SeededRandom,
 ): readonly SimLibraryWatcher[] {
   if (plan.store === null) return [];
-  const place = { cluster, streams, plan };
-  const watcher = new SimLibraryWatcher("w1", place, random.fork("client w1"));
+  const context = { cluster, streams, plan };
+  const watcher = new SimLibraryWatcher("w1", context, random.fork("client w1"));
   watcher.start();
   return [watcher];
 }
 
 /** Every watcher must receive every change, whichever nodes it was connected to. */
-async function requireWatched(cluster: SimCluster, watchers: readonly AnyWatcher[]): Promise<void> {
+async function requireWatchersCaughtUp(
+  cluster: SimCluster,
+  watchers: readonly AnyWatcher[],
+): Promise<void> {
   for (const watcher of watchers) watcher.settle();
   requireInvariant(
     await cluster.runUntil(() => watchers.every(({ isCaughtUp }) => isCaughtUp), LIVENESS_LIMIT_US),
@@ -376,11 +387,11 @@ async function requireWatched(cluster: SimCluster, watchers: readonly AnyWatcher
 }
 
 /** Nothing renews the leases any more, so they must expire. */
-async function requireLeaseEnds(cluster: SimCluster): Promise<void> {
+async function requireLeasesExpire(cluster: SimCluster): Promise<void> {
   const { model } = cluster.checker.history.store;
   requireInvariant(
     await cluster.runUntil(
-      () => !model.leases().some((lease) => cluster.leaseTimes.isOver(lease)),
+      () => !model.leases().some((lease) => cluster.leaseTimes.isExpired(lease)),
       LIVENESS_LIMIT_US,
     ),
     "Leases Last",
@@ -421,7 +432,7 @@ function healMajority(cluster: SimCluster, random: SeededRandom): void {
   const up = new Set(cluster.nodes);
   for (const node of random.shuffle(cluster.nodes)) {
     up.delete(node);
-    if (!cluster.canDecide((other) => up.has(other))) up.add(node);
+    if (!cluster.formsQuorum((other) => up.has(other))) up.add(node);
   }
   for (const node of cluster.nodes) {
     if (up.has(node)) cluster.start(node);
@@ -451,7 +462,7 @@ async function requireReplacement(cluster: SimCluster): Promise<void> {
     if (!cluster.nodes.some((node) => node.isLost)) return true;
     if (cluster.scheduler.nowUs < nextUs) return false;
     nextUs = cluster.scheduler.nowUs + OPERATOR_RETRY_US;
-    return replaceLost(cluster);
+    return replaceLostMembers(cluster);
   };
   requireInvariant(
     await cluster.runUntilCaughtUp(isDone, LIVENESS_LIMIT_US),
@@ -466,11 +477,11 @@ async function requireReplacement(cluster: SimCluster): Promise<void> {
  */
 function hasConverged(cluster: SimCluster): boolean {
   const leader = cluster.leader();
-  const goal = leader?.appliedState() ?? null;
+  const leaderState = leader?.appliedState() ?? null;
   const view = leader?.view() ?? null;
-  if (leader === null || goal === null || view === null) return false;
+  if (leader === null || leaderState === null || view === null) return false;
   const { configuration, lastLogIndex } = view;
-  if (goal.lastApplied !== lastLogIndex || !isVoter(configuration, leader.id)) return false;
+  if (leaderState.lastApplied !== lastLogIndex || !isVoter(configuration, leader.id)) return false;
   if (configuration.votersOutgoing.length + configuration.staging.length > 0) return false;
   return allMembers(configuration).every((id) => {
     const node = cluster.node(id);
@@ -478,8 +489,8 @@ function hasConverged(cluster: SimCluster): boolean {
     if (node === null) return false;
     return (
       state !== null &&
-      state.lastApplied === goal.lastApplied &&
-      state.stateHash === goal.stateHash &&
+      state.lastApplied === leaderState.lastApplied &&
+      state.stateHash === leaderState.stateHash &&
       // A sync from before the calm phase may still be running, and justify a leadership transfer.
       node.disk.unsyncedBatches === 0 &&
       node.view()?.leaderId === leader.id

@@ -1,7 +1,7 @@
 import type { ByteStream } from "@quorate/wire/net";
 import type { SeededRandom } from "@quorate/wire/random";
 import type { SimCluster } from "../machine/sim-cluster.ts";
-import { fallSilent, hasShortSessions } from "../calm/session-silence.ts";
+import { silenceClient, hasShortSessions } from "../calm/session-silence.ts";
 import { SIM_CONNECTIONS_MAX, SIM_PORT } from "../network/sim-fabric.ts";
 import type { SimLibraryClient } from "../clients/sim-library-client.ts";
 import type { SimNode } from "../machine/sim-node.ts";
@@ -12,10 +12,10 @@ import type { Fault, SimulationPlan } from "./simulation-plan.ts";
 const PAUSE_MEAN_US = 400_000;
 const CUT_MEAN_US = 400_000;
 /** A port allows some sockets beyond its limit, before it closes those that have not sent a hello. */
-const CROWD_SOCKETS = 2 * SIM_CONNECTIONS_MAX;
+const FLOOD_SOCKETS = 2 * SIM_CONNECTIONS_MAX;
 
 /** With short sessions: mean time for which a client is active between two silences. */
-const HEARD_MEAN_US = 400_000;
+const ACTIVE_MEAN_US = 400_000;
 
 /** Injects the faults of runs over streams: in connections, client processes and client links. */
 export class StreamInjector {
@@ -24,10 +24,10 @@ export class StreamInjector {
   readonly #clients: readonly SimLibraryClient[];
   readonly #random: SeededRandom;
   readonly #gapMeanUs: number;
-  readonly #acts: readonly (() => void)[];
+  readonly #actions: readonly (() => void)[];
   readonly #plan: SimulationPlan;
   readonly #silenceRandom: SeededRandom;
-  readonly #strangers = new Set<ByteStream>();
+  readonly #idleStreams = new Set<ByteStream>();
   #isActive = true;
 
   constructor(
@@ -43,14 +43,14 @@ export class StreamInjector {
     this.#gapMeanUs = plan.faultGapMeanUs;
     this.#plan = plan;
     this.#silenceRandom = random.fork("silence");
-    const acts: readonly (readonly [Fault, () => void])[] = [
+    const actions: readonly (readonly [Fault, () => void])[] = [
       ["streamReset", () => streams.breakOne()],
-      ["halfOpen", () => streams.deaden()],
+      ["halfOpen", () => streams.blackholeOne()],
       ["clientPause", () => this.#pause(random.pick(clients))],
-      ["strangers", () => this.#crowd(random.pick(cluster.nodes))],
+      ["strangers", () => this.#floodConnections(random.pick(cluster.nodes))],
       ["clientCut", () => this.#cut(random.pick(clients))],
     ];
-    this.#acts = acts.filter(([fault]) => plan.faults.has(fault)).map(([, act]) => act);
+    this.#actions = actions.filter(([fault]) => plan.faults.has(fault)).map(([, action]) => action);
   }
 
   start(): void {
@@ -60,9 +60,9 @@ export class StreamInjector {
   }
 
   #injectLater(): void {
-    if (this.#acts.length === 0 || this.#clients.length === 0) return;
+    if (this.#actions.length === 0 || this.#clients.length === 0) return;
     this.#later(this.#gapMeanUs, () => {
-      this.#random.pick(this.#acts)();
+      this.#random.pick(this.#actions)();
       this.#injectLater();
     });
   }
@@ -70,15 +70,15 @@ export class StreamInjector {
   /** Resumes the clients and closes the idle connections. Half-open connections remain. */
   stop(): void {
     this.#isActive = false;
-    for (const stream of this.#strangers) stream.destroy();
+    for (const stream of this.#idleStreams) stream.destroy();
     for (const { process } of this.#clients) process.resume();
   }
 
   /** Repeatedly silences the client for longer than its session's TTL. */
   #silenceLater(client: SimLibraryClient): void {
     const random = this.#silenceRandom;
-    const act = (): void => {
-      fallSilent(client, {
+    const action = (): void => {
+      silenceClient(client, {
         cluster: this.#cluster,
         plan: this.#plan,
         random,
@@ -90,12 +90,12 @@ export class StreamInjector {
         isOver: () => !this.#isActive,
       });
     };
-    this.#later(HEARD_MEAN_US, act, random);
+    this.#later(ACTIVE_MEAN_US, action, random);
   }
 
-  #later(meanUs: number, act: () => void, random: SeededRandom = this.#random): void {
+  #later(meanUs: number, action: () => void, random: SeededRandom = this.#random): void {
     this.#cluster.scheduler.schedule(1 + random.exponential(meanUs), () => {
-      if (this.#isActive) act();
+      if (this.#isActive) action();
     });
   }
 
@@ -106,25 +106,25 @@ export class StreamInjector {
   }
 
   /** Opens more connections than a node accepts, none of which sends a handshake. */
-  #crowd({ id }: SimNode): void {
+  #floodConnections({ id }: SimNode): void {
     const { scheduler, trace } = this.#cluster;
     trace.record("crowd", id, 0);
     const process = new SimProcess(scheduler, 1, () => undefined);
-    for (let count = 0; count < CROWD_SOCKETS; count++) {
+    for (let count = 0; count < FLOOD_SOCKETS; count++) {
       const stream = this.#streams.connect("crowd", process, { host: id, port: SIM_PORT });
       // A stream that nobody reads does not report its end.
       stream.on("data", () => undefined);
-      stream.once("close", () => this.#strangers.delete(stream));
-      this.#strangers.add(stream);
+      stream.once("close", () => this.#idleStreams.delete(stream));
+      this.#idleStreams.add(stream);
     }
   }
 
   /** Drops a client's requests to some nodes, their replies, or both. */
   #cut(client: SimLibraryClient): void {
     const { nodes, coverage } = this.#cluster;
-    const some = this.#random.shuffle(nodes).slice(0, this.#random.between(1, nodes.length));
-    const loses = this.#random.pick(["requests", "answers", "both"] as const);
+    const targets = this.#random.shuffle(nodes).slice(0, this.#random.between(1, nodes.length));
+    const direction = this.#random.pick(["requests", "answers", "both"] as const);
     coverage.add("clientCuts");
-    this.#later(CUT_MEAN_US, client.cut(this.#streams, some, loses));
+    this.#later(CUT_MEAN_US, client.cut(this.#streams, targets, direction));
   }
 }

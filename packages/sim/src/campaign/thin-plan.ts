@@ -8,8 +8,9 @@ import type { Fault, SimulationPlan } from "./simulation-plan.ts";
 import { THIN_LINK_SHAPES } from "./simulation-plan.ts";
 
 /**
- * Clock and election faults cause elections by themselves, a damaged snapshot is legitimately sent twice, and
- * megabytes in tiny reads take too long to simulate.
+ * Faults that are disabled on thin (low-bandwidth) links. Clock and election faults cause elections
+ * by themselves, a damaged snapshot is legitimately sent twice, and megabytes in tiny reads take
+ * too long to simulate.
  */
 export const NOT_ON_THIN_LINKS: readonly Fault[] = [
   "clockDrift",
@@ -23,7 +24,7 @@ export const NOT_ON_THIN_LINKS: readonly Fault[] = [
 ];
 
 /** Turns a plan over streams into one with the daemon's default timeouts, large values and thin links. */
-export function thinPlanOf(plan: SimulationPlan, random: SeededRandom): SimulationPlan {
+export function withThinLinks(plan: SimulationPlan, random: SeededRandom): SimulationPlan {
   const voters = ["n1", "n2", "n3", "n4", "n5"].slice(0, random.pick([3, 3, 5]));
   return {
     ...plan,

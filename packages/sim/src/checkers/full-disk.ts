@@ -1,12 +1,13 @@
 import type { NodeId } from "@quorate/wire";
 import type { RaftCore, RaftView } from "@quorate/node/internal/raft/index";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 
 /**
  * Bounded Windows (rule 54): a leader with a full disk accepts no commands, because it could not
- * reply to them. Checked after each turn of a node, during which its disk does not change.
+ * reply to them. Checked after each turn of a node's event loop, during which its disk does not
+ * change.
  */
-export class FullDisk {
+export class FullDiskChecker {
   readonly #node: NodeId;
   /** The view after the last turn, if the node was then a leader with a full disk. */
   #before: RaftView | null = null;
@@ -15,7 +16,7 @@ export class FullDisk {
     this.#node = node;
   }
 
-  turned(isFull: boolean, core: Pick<RaftCore, "view" | "entryAt">): void {
+  checkAfterTurn(isFull: boolean, core: Pick<RaftCore, "view" | "entryAt">): void {
     const before = this.#before;
     const view = isFull ? core.view() : null;
     this.#before = view?.role === "leader" ? view : null;

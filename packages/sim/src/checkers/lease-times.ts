@@ -1,7 +1,7 @@
 import type { Term } from "@quorate/wire";
-import type { Coverage } from "@quorate/node/internal/sim/checkers/coverage";
-import type { ModelLease } from "@quorate/node/internal/sim/store/store-model";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import type { Coverage } from "@quorate/node/internal/model/checkers/coverage";
+import type { ModelLease } from "@quorate/node/internal/model/store/store-model";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 
 /** Clocks measure suspended time in coarse steps, and err on the long side. */
 const SLACK_MS = 50;
@@ -16,7 +16,7 @@ interface Stamp {
  * Checks lease expiry against true time, which no server knows. Within the accuracy of the clocks,
  * a lease must last its full TTL, however often the leader changes.
  */
-export class LeaseTimes {
+export class LeaseTimeChecker {
   readonly #coverage: Coverage;
   readonly #nowUs: () => number;
   /** The fastest clock rate; null if clocks can jump, which voids the guarantee. */
@@ -31,18 +31,18 @@ export class LeaseTimes {
   }
 
   /** A leader stamps a command with this time. */
-  stamped(clusterTimeMs: number, term: Term): void {
+  recordStamp(clusterTimeMs: number, term: Term): void {
     if (this.#stamps.has(clusterTimeMs)) return;
     this.#stamps.set(clusterTimeMs, { atUs: this.#nowUs(), term });
   }
 
   /** A leader of `term` has expired the lease. */
-  ended(lease: ModelLease, term: Term): void {
-    const begun = this.#stamps.get(lease.endsAtMs - lease.ttlMs);
+  checkExpiry(lease: ModelLease, term: Term): void {
+    const start = this.#stamps.get(lease.endsAtMs - lease.ttlMs);
     this.#coverage.add("leasesEnded");
-    if (begun === undefined || this.#clockRateMax === null) return;
-    if (begun.term !== term) this.#coverage.add("leasesEndedByOtherLeaders");
-    const lastedMs = (this.#nowUs() - begun.atUs) / 1000;
+    if (start === undefined || this.#clockRateMax === null) return;
+    if (start.term !== term) this.#coverage.add("leasesEndedByOtherLeaders");
+    const lastedMs = (this.#nowUs() - start.atUs) / 1000;
     requireInvariant(
       lastedMs * this.#clockRateMax + SLACK_MS >= lease.ttlMs,
       "Leases Last",
@@ -51,8 +51,8 @@ export class LeaseTimes {
   }
 
   /** Whether its TTL has passed in true time. */
-  isOver({ endsAtMs, ttlMs }: ModelLease): boolean {
-    const begun = this.#stamps.get(endsAtMs - ttlMs);
-    return begun !== undefined && this.#nowUs() > begun.atUs + ttlMs * 1000;
+  isExpired({ endsAtMs, ttlMs }: ModelLease): boolean {
+    const start = this.#stamps.get(endsAtMs - ttlMs);
+    return start !== undefined && this.#nowUs() > start.atUs + ttlMs * 1000;
   }
 }

@@ -1,24 +1,24 @@
 import type { LeaseId } from "@quorate/wire";
 import type { Lock } from "@quorate/client/lib";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 
 /** A lock or a leadership. */
-export type Held = Pick<Lock, "key" | "token" | "signal">;
+export type HeldLock = Pick<Lock, "key" | "token" | "signal">;
 
-interface Holding {
+interface LockHolder {
   readonly holder: string;
   readonly name: string;
-  readonly held: Held;
+  readonly held: HeldLock;
 }
 
 /** The holders of locks and leaderships in one cluster lineage. Assumes accurate clocks. */
 export class LockLedger {
-  readonly #holdings = new Map<string, Holding>();
+  readonly #holders = new Map<string, LockHolder>();
 
-  acquired(holder: string, name: string, held: Held): void {
+  acquired(holder: string, name: string, held: HeldLock): void {
     // The process was paused between the cluster's reply and this call, and has noticed the loss.
     if (held.signal.aborted) return;
-    const before = this.#holdings.get(name);
+    const before = this.#holders.get(name);
     if (before !== undefined) {
       requireInvariant(
         before.held.signal.aborted,
@@ -31,12 +31,12 @@ export class LockLedger {
         () => `${holder} got ${name} with token ${held.token}, after ${before.held.token}`,
       );
     }
-    this.#holdings.set(name, { holder, name, held });
+    this.#holders.set(name, { holder, name, held });
   }
 
   /** The cluster has ended this lease. Its holder must already have stopped relying on it. */
   leaseEnded(id: LeaseId): void {
-    for (const { holder, name, held } of this.#holdings.values()) {
+    for (const { holder, name, held } of this.#holders.values()) {
       requireInvariant(
         held.signal.aborted || Buffer.from(held.key).toString() !== `${name}/${id}`,
         "Locks Exclude",

@@ -1,6 +1,6 @@
 import type { WatchEvent } from "@quorate/wire";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
-import type { Held } from "./lock-ledger.ts";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import type { HeldLock } from "./lock-ledger.ts";
 
 /** The locks and semaphores that the ledger follows have names with this prefix. */
 export const PERMITS_PREFIX = "permits/";
@@ -20,8 +20,8 @@ export class PermitLedger {
   /** By key, oldest first. */
   readonly #contenders = new Map<string, Contender>();
   /** The contenders that had fewer than `limit` ahead of them at some revision, by token. */
-  readonly #entitled = new Map<number, Contender>();
-  readonly #holders = new Map<string, Contender & { readonly held: Held }>();
+  readonly #eligible = new Map<number, Contender>();
+  readonly #holders = new Map<string, Contender & { readonly held: HeldLock }>();
   readonly #evicted = new Set<string>();
   #revision = 0;
 
@@ -52,27 +52,28 @@ export class PermitLedger {
       this.#holders.delete(key);
     }
     const queue = [...this.#contenders.values()].filter((one) => one.name === name);
-    for (const [place, one] of queue.entries()) {
-      if (place < one.limit) this.#entitled.set(one.token, one);
+    for (const [position, one] of queue.entries()) {
+      if (position < one.limit) this.#eligible.set(one.token, one);
     }
   }
 
   /**
-   * After a restore, the nodes replay the backup's logs from different snapshots. Returns false for a
-   * change that comes late. After a gap, any of the known contenders may have had its turn and gone.
+   * After a restore, the nodes replay the backup's logs from different snapshots. Returns false for
+   * a change older than the current revision. After a gap in revisions, any known contender may
+   * have acquired and released a permit.
    */
   #advanceTo(revision: number): boolean {
     if (revision < this.#revision) return false;
     if (revision > this.#revision + 1) {
-      for (const one of this.#contenders.values()) this.#entitled.set(one.token, one);
+      for (const one of this.#contenders.values()) this.#eligible.set(one.token, one);
       this.#contenders.clear();
     }
     this.#revision = revision;
     return true;
   }
 
-  acquired(holder: string, held: Held): void {
-    const contender = this.#entitled.get(held.token);
+  acquired(holder: string, held: HeldLock): void {
+    const contender = this.#eligible.get(held.token);
     requireInvariant(
       contender !== undefined,
       "Permits Limit",

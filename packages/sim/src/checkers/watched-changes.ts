@@ -1,14 +1,14 @@
 import { isDeepStrictEqual } from "node:util";
 import type { KeyRange } from "@quorate/wire";
 import type { WatchMessage } from "@quorate/node/internal/service/watch/watch-hub";
-import type { ModelChange } from "@quorate/node/internal/sim/store/model-store";
-import { isIn } from "@quorate/node/internal/sim/store/model-store";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
-import type { StoreChecker } from "@quorate/node/internal/sim/checkers/store-checker";
-import { plain } from "@quorate/node/internal/sim/checkers/store-checker";
+import type { ModelChange } from "@quorate/node/internal/model/store/model-store";
+import { isIn } from "@quorate/node/internal/model/store/model-store";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import type { StoreChecker } from "@quorate/node/internal/model/checkers/store-checker";
+import { toPlain } from "@quorate/node/internal/model/checkers/store-checker";
 
 /** Which changes are watched. */
-export interface WatchedPart extends KeyRange {
+export interface WatchFilter extends KeyRange {
   readonly prevKv: boolean;
   readonly noPut: boolean;
   readonly noDelete: boolean;
@@ -21,16 +21,16 @@ export interface WatchedPart extends KeyRange {
 export class WatchedChanges {
   readonly #client: string;
   readonly #store: StoreChecker;
-  readonly #part: WatchedPart;
+  readonly #filter: WatchFilter;
   /** Everything before this revision has been delivered; 0: the watch has not started. */
   #nextRevision = 0;
   /** How many changes of the next revision have been delivered. */
   #deliveredOfNext = 0;
 
-  constructor(client: string, store: StoreChecker, part: WatchedPart) {
+  constructor(client: string, store: StoreChecker, filter: WatchFilter) {
     this.#client = client;
     this.#store = store;
-    this.#part = part;
+    this.#filter = filter;
   }
 
   /** The revision at which another node must resume the watch. */
@@ -57,16 +57,16 @@ export class WatchedChanges {
       () =>
         `received revision ${revision}, but already had everything before ${this.#nextRevision}`,
     );
-    const due = this.#dueUntil(revision).slice(this.#deliveredOfNext);
-    const expected = (isPart ? due.slice(0, events.length) : due).map(({ record }) => {
+    const pending = this.#pendingUntil(revision).slice(this.#deliveredOfNext);
+    const expected = (isPart ? pending.slice(0, events.length) : pending).map(({ record }) => {
       const event = this.#store.model.eventOf(record, compactRevision);
-      return this.#part.prevKv ? event : { ...event, prevKv: null };
+      return this.#filter.prevKv ? event : { ...event, prevKv: null };
     });
-    const found = plain(events);
+    const actual = toPlain(events);
     this.#require(
-      isDeepStrictEqual(found, expected),
+      isDeepStrictEqual(actual, expected),
       () =>
-        `received ${JSON.stringify(found)} up to revision ${revision}; the model has ` +
+        `received ${JSON.stringify(actual)} up to revision ${revision}; the model has ` +
         `${JSON.stringify(expected)}`,
     );
     const isSameRevision = this.#nextRevision === revision;
@@ -88,17 +88,17 @@ export class WatchedChanges {
 
   /** Whether all matching changes up to `revision` have been delivered. */
   hasAll(revision: number): boolean {
-    return this.#dueUntil(revision).length <= this.#deliveredOfNext;
+    return this.#pendingUntil(revision).length <= this.#deliveredOfNext;
   }
 
-  #dueUntil(revision: number): readonly ModelChange[] {
-    const { noPut, noDelete } = this.#part;
+  #pendingUntil(revision: number): readonly ModelChange[] {
+    const { noPut, noDelete } = this.#filter;
     return this.#store.model
       .changesFrom(this.#nextRevision)
       .filter(
         ({ record }) =>
           record.modRevision <= revision &&
-          isIn(this.#part, record.key) &&
+          isIn(this.#filter, record.key) &&
           !(record.version === 0 ? noDelete : noPut),
       );
   }

@@ -2,5 +2,5 @@ import type { QuorateClient } from "@quorate/client/lib";
 
 /** Creates a client. A test can supply a broken one, to prove that the checkers catch it. */
 export type CreateClient = (
-  ...given: ConstructorParameters<typeof QuorateClient>
+  ...args: ConstructorParameters<typeof QuorateClient>
 ) => Pick<QuorateClient, "put" | "delete" | "get" | "close">;

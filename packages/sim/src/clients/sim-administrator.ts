@@ -56,18 +56,18 @@ export class SimAdministrator {
   }
 
   /** Returns the reply's error code, or `done`. Null if no leader replied within `limitUs`. */
-  async ask(wish: ChangeAttempt, limitUs: number): Promise<string | null> {
+  async request(attempt: ChangeAttempt, limitUs: number): Promise<string | null> {
     const { scheduler } = this.#cluster;
     const endUs = scheduler.nowUs + limitUs;
     while (scheduler.nowUs < endUs) {
-      const code = await this.#askOnce(wish, endUs - scheduler.nowUs);
+      const code = await this.#requestOnce(attempt, endUs - scheduler.nowUs);
       if (code !== null && !TRANSIENT_CODES.has(code)) return code;
       await this.#cluster.runUntil(() => false, RETRY_US);
     }
     return null;
   }
 
-  async #askOnce(wish: ChangeAttempt, limitUs: number): Promise<string | null> {
+  async #requestOnce(attempt: ChangeAttempt, limitUs: number): Promise<string | null> {
     const leader = this.#cluster.leader();
     if (leader === null) return null;
     const answer: { code: string | null } = { code: null };
@@ -86,7 +86,7 @@ export class SimAdministrator {
     });
     dialing.connected.then(
       (connection) => {
-        const { change, force = false, dryRun = false } = wish;
+        const { change, force = false, dryRun = false } = attempt;
         const options = { expectedConfigurationIndex: null, force, dryRun };
         connection.send({ type: "ChangeMembers", requestId: 1, change, ...options });
       },

@@ -3,7 +3,7 @@ import type { SeededRandom } from "@quorate/wire/random";
 import { encodeCommand } from "@quorate/node/internal/kv/commands/command-codec";
 import type { KvResult } from "@quorate/node/internal/kv/commands/kv-result";
 import type { ProposalOutcome } from "@quorate/node/internal/driver/driver-outcomes";
-import type { Operation } from "@quorate/node/internal/sim/checkers/history";
+import type { Operation } from "@quorate/node/internal/model/checkers/history";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { ReadAnswer, SimNode } from "../machine/sim-node.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
@@ -48,7 +48,7 @@ export class SimClient {
   }
 
   start(): void {
-    this.#think(this.#plan.thinkMeanUs);
+    this.#scheduleNext(this.#plan.thinkMeanUs);
   }
 
   stop(): void {
@@ -60,10 +60,10 @@ export class SimClient {
     return this.#lastAcknowledgedSentUs;
   }
 
-  #think(meanUs: number): void {
+  #scheduleNext(meanUs: number): void {
     this.#after(meanUs, () => {
       if (!this.#isActive) return;
-      if (this.#random.chance(this.#plan.nonsenseChance)) this.#proposeNonsense();
+      if (this.#random.chance(this.#plan.nonsenseChance)) this.#proposeInvalid();
       if (this.#random.chance(this.#plan.readChance)) this.#read();
       else this.#writeSome();
     });
@@ -91,10 +91,10 @@ export class SimClient {
   }
 
   /** Proposes an invalid command, like one from a later version. It must have no effect. */
-  #proposeNonsense(): void {
+  #proposeInvalid(): void {
     const [, command] = this.#drawCommand();
-    const isCut = this.#random.chance(0.5);
-    const bytes = isCut ? command.slice(0, this.#random.below(8)) : command;
+    const isTruncated = this.#random.chance(0.5);
+    const bytes = isTruncated ? command.slice(0, this.#random.below(8)) : command;
     bytes.fill(this.#random.between(3, 255), 0, 1);
     const { trace, coverage } = this.#cluster;
     trace.record("nonsense", this.#target.id, bytes);
@@ -131,21 +131,21 @@ export class SimClient {
     const call = this.#call(key, null);
     this.#after(TO_NODE_MEAN_US, () => {
       const isListening = node.read(key, (answer) => {
-        const led = this.#cluster.leader() === node;
-        this.#after(TO_NODE_MEAN_US, () => this.#settleRead(call, answer, led));
+        const isLeader = this.#cluster.leader() === node;
+        this.#after(TO_NODE_MEAN_US, () => this.#settleRead(call, answer, isLeader));
       });
       if (!isListening) this.#finish(call, null);
     });
   }
 
-  #settleRead(call: Call, answer: ReadAnswer, led: boolean): void {
+  #settleRead(call: Call, answer: ReadAnswer, isLeader: boolean): void {
     const { coverage, checker } = this.#cluster;
     if (answer.kind === "failed") {
       this.#finish(call, answer.leaderId);
       return;
     }
     coverage.add("readsAnswered");
-    if (!led) coverage.add("readsByFollowers");
+    if (!isLeader) coverage.add("readsByFollowers");
     checker.history.readAnswered(call.operation, answer.appliedIndex, answer.value);
     this.#finish(call, this.#target.id, this.#plan.thinkMeanUs);
   }
@@ -163,13 +163,13 @@ export class SimClient {
   }
 
   /** Continues with the next request, unless this call is already over. */
-  #finish(call: Call, usefulNode: NodeId | null, pauseMeanUs = BACKOFF_MEAN_US): void {
+  #finish(call: Call, hintedId: NodeId | null, pauseMeanUs = BACKOFF_MEAN_US): void {
     if (call.isOver) return;
     call.isOver = true;
-    const hinted = usefulNode === null ? null : this.#cluster.node(usefulNode);
-    const follows = hinted !== null && this.#random.chance(this.#stickiness);
-    this.#target = follows ? hinted : this.#random.pick(this.#cluster.nodes);
-    this.#think(pauseMeanUs);
+    const hinted = hintedId === null ? null : this.#cluster.node(hintedId);
+    const followsHint = hinted !== null && this.#random.chance(this.#stickiness);
+    this.#target = followsHint ? hinted : this.#random.pick(this.#cluster.nodes);
+    this.#scheduleNext(pauseMeanUs);
   }
 
   /** A unique command, so that its outcome can be identified in the log. */
@@ -199,7 +199,7 @@ export class SimClient {
     return Buffer.from(`key-${this.#random.below(this.#plan.keyCount)}`, "latin1");
   }
 
-  #after(meanUs: number, act: () => void): void {
-    this.#cluster.scheduler.schedule(1 + this.#random.exponential(meanUs), act);
+  #after(meanUs: number, action: () => void): void {
+    this.#cluster.scheduler.schedule(1 + this.#random.exponential(meanUs), action);
   }
 }

@@ -3,8 +3,8 @@ import { QuorateClient, RequestError } from "@quorate/client/lib";
 import type { SeededRandom } from "@quorate/wire/random";
 import { encodeCommand } from "@quorate/node/internal/kv/commands/command-codec";
 import type { KeyChange } from "@quorate/node/internal/kv/commands/kv-command";
-import type { Operation } from "@quorate/node/internal/sim/checkers/history";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import type { Operation } from "@quorate/node/internal/model/checkers/history";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import { BALANCER_HOST, behindBalancer } from "../network/balanced-stack.ts";
 import { simAddress } from "../network/sim-fabric.ts";
@@ -39,9 +39,9 @@ export class SimLibraryClient {
   #ownKey: Uint8Array | null = null;
   #revision = 0;
   /** Each key's revision when it was last read; 0 if it did not exist. */
-  readonly #seen = new Map<string, number>();
+  readonly #readRevisions = new Map<string, number>();
   /** The newest of its sessions that it knows to have expired; 0: none. */
-  #sessionOver = 0;
+  #lastExpiredSession = 0;
   #lastAcknowledgedSentUs = -1;
   #atNextWrite: (() => void) | null = null;
 
@@ -56,17 +56,17 @@ export class SimLibraryClient {
     this.#random = random;
     this.hasSessions = hasSessions;
     this.process = new SimProcess(cluster.scheduler, 1, () => undefined);
-    const dice = random.fork("library");
+    const libraryRandom = random.fork("library");
     let boots = 0;
-    const first = random.shuffle(plan.configuration.voters);
-    const known = nodes ?? first.slice(0, random.between(1, first.length));
+    const voters = random.shuffle(plan.configuration.voters);
+    const known = nodes ?? voters.slice(0, random.between(1, voters.length));
     const requestTimeoutMs = plan.requestTimeoutUs / 1000;
     this.#timeoutMs = hasSessions ? random.pick([requestTimeoutMs, 1500, 5000]) : requestTimeoutMs;
     const stack = new SimStack(streams, name, this.process);
     const balancer = random.fork("balancer");
     const isBalanced = nodes === undefined && balancer.chance(BALANCED_CHANCE);
     this.#isBalanced = isBalanced;
-    this.#client = (create ?? ((...given) => new QuorateClient(...given)))(
+    this.#client = (create ?? ((...args) => new QuorateClient(...args)))(
       {
         endpoints: (isBalanced ? [BALANCER_HOST] : known).map(simAddress),
         timeoutMs: this.#timeoutMs,
@@ -75,7 +75,7 @@ export class SimLibraryClient {
       },
       {
         stack: isBalanced ? behindBalancer(stack, () => balancer.pick(cluster.nodes).id) : stack,
-        random: () => dice.below(2 ** 32) / 2 ** 32,
+        random: () => libraryRandom.below(2 ** 32) / 2 ** 32,
         newBootId: () => `${name}-${boots++}`,
       },
     );
@@ -111,14 +111,14 @@ export class SimLibraryClient {
   cut(
     streams: SimStreams,
     from: readonly SimNode[],
-    loses: "requests" | "answers" | "both",
+    direction: "requests" | "answers" | "both",
   ): () => void {
     const { trace } = this.#cluster;
     const nodes = from.map(({ id }) => id);
-    trace.record("cut", this.name, `${loses} ${nodes.join(" ")}`);
+    trace.record("cut", this.name, `${direction} ${nodes.join(" ")}`);
     for (const id of nodes) {
-      if (loses !== "answers") streams.block(this.name, id);
-      if (loses !== "requests") streams.block(id, this.name);
+      if (direction !== "answers") streams.block(this.name, id);
+      if (direction !== "requests") streams.block(id, this.name);
     }
     return () => {
       trace.record("join", this.name, 0);
@@ -129,17 +129,17 @@ export class SimLibraryClient {
     };
   }
 
-  /** Calls `act` once, when the next write is in flight. */
-  atNextWrite(act: () => void): void {
-    this.#atNextWrite = act;
+  /** Calls `callback` once, when the next write is in flight. */
+  atNextWrite(callback: () => void): void {
+    this.#atNextWrite = callback;
   }
 
   async #work(): Promise<void> {
-    await this.#pause();
+    await this.#sleep();
     while (this.#isActive) {
       if (this.#random.chance(this.#plan.readChance)) await this.#read();
       else await this.#writeSome();
-      await this.#pause();
+      await this.#sleep();
     }
   }
 
@@ -158,7 +158,7 @@ export class SimLibraryClient {
     const { history } = checker;
     // A command is identified by its effect, without its condition.
     const operation = this.#operation(change.key, encodeCommand({ ...change, ifRevision: null }));
-    history.changesOnce(operation, this.#sessionOver);
+    history.registerUnique(operation, this.#lastExpiredSession);
     const sentUs = scheduler.nowUs;
     try {
       const { key } = change;
@@ -167,11 +167,11 @@ export class SimLibraryClient {
         const options = { ifRevision };
         const { index, created, revision } = await this.#client.put(key, change.value, options);
         if (ifRevision !== null) coverage.add("conditionsMet");
-        history.onceAcknowledged(operation, index, created);
+        history.uniqueAcknowledged(operation, index, created);
         this.#revision = Math.max(this.#revision, revision);
       } else {
         const { index, deleted, revision } = await this.#client.delete(key);
-        history.onceAcknowledged(operation, index, deleted);
+        history.uniqueAcknowledged(operation, index, deleted);
         this.#revision = Math.max(this.#revision, revision);
       }
       coverage.add("writesAcknowledged");
@@ -193,13 +193,16 @@ export class SimLibraryClient {
       }
       if (error.code === "sessionExpired") this.#sessionExpired(operation, error, sentUs);
     }
-    if (history.sessionOverFor(operation) > 0) coverage.add("sessionsExpiredInLibrary");
+    if (history.expiredSessionFor(operation) > 0) coverage.add("sessionsExpiredInLibrary");
   }
 
   /** The session has expired, so the outcome of a write that reached a node is unknown. */
   #sessionExpired(operation: Operation, { outcome }: RequestError, sentUs: number): void {
     const { checker, coverage, scheduler } = this.#cluster;
-    this.#sessionOver = Math.max(this.#sessionOver, checker.history.sessionExpired(operation));
+    this.#lastExpiredSession = Math.max(
+      this.#lastExpiredSession,
+      checker.history.sessionExpired(operation),
+    );
     if (outcome === "unknown") {
       coverage.add("writesUnknownBySession");
       return;
@@ -229,9 +232,9 @@ export class SimLibraryClient {
         () => `${this.name} read at revision ${revision} after it had seen ${revisionBefore}`,
       );
       this.#revision = Math.max(this.#revision, revision);
-      this.#seen.set(Buffer.from(key).toString("latin1"), found?.modRevision ?? 0);
-      const given = isStale ? { ...operation, floor: 0 } : operation;
-      checker.history.readAnswered(given, appliedIndex, found?.value ?? null);
+      this.#readRevisions.set(Buffer.from(key).toString("latin1"), found?.modRevision ?? 0);
+      const read = isStale ? { ...operation, floor: 0 } : operation;
+      checker.history.readAnswered(read, appliedIndex, found?.value ?? null);
       coverage.add("readsAnswered");
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
@@ -263,8 +266,8 @@ export class SimLibraryClient {
     const name = Buffer.from(this.#nextName(), "latin1");
     const value = Buffer.concat([name, Buffer.alloc(this.#plan.valueBytes, "-")]);
     const key = this.#drawSharedKey();
-    const seen = this.#seen.get(Buffer.from(key).toString("latin1")) ?? 0;
-    return { kind: "put", key, value, ifRevision: this.#random.chance(0.2) ? seen : null };
+    const readRevision = this.#readRevisions.get(Buffer.from(key).toString("latin1")) ?? 0;
+    return { kind: "put", key, value, ifRevision: this.#random.chance(0.2) ? readRevision : null };
   }
 
   #nextName(): string {
@@ -281,7 +284,7 @@ export class SimLibraryClient {
     return Buffer.from(`key-${this.#random.below(this.#plan.keyCount)}`, "latin1");
   }
 
-  #pause(): Promise<void> {
+  #sleep(): Promise<void> {
     const pauseMs = (1 + this.#random.exponential(this.#plan.thinkMeanUs)) / 1000;
     return new Promise((resolve) => this.process.after(pauseMs, resolve));
   }

@@ -25,17 +25,17 @@ export class SimLibraryWatcher {
   readonly #watches = new Map<WatchedChanges, Watch>();
   #client: QuorateClient | null = null;
 
-  constructor(name: string, { cluster, streams, plan }: WatcherWorld, random: SeededRandom) {
+  constructor(name: string, { cluster, streams, plan }: WatcherContext, random: SeededRandom) {
     this.#name = name;
     this.#cluster = cluster;
     this.#streams = streams;
     this.#plan = plan;
     this.#random = random;
     const { store } = cluster.checker.history;
-    const shows = { prevKv: false, noPut: false, noDelete: false };
+    const options = { prevKv: false, noPut: false, noDelete: false };
     this.#changes = Array.from(
       { length: WATCH_COUNT },
-      () => new WatchedChanges(name, store, { ...WATCHED, ...shows }),
+      () => new WatchedChanges(name, store, { ...WATCHED, ...options }),
     );
   }
 
@@ -106,7 +106,7 @@ export class SimLibraryWatcher {
   }
 }
 
-interface WatcherWorld {
+interface WatcherContext {
   readonly cluster: SimCluster;
   readonly streams: SimStreams;
   readonly plan: SimulationPlan;

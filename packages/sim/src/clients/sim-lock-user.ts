@@ -1,6 +1,6 @@
 import { RequestError } from "@quorate/client/lib";
-import type { Held, LockLedger } from "../checkers/lock-ledger.ts";
-import { settled, type SimProgram } from "./sim-program.ts";
+import type { HeldLock, LockLedger } from "../checkers/lock-ledger.ts";
+import { resultOrError, type SimProgram } from "./sim-program.ts";
 
 /** One name is nested in the other, and holders write keys under both. */
 const NAMES = ["locks/a", "locks/a", "locks/a/b"] as const;
@@ -13,7 +13,7 @@ export class SimLockUser {
   /** How often it has held a lock or a leadership. */
   turns = 0;
   /** Releases at once, so that many handovers happen in a short time. */
-  isHurried = false;
+  releasesAtOnce = false;
   readonly #ledger: () => LockLedger | null;
   readonly #stop = new AbortController();
 
@@ -22,7 +22,7 @@ export class SimLockUser {
     this.program = program;
     this.#ledger = ledger;
     program.run(async () => {
-      while (!this.#stop.signal.aborted) await this.#takeTurn();
+      while (!this.#stop.signal.aborted) await this.#acquireAndRelease();
       await program.client.close();
     });
   }
@@ -31,12 +31,12 @@ export class SimLockUser {
     this.#stop.abort();
   }
 
-  async #takeTurn(): Promise<void> {
+  async #acquireAndRelease(): Promise<void> {
     const { client, random, name: holder, world } = this.program;
     const name = random.pick(NAMES);
     const options = { ttlMs: TTL_MS, signal: this.#stop.signal };
     const ledger = this.#ledger();
-    const held = await settled<Held & AsyncDisposable>(
+    const held = await resultOrError<HeldLock & AsyncDisposable>(
       random.chance(0.5) ? client.lock(name, options) : client.campaign(name, holder, options),
     );
     if (held instanceof RequestError) {
@@ -48,12 +48,12 @@ export class SimLockUser {
     world.trace.record("locked", holder, `${name} ${held.token}`);
     world.coverage.add("locksTaken");
     if (ledger === this.#ledger()) ledger?.acquired(holder, name, held);
-    if (!this.isHurried) {
-      await settled(client.put(`${name}/2026-data`, holder, { signal: held.signal }));
+    if (!this.releasesAtOnce) {
+      await resultOrError(client.put(`${name}/2026-data`, holder, { signal: held.signal }));
       await this.program.sleep(random.exponential(random.pick(HOLD_MEANS_MS)));
     }
     if (held.signal.aborted) world.coverage.add("locksLost");
     await held[Symbol.asyncDispose]();
-    await this.program.sleep(random.exponential(this.isHurried ? 2 : 100));
+    await this.program.sleep(random.exponential(this.releasesAtOnce ? 2 : 100));
   }
 }

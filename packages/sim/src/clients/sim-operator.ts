@@ -2,10 +2,10 @@ import type { Configuration, MemberAddress, NodeId } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
 import type { ConfigurationTarget } from "@quorate/node/internal/raft/index";
 import { allMembers } from "@quorate/node/internal/raft/index";
-import type { CoverageMark } from "@quorate/node/internal/sim/checkers/coverage";
+import type { CoverageMark } from "@quorate/node/internal/model/checkers/coverage";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { SimNode } from "../machine/sim-node.ts";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { ChangeOutcome } from "@quorate/node/internal/driver/driver-outcomes";
 
 const MEMBERS_MAX = 7;
@@ -32,7 +32,7 @@ export class SimOperator {
   /**
    * The initial members. They know each other, so they dial a peer that has their address wrong.
    */
-  readonly #founders: ReadonlySet<NodeId>;
+  readonly #initialMembers: ReadonlySet<NodeId>;
   #isActive = true;
 
   constructor(cluster: SimCluster, gapMeanUs: number, random: SeededRandom) {
@@ -40,7 +40,7 @@ export class SimOperator {
     this.#gapMeanUs = gapMeanUs;
     this.#random = random;
     this.#addressRandom = random.fork("addresses");
-    this.#founders = new Set(cluster.nodes.map(({ id }) => id));
+    this.#initialMembers = new Set(cluster.nodes.map(({ id }) => id));
   }
 
   start(): void {
@@ -61,22 +61,22 @@ export class SimOperator {
     if (leader === null) return;
     const view = leader.view();
     if (view === null) return;
-    if (this.#hasLost()) {
-      replaceLost(this.#cluster);
+    if (this.#hasLostMember()) {
+      replaceLostMembers(this.#cluster);
       return;
     }
     const { target, check, mark } = this.#drawAttempt(leader, view.configuration);
     if (target === null) return;
-    const asked = this.#random.chance(0.9) ? leader : this.#random.pick(this.#cluster.nodes);
+    const recipient = this.#random.chance(0.9) ? leader : this.#random.pick(this.#cluster.nodes);
     const expectedIndex = this.#random.pick([
       null,
       view.configurationIndex,
       Math.max(0, view.configurationIndex - 1),
     ]);
     const force = this.#random.chance(0.2);
-    this.#cluster.trace.record("change", asked.id, JSON.stringify(target));
-    asked.changeMembers(target, { expectedIndex, force }, (outcome) => {
-      this.#cluster.trace.record("changed", asked.id, outcome.kind);
+    this.#cluster.trace.record("change", recipient.id, JSON.stringify(target));
+    recipient.changeMembers(target, { expectedIndex, force }, (outcome) => {
+      this.#cluster.trace.record("changed", recipient.id, outcome.kind);
       check?.(outcome);
       if (outcome.kind !== "refused") return;
       const { coverage } = this.#cluster;
@@ -86,19 +86,19 @@ export class SimOperator {
   }
 
   /** Whether a member has lost its data, or may have. If so, the operator changes nothing else. */
-  #hasLost(): boolean {
-    const members = this.#cluster.checker.configurationsInPlay().flatMap(allMembers);
-    return members.some((id) => this.#cluster.node(id)?.isDoubtful === true);
+  #hasLostMember(): boolean {
+    const members = this.#cluster.checker.possibleConfigurations().flatMap(allMembers);
+    return members.some((id) => this.#cluster.node(id)?.mayBeLost === true);
   }
 
   #drawAttempt(leader: SimNode, configuration: Configuration): Attempt {
     const { voters, learners, staging } = configuration;
-    const current = { voters, learners, staging, addresses: addressesOf(configuration) };
+    const current = { voters, learners, staging, addresses: memberAddresses(configuration) };
     switch (this.#random.below(11)) {
       case 0:
-        return usedAgain(current, this.#formerMember(configuration.retired));
+        return reuseRemovedId(current, this.#formerMember(configuration.retired));
       case 1:
-        return unreadable(current, this.#random.chance(0.5));
+        return addMalformedMember(current, this.#random.chance(0.5));
       default:
         return { target: this.#drawTarget(leader, configuration) };
     }
@@ -106,30 +106,30 @@ export class SimOperator {
 
   #drawTarget(leader: SimNode, configuration: Configuration): ConfigurationTarget | null {
     const { voters, learners, staging } = configuration;
-    const addresses = addressesOf(configuration);
+    const addresses = memberAddresses(configuration);
     const isFull = allMembers(configuration).length >= MEMBERS_MAX;
     const current = { voters, learners, staging, addresses };
-    const newcomer = (): MemberAddress | null => (isFull ? null : this.#newServer());
+    const newMember = (): MemberAddress | null => (isFull ? null : this.#newServer());
     switch (this.#random.below(9)) {
       case 0:
       case 1:
-        return withLearner(current, newcomer(), true);
+        return withLearner(current, newMember(), true);
       case 2:
-        return withLearner(current, newcomer(), false);
+        return withLearner(current, newMember(), false);
       case 3:
-        return promoted(current, learners.length === 0 ? null : this.#random.pick(learners));
+        return promoteLearner(current, learners.length === 0 ? null : this.#random.pick(learners));
       case 4:
-        return without(current, leader.id);
+        return withoutMember(current, leader.id);
       case 5:
-        return without(current, this.#random.pick(allMembers(configuration)));
+        return withoutMember(current, this.#random.pick(allMembers(configuration)));
       case 6: {
-        const next = withLearner(current, newcomer(), true);
-        return without(next ?? current, this.#random.pick(voters));
+        const next = withLearner(current, newMember(), true);
+        return withoutMember(next ?? current, this.#random.pick(voters));
       }
       case 7:
-        return this.#moved(current, this.#random.pick(allMembers(configuration)));
+        return this.#changeAddress(current, this.#random.pick(allMembers(configuration)));
       default:
-        return this.#drawAnything(current);
+        return this.#drawVoterSubset(current);
     }
   }
 
@@ -137,18 +137,18 @@ export class SimOperator {
    * Changes a member's address, sometimes by mistake to an unused one or to another member's. There
    * is only one mistake at a time, because the next address change corrects it.
    */
-  #moved(current: ConfigurationTarget, id: NodeId): ConfigurationTarget {
+  #changeAddress(current: ConfigurationTarget, id: NodeId): ConfigurationTarget {
     const others = current.addresses.filter((member) => member.id !== id);
-    const right = { ...current, addresses: [...others.map(corrected), atOther(id)] };
-    const isMistake = this.#founders.has(id) && this.#addressRandom.chance(0.5);
-    if (!isMistake || this.#cluster.streams === null) return right;
+    const valid = { ...current, addresses: [...others.map(correctAddress), aliasAddress(id)] };
+    const isMistake = this.#initialMembers.has(id) && this.#addressRandom.chance(0.5);
+    if (!isMistake || this.#cluster.streams === null) return valid;
     const address = this.#addressRandom.pick(["nowhere:7001", ...others.map((one) => one.address)]);
     this.#cluster.coverage.add("addressesMistaken");
-    return { ...right, addresses: [...others.map(corrected), { id, address }] };
+    return { ...valid, addresses: [...others.map(correctAddress), { id, address }] };
   }
 
   /** A random subset of the members as voters, so that several change at once. */
-  #drawAnything(current: ConfigurationTarget): ConfigurationTarget {
+  #drawVoterSubset(current: ConfigurationTarget): ConfigurationTarget {
     const { voters, learners, addresses } = current;
     const members = this.#random.shuffle([...voters, ...learners]);
     const chosen = members.slice(0, this.#random.between(1, members.length));
@@ -177,7 +177,7 @@ export class SimOperator {
 }
 
 /** Asks the leader to replace the servers that lost their data. Returns whether none is left. */
-export function replaceLost(cluster: SimCluster): boolean {
+export function replaceLostMembers(cluster: SimCluster): boolean {
   const leader = cluster.leader();
   const configuration = leader?.view()?.configuration;
   if (leader === null || configuration === undefined) return false;
@@ -185,9 +185,9 @@ export function replaceLost(cluster: SimCluster): boolean {
   const isJoint = configuration.votersOutgoing.length > 0;
   if (lost.length === 0) return !isJoint;
   const { voters, learners, staging } = configuration;
-  const addresses = addressesOf(configuration);
+  const addresses = memberAddresses(configuration);
   let target: ConfigurationTarget = { voters, learners, staging, addresses };
-  for (const id of lost) target = without(target, id);
+  for (const id of lost) target = withoutMember(target, id);
   if (staging.length === 0) {
     const node = cluster.addNode();
     node.start();
@@ -201,7 +201,7 @@ export function replaceLost(cluster: SimCluster): boolean {
 }
 
 /** Every member's address. A new server knows no others, and needs these to find them. */
-export function addressesOf(configuration: Configuration): MemberAddress[] {
+export function memberAddresses(configuration: Configuration): MemberAddress[] {
   return allMembers(configuration).map((id) => {
     const known = configuration.addresses.find((member) => member.id === id);
     return known ?? { id, address: `${id}:7001` };
@@ -223,7 +223,7 @@ export function withLearner(
 }
 
 /** Reuses a removed id. If that is refused as invalid, the reason must name the id. */
-function usedAgain(current: ConfigurationTarget, former: MemberAddress | null): Attempt {
+function reuseRemovedId(current: ConfigurationTarget, former: MemberAddress | null): Attempt {
   if (former === null) return { target: null };
   const check = (outcome: ChangeOutcome): void => {
     if (outcome.kind !== "refused" || outcome.code !== "invalid") return;
@@ -237,7 +237,7 @@ function usedAgain(current: ConfigurationTarget, former: MemberAddress | null): 
 }
 
 /** Adds a member that could not be decoded from the log, which must be refused. */
-function unreadable(current: ConfigurationTarget, isAddress: boolean): Attempt {
+function addMalformedMember(current: ConfigurationTarget, isAddress: boolean): Attempt {
   const member = isAddress
     ? { id: "n99", address: "n".repeat(1000) }
     : { id: "no id", address: "n99:7001" };
@@ -252,22 +252,25 @@ function unreadable(current: ConfigurationTarget, isAddress: boolean): Attempt {
 }
 
 /** An alias of the node's address. */
-function atOther(id: NodeId): MemberAddress {
+function aliasAddress(id: NodeId): MemberAddress {
   return { id, address: `${id}.other:7001` };
 }
 
-function corrected(member: MemberAddress): MemberAddress {
+function correctAddress(member: MemberAddress): MemberAddress {
   const { id, address } = member;
-  return address.startsWith(`${id}.`) || address.startsWith(`${id}:`) ? member : atOther(id);
+  return address.startsWith(`${id}.`) || address.startsWith(`${id}:`) ? member : aliasAddress(id);
 }
 
-function promoted(current: ConfigurationTarget, learner: NodeId | null): ConfigurationTarget {
+function promoteLearner(current: ConfigurationTarget, learner: NodeId | null): ConfigurationTarget {
   if (learner === null) return current;
-  return { ...without(current, learner), voters: [...current.voters, learner] };
+  return { ...withoutMember(current, learner), voters: [...current.voters, learner] };
 }
 
-export function without(current: ConfigurationTarget, gone: NodeId): ConfigurationTarget {
-  const isKept = (id: NodeId): boolean => id !== gone;
+export function withoutMember(
+  current: ConfigurationTarget,
+  removedId: NodeId,
+): ConfigurationTarget {
+  const isKept = (id: NodeId): boolean => id !== removedId;
   return {
     voters: current.voters.filter(isKept),
     learners: current.learners.filter(isKept),

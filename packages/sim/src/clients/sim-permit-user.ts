@@ -1,6 +1,6 @@
 import { type Holding, RequestError } from "@quorate/client/lib";
 import { type PermitLedger, PERMITS_PREFIX } from "../checkers/permit-ledger.ts";
-import { settled, type SimProgram } from "./sim-program.ts";
+import { resultOrError, type SimProgram } from "./sim-program.ts";
 
 const TASKS = 4;
 const TTL_MS = 2000;
@@ -34,14 +34,14 @@ export class SimPermitUser {
   async #runTask(): Promise<void> {
     const { random, world, name } = this.program;
     while (!this.#stop.signal.aborted) {
-      const outcome = await settled(this.#takeTurn());
+      const outcome = await resultOrError(this.#acquireAndRelease());
       if (outcome instanceof RequestError) world.trace.record("no permit", name, outcome.code);
       if (random.chance(EVICTION_CHANCE)) await this.#evict();
       await this.program.sleep(random.exponential(400));
     }
   }
 
-  async #takeTurn(): Promise<void> {
+  async #acquireAndRelease(): Promise<void> {
     const { client, random } = this.program;
     const ledger = this.#ledger();
     const work = (holding: Holding): Promise<void> => this.#hold(ledger, holding);
@@ -77,6 +77,6 @@ export class SimPermitUser {
     if (ledger.keys.length === 0) return;
     const key = random.pick(ledger.keys);
     ledger.evicting(key);
-    await settled(client.delete(key));
+    await resultOrError(client.delete(key));
   }
 }

@@ -1,7 +1,7 @@
 import type { QuorateClientOptions } from "@quorate/client/lib";
 import { QuorateClient, RequestError } from "@quorate/client/lib";
 import type { SeededRandom } from "@quorate/wire/random";
-import type { Coverage } from "@quorate/node/internal/sim/checkers/coverage";
+import type { Coverage } from "@quorate/node/internal/model/checkers/coverage";
 import type { PromiseLoop } from "../machine/promise-loop.ts";
 import { SimProcess } from "../machine/sim-process.ts";
 import type { SimScheduler } from "../machine/sim-scheduler.ts";
@@ -9,7 +9,7 @@ import type { Trace } from "../machine/trace.ts";
 import { SimStack } from "../network/sim-stack.ts";
 import type { SimStreams } from "../network/sim-streams.ts";
 
-export interface ProgramWorld {
+export interface ProgramContext {
   readonly scheduler: SimScheduler;
   readonly streams: SimStreams;
   readonly promises: PromiseLoop;
@@ -20,7 +20,7 @@ export interface ProgramWorld {
 /** A process with the real client library, on a host of its own. */
 export class SimProgram {
   readonly name: string;
-  readonly world: ProgramWorld;
+  readonly world: ProgramContext;
   readonly random: SeededRandom;
   readonly process: SimProcess;
   readonly warnings: string[] = [];
@@ -28,7 +28,7 @@ export class SimProgram {
 
   constructor(
     name: string,
-    world: ProgramWorld,
+    world: ProgramContext,
     random: SeededRandom,
     options: QuorateClientOptions,
   ) {
@@ -95,7 +95,7 @@ export class SimProgram {
 }
 
 /** The request's result, or its RequestError. Any other error is a bug. */
-export async function settled<T>(request: Promise<T>): Promise<T | RequestError> {
+export async function resultOrError<T>(request: Promise<T>): Promise<T | RequestError> {
   try {
     return await request;
   } catch (error) {

@@ -5,16 +5,16 @@ import type { KvResult } from "@quorate/node/internal/kv/commands/kv-result";
 import type { ProposalOutcome } from "@quorate/node/internal/driver/driver-outcomes";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
-import { indexAt } from "@quorate/node/internal/sim/checkers/change-place";
+import { indexAt } from "@quorate/node/internal/model/checkers/change-position";
 import { StoreWorkload } from "./store-workload.ts";
 
 const TO_NODE_MEAN_US = 200;
 const RETRY_MEAN_US = 30_000;
 /** The shortest TTL that the store allows, so that idle clients lose their session. */
 const TTL_MS = 1000;
-const LATE_MEAN_US = 300_000;
+const LATE_RESEND_MEAN_US = 300_000;
 /** Maximum number of changes in flight: far fewer than a session allows. */
-const LANES_MAX = 4;
+const IN_FLIGHT_MAX = 4;
 /** Maximum lead over the oldest unanswered change, so that the session still has its reply. */
 const AHEAD_MAX = 16;
 
@@ -22,7 +22,7 @@ const AHEAD_MAX = 16;
 interface Change {
   readonly command: KeyChange | StoreChange;
   readonly session: SessionOperation;
-  /** The history's floor when it was first sent. */
+  /** The log index that the change must reach, as of when it was first sent. */
   readonly floor: number;
   isOver: boolean;
 }
@@ -38,7 +38,7 @@ export class SimSessionClient {
   readonly #cluster: SimCluster;
   readonly #plan: SimulationPlan;
   readonly #random: SeededRandom;
-  readonly #lanes: number;
+  readonly #concurrency: number;
   readonly #workload: StoreWorkload;
   /** Whether it uses store features added after 0.1. */
   readonly #isStoreUser: boolean;
@@ -54,7 +54,7 @@ export class SimSessionClient {
     this.#cluster = cluster;
     this.#plan = plan;
     this.#random = random;
-    this.#lanes = random.pick([1, 2, LANES_MAX]);
+    this.#concurrency = random.pick([1, 2, IN_FLIGHT_MAX]);
     const { model } = cluster.checker.history.store;
     this.#workload = new StoreWorkload(random.fork("store"), model, plan);
     this.#isStoreUser = plan.store !== null;
@@ -87,22 +87,22 @@ export class SimSessionClient {
 
   #open(): void {
     let isOver = false;
-    const goOn = (sessionId: number | null): void => {
+    const finish = (sessionId: number | null): void => {
       if (isOver) return;
       isOver = true;
       if (sessionId === null) this.#openLater(RETRY_MEAN_US);
       else this.#opened(sessionId);
     };
-    this.#after(this.#plan.requestTimeoutUs, () => goOn(null));
+    this.#after(this.#plan.requestTimeoutUs, () => finish(null));
     const node = this.#random.pick(this.#cluster.nodes);
     this.#cluster.trace.record("open", node.id, this.#name);
     node.proposeInSession({ kind: "openSession", ttlMs: TTL_MS }, null, (outcome) => {
       if (outcome.kind !== "applied" || outcome.result.kind !== "sessionOpened") {
-        goOn(null);
+        finish(null);
         return;
       }
       this.#cluster.coverage.add("sessionsOpened");
-      goOn(outcome.result.sessionId);
+      finish(outcome.result.sessionId);
     });
   }
 
@@ -110,7 +110,7 @@ export class SimSessionClient {
     this.#sessionId = sessionId;
     this.#serial = 0;
     this.#unanswered.clear();
-    for (let lane = 0; lane < this.#lanes; lane++) this.#beginLater(sessionId);
+    for (let slot = 0; slot < this.#concurrency; slot++) this.#beginLater(sessionId);
   }
 
   #begin(sessionId: number): void {
@@ -130,7 +130,7 @@ export class SimSessionClient {
 
   #retryLater(change: Change, meanUs: number): void {
     this.#after(meanUs, () => {
-      if (!this.#isAwaited(change)) return;
+      if (!this.#isPending(change)) return;
       this.#send(change);
       this.#retryLater(change, RETRY_MEAN_US * 4);
     });
@@ -178,11 +178,11 @@ export class SimSessionClient {
 
   #sendAgain(change: Change): void {
     this.#after(RETRY_MEAN_US, () => {
-      if (this.#isAwaited(change) && this.#random.chance(0.5)) this.#send(change);
+      if (this.#isPending(change) && this.#random.chance(0.5)) this.#send(change);
     });
   }
 
-  #isAwaited({ isOver, session }: Change): boolean {
+  #isPending({ isOver, session }: Change): boolean {
     return !isOver && this.#isActive && this.#sessionId === session.sessionId;
   }
 
@@ -192,7 +192,7 @@ export class SimSessionClient {
     const { sessionId, serial } = change.session;
     if (this.#sessionId === sessionId) this.#unanswered.delete(serial);
     if (this.#random.chance(0.3)) {
-      this.#after(LATE_MEAN_US, () => {
+      this.#after(LATE_RESEND_MEAN_US, () => {
         if (this.#isActive) this.#send(change);
       });
     }
@@ -210,7 +210,7 @@ export class SimSessionClient {
     return { kind: "put", key, value: Buffer.from(text, "latin1") };
   }
 
-  #after(meanUs: number, act: () => void): void {
-    this.#cluster.scheduler.schedule(1 + this.#random.exponential(meanUs), act);
+  #after(meanUs: number, action: () => void): void {
+    this.#cluster.scheduler.schedule(1 + this.#random.exponential(meanUs), action);
   }
 }

@@ -59,8 +59,8 @@ export class SimStoreUser {
         const { result, index } = outcome;
         coverage.add("storeChangesAcknowledged");
         if (result.kind === "refusal") coverage.add("storeChangesRefused");
-        const isUnmet = result.kind === "txnAnswer" && !result.answer.succeeded;
-        if (isUnmet) coverage.add("transactionsUnmet");
+        const hasFailedCompare = result.kind === "txnAnswer" && !result.answer.succeeded;
+        if (hasFailedCompare) coverage.add("transactionsUnmet");
         checker.history.reached(this.#name, floor, index);
       });
     });
@@ -77,20 +77,20 @@ export class SimStoreUser {
       this.#target.readRange(selection, (answer, appliedIndex) => {
         checker.history.reached(this.#name, floor, appliedIndex);
         const { revision, compactRevision } = store.model.pointAt(appliedIndex);
-        const wanted = selection.revision === 0 ? revision : selection.revision;
-        store.checkRangeRefusal(this.#name, wanted, { revision, compactRevision }, answer);
+        const readRevision = selection.revision === 0 ? revision : selection.revision;
+        store.checkRangeRefusal(this.#name, readRevision, { revision, compactRevision }, answer);
         if ("code" in answer) {
           if (answer.code === "compacted") coverage.add("rangesCompacted");
           return;
         }
-        if (wanted < revision) coverage.add("rangesOfThePast");
+        if (readRevision < revision) coverage.add("rangesOfThePast");
         const { kvs, count } = answer;
-        store.rangeAnswered(this.#name, selection, wanted, { kvs, count });
+        store.rangeAnswered(this.#name, selection, readRevision, { kvs, count });
       });
     });
   }
 
-  #after(meanUs: number, act: () => void): void {
-    this.#cluster.scheduler.schedule(1 + this.#random.exponential(meanUs), act);
+  #after(meanUs: number, action: () => void): void {
+    this.#cluster.scheduler.schedule(1 + this.#random.exponential(meanUs), action);
   }
 }

@@ -3,7 +3,7 @@ import type { Subscription } from "@quorate/client/lib";
 import { QuorateClient } from "@quorate/client/lib";
 import type { SeededRandom } from "@quorate/wire/random";
 import { encodeCommand } from "@quorate/node/internal/kv/commands/command-codec";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import { simAddress } from "../network/sim-fabric.ts";
 import type { SimNode } from "../machine/sim-node.ts";
@@ -11,9 +11,9 @@ import { SimProcess } from "../machine/sim-process.ts";
 import { SimStack } from "../network/sim-stack.ts";
 import type { SimStreams } from "../network/sim-streams.ts";
 
-const AGAIN_MEAN_US = 100_000;
+const RESUBSCRIBE_MEAN_US = 100_000;
 /** Mean time until it cancels its subscription. */
-const FOLLOWED_MEAN_US = 700_000;
+const SUBSCRIPTION_MEAN_US = 700_000;
 /** How many past events it requests. */
 const BACKLOGS = [0, 0, 5] as const;
 const APPLIED_WITHIN_US = 2_000_000;
@@ -32,13 +32,13 @@ export class SimSubscriber {
   #subscription: Subscription | null = null;
   #isActive = true;
   /** It no longer cancels its subscription. */
-  #staysOn = false;
+  #staysSubscribed = false;
   /** The status built from states and deltas; null before the first. */
   #status: NodeStatus | null = null;
   /** The last event of the node's current process that was received or reported lost, or null. */
   #sequence: number | null = null;
   /** The stream has not yet sent the state that it must begin with. */
-  #isFresh = true;
+  #awaitsInitialState = true;
 
   constructor(cluster: SimCluster, streams: SimStreams, random: SeededRandom) {
     this.#cluster = cluster;
@@ -62,16 +62,16 @@ export class SimSubscriber {
   }
 
   /** The subscriber's status must converge to the node's, if it is up, and again after a write. */
-  async requireTruth(): Promise<void> {
-    this.#staysOn = true;
-    await this.#untilTrue();
+  async requireConvergence(): Promise<void> {
+    this.#staysSubscribed = true;
+    await this.#waitForMatch();
     const before = this.#node.appliedState()?.lastApplied ?? 0;
     const command = { kind: "put", key: Buffer.from("watched"), value: Buffer.from("1") } as const;
     this.#cluster.leader()?.propose(encodeCommand(command), () => undefined);
     // A removed node never receives the write.
     const isApplied = (): boolean => (this.#node.appliedState()?.lastApplied ?? 0) > before;
     await this.#cluster.runUntil(isApplied, APPLIED_WITHIN_US);
-    await this.#untilTrue();
+    await this.#waitForMatch();
     this.#isActive = false;
     this.#process.deliver(() => {
       this.#subscription?.cancel();
@@ -79,51 +79,51 @@ export class SimSubscriber {
     });
   }
 
-  async #untilTrue(): Promise<void> {
+  async #waitForMatch(): Promise<void> {
     requireInvariant(
-      await this.#cluster.runUntil(() => this.#showsTruth(), LIVENESS_LIMIT_US),
+      await this.#cluster.runUntil(() => this.#matchesNode(), LIVENESS_LIMIT_US),
       "Liveness",
       () => `a subscriber of ${this.#node.id} still shows ${describe(this.#status)}`,
     );
   }
 
-  #showsTruth(): boolean {
+  #matchesNode(): boolean {
     const view = this.#node.view();
     const applied = this.#node.appliedState();
     // A node that stays down has no status to compare.
     if (view === null || applied === null) return true;
-    const shown = this.#status;
+    const status = this.#status;
     return (
-      shown?.role === view.role &&
-      shown.currentTerm === view.currentTerm &&
-      shown.leaderId === view.leaderId &&
-      shown.commitIndex === view.commitIndex &&
-      shown.lastLogIndex === view.lastLogIndex &&
-      shown.lastApplied === applied.lastApplied &&
-      shown.stateHash === applied.stateHash
+      status?.role === view.role &&
+      status.currentTerm === view.currentTerm &&
+      status.leaderId === view.leaderId &&
+      status.commitIndex === view.commitIndex &&
+      status.lastLogIndex === view.lastLogIndex &&
+      status.lastApplied === applied.lastApplied &&
+      status.stateHash === applied.stateHash
     );
   }
 
   #subscribe(): void {
     const resume = this.#subscription?.resume ?? null;
-    this.#isFresh = true;
+    this.#awaitsInitialState = true;
     // Without a resume position, the stream starts with the next event.
     this.#sequence = resume?.sequence ?? null;
     let isOver = false;
-    const whileOpen = (act: () => void): void => {
+    const whileOpen = (handle: () => void): void => {
       requireInvariant(
         !isOver,
         "Wire Sanity",
         () => "a stream delivered a message after it had ended",
       );
-      act();
+      handle();
     };
     this.#subscription = this.#client.subscribe(
       simAddress(this.#node.id),
       {
-        onState: (status) => whileOpen(() => this.#showState(status, resume?.bootId ?? null)),
-        onDelta: (changed) => whileOpen(() => this.#showDelta(changed)),
-        onEvents: (events) => whileOpen(() => this.#showEvents(events)),
+        onState: (status) => whileOpen(() => this.#onState(status, resume?.bootId ?? null)),
+        onDelta: (changed) => whileOpen(() => this.#onDelta(changed)),
+        onEvents: (events) => whileOpen(() => this.#onEvents(events)),
         onTick: () => whileOpen(() => undefined),
         onGap: (lost) => {
           whileOpen(() => {
@@ -140,8 +140,8 @@ export class SimSubscriber {
       { resume, eventBacklogMax: this.#random.pick(BACKLOGS) },
     );
     const subscription = this.#subscription;
-    this.#process.after(this.#random.exponential(FOLLOWED_MEAN_US) / 1000, () => {
-      if (isOver || this.#staysOn) return;
+    this.#process.after(this.#random.exponential(SUBSCRIPTION_MEAN_US) / 1000, () => {
+      if (isOver || this.#staysSubscribed) return;
       isOver = true;
       subscription.cancel();
       this.#subscribeLater();
@@ -149,26 +149,28 @@ export class SimSubscriber {
   }
 
   #subscribeLater(): void {
-    const afterMs = (1 + this.#random.exponential(AGAIN_MEAN_US)) / 1000;
+    const afterMs = (1 + this.#random.exponential(RESUBSCRIBE_MEAN_US)) / 1000;
     this.#process.after(afterMs, () => {
       if (this.#isActive) this.#subscribe();
     });
   }
 
-  #showState(status: NodeStatus, resumedBootId: string | null): void {
+  #onState(status: NodeStatus, resumedBootId: string | null): void {
     // A restarted node numbers its events from the beginning.
-    if (this.#isFresh && status.bootId !== resumedBootId) this.#sequence = null;
-    if (this.#isFresh && this.#sequence !== null) this.#cluster.coverage.add("streamsFollowedOn");
-    this.#isFresh = false;
+    if (this.#awaitsInitialState && status.bootId !== resumedBootId) this.#sequence = null;
+    if (this.#awaitsInitialState && this.#sequence !== null) {
+      this.#cluster.coverage.add("streamsFollowedOn");
+    }
+    this.#awaitsInitialState = false;
     this.#status = status;
   }
 
-  #showDelta(changed: Partial<NodeStatus>): void {
+  #onDelta(changed: Partial<NodeStatus>): void {
     this.#requireState();
     if (this.#status !== null) this.#status = { ...this.#status, ...changed };
   }
 
-  #showEvents(events: readonly NodeEvent[]): void {
+  #onEvents(events: readonly NodeEvent[]): void {
     this.#requireState();
     for (const { sequence } of events) {
       const before = this.#sequence;
@@ -184,7 +186,7 @@ export class SimSubscriber {
 
   #requireState(): void {
     requireInvariant(
-      !this.#isFresh,
+      !this.#awaitsInitialState,
       "Wire Sanity",
       () => `the stream of ${this.#node.id} did not begin with a state`,
     );

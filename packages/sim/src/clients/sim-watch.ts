@@ -27,7 +27,7 @@ export class SimWatch implements WatchSink {
   readonly #readUs: () => number;
   #watcher: Watcher | null = null;
   #isOpen = true;
-  #isAsking = false;
+  #isDeliveryScheduled = false;
 
   constructor(node: WatchingNode, request: WatchRequest, readUs: () => number) {
     this.#node = node;
@@ -44,8 +44,8 @@ export class SimWatch implements WatchSink {
   }
 
   ready(watcher: Watcher): void {
-    if (this.#isAsking) return;
-    this.#isAsking = true;
+    if (this.#isDeliveryScheduled) return;
+    this.#isDeliveryScheduled = true;
     const { scheduler, process } = this.#node;
     scheduler.schedule(1 + this.#readUs(), () => process.deliver(() => this.#deliver(watcher)));
   }
@@ -60,7 +60,7 @@ export class SimWatch implements WatchSink {
   }
 
   #deliver(watcher: Watcher): void {
-    this.#isAsking = false;
+    this.#isDeliveryScheduled = false;
     if (!this.#isOpen) return;
     const { hub, machine } = this.#node;
     const message = hub.next(watcher);

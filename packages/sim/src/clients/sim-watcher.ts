@@ -20,7 +20,7 @@ export class SimWatcher {
   readonly #name: string;
   readonly #cluster: SimCluster;
   readonly #random: SeededRandom;
-  readonly #part: Omit<WatchRequest, "type" | "requestId" | "startRevision" | "minRevision">;
+  readonly #filter: Omit<WatchRequest, "type" | "requestId" | "startRevision" | "minRevision">;
   readonly #readMeanUs: number;
   readonly #changes: WatchedChanges;
   #isActive = true;
@@ -33,9 +33,9 @@ export class SimWatcher {
     this.#cluster = cluster;
     this.#random = random;
     const { store } = cluster.checker.history;
-    this.#part = new StoreWorkload(random.fork("store"), store.model, plan).watchedPart();
+    this.#filter = new StoreWorkload(random.fork("store"), store.model, plan).watchFilter();
     this.#readMeanUs = random.pick(READ_MEANS_US);
-    this.#changes = new WatchedChanges(name, store, this.#part);
+    this.#changes = new WatchedChanges(name, store, this.#filter);
   }
 
   start(): void {
@@ -71,7 +71,7 @@ export class SimWatcher {
     const minRevision = this.#seenRevision;
     trace.record("watch", target.id, this.#name, startRevision);
     const request = { type: "Watch", requestId: 1, startRevision, minRevision } as const;
-    const watch = target.watch({ ...request, ...this.#part }, () =>
+    const watch = target.watch({ ...request, ...this.#filter }, () =>
       this.#random.exponential(this.#readMeanUs),
     );
     this.#watch = watch;

@@ -7,21 +7,21 @@ import type {
   StoreChange,
 } from "@quorate/node/internal/kv/commands/kv-command";
 import type { ChangeSelection } from "@quorate/node/internal/kv/mvcc/change-lister";
-import { refuseTransaction } from "@quorate/node/internal/kv/transaction/transaction-check";
+import { checkTransaction } from "@quorate/node/internal/kv/transaction/transaction-check";
 import type { ChangeRequest } from "@quorate/node/internal/service/writes/write-requests";
 import {
   commandOfChange,
   validateWrite,
 } from "@quorate/node/internal/service/writes/write-requests";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
-import type { WatchedPart } from "../checkers/watched-changes.ts";
+import type { WatchFilter } from "../checkers/watched-changes.ts";
 import { RequestGenerator } from "../requests/request-generator.ts";
 import type { RequestLimits, StoreView } from "../requests/request-parts.ts";
-import { textOf } from "@quorate/node/internal/sim/store/model-store";
-import type { StoreModel } from "@quorate/node/internal/sim/store/store-model";
+import { textOf } from "@quorate/node/internal/model/store/model-store";
+import type { StoreModel } from "@quorate/node/internal/model/store/store-model";
 
 /** Every lease must expire within a run, and a snapshot may have to travel at 10 kB/s. */
-export const SMALL: RequestLimits = {
+export const SMALL_LIMITS: RequestLimits = {
   keyBytes: 40,
   valueBytes: 200,
   operations: 12,
@@ -37,19 +37,23 @@ export class StoreWorkload {
     random: SeededRandom,
     model: StoreModel,
     { keyCount }: Pick<SimulationPlan, "keyCount">,
-    limits: Partial<RequestLimits> = SMALL,
+    limits: Partial<RequestLimits> = SMALL_LIMITS,
   ) {
-    this.#generator = new RequestGenerator(random, { store: viewOf(model), keyCount, limits });
+    this.#generator = new RequestGenerator(random, {
+      store: createStoreView(model),
+      keyCount,
+      limits,
+    });
   }
 
   /** Any change. The caller adds its own session. */
   change(): KeyChange | StoreChange {
-    return this.#commandOf(["Put", "Delete", ...STORE_CHANGES]);
+    return this.#drawCommand(["Put", "Delete", ...STORE_CHANGES]);
   }
 
   /** No plain put or delete: without a session, the checkers need each of those to be unique. */
   storeChange(): KeyChange | StoreChange {
-    return this.#commandOf(STORE_CHANGES);
+    return this.#drawCommand(STORE_CHANGES);
   }
 
   keepAlive(): KvCommand {
@@ -62,23 +66,23 @@ export class StoreWorkload {
     return selection;
   }
 
-  watchedPart(): WatchedPart {
+  watchFilter(): WatchFilter {
     const { key, rangeEnd, prevKv, noPut, noDelete } = this.#withKey("Watch");
     return { key, rangeEnd, prevKv, noPut, noDelete };
   }
 
   /** Malformed transactions are proposed too, because every member must refuse them as well. */
-  #commandOf(types: readonly ChangeRequest["type"][]): KeyChange | StoreChange {
+  #drawCommand(types: readonly ChangeRequest["type"][]): KeyChange | StoreChange {
     for (;;) {
       const request = { ...this.#generator.oneOf(types), session: null };
       const isMalformed =
         request.type === "Txn" &&
-        refuseTransaction(request.transaction, LIMITS.longTransactionOperations.value) !== null;
+        checkTransaction(request.transaction, LIMITS.longTransactionOperations.value) !== null;
       if (isMalformed || validateWrite(request) === null) return commandOfChange(request);
     }
   }
 
-  /** The first part of a list of changes. */
+  /** A request for the first page of the change history. */
   history(): ChangeSelection {
     return { ...this.#withKey("History"), cursor: null };
   }
@@ -91,7 +95,7 @@ export class StoreWorkload {
   }
 }
 
-export function viewOf(model: StoreModel): StoreView {
+export function createStoreView(model: StoreModel): StoreView {
   return {
     get revision() {
       return model.revision;

@@ -1,12 +1,12 @@
 /* Each fault starts and ends with a healthy cluster, except where it says otherwise. */
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { SimNode } from "../machine/sim-node.ts";
 import type { MemberData, SimVolume } from "../disk/sim-volume.ts";
 import type { CopySite } from "./copy-site.ts";
-import { install } from "./copy-site.ts";
+import { installImage } from "./copy-site.ts";
 import { forkLineage } from "../disk/sim-volume.ts";
 
-/** Long enough for a start to be on every peer's record. */
+/** Long enough for every peer to record a node's new boot. */
 export const SETTLE_MS = 2500;
 
 /** A member moves to another machine with its disk. After a power cut, its connections stay open. */
@@ -33,31 +33,34 @@ export async function clone(site: CopySite): Promise<void> {
   // Without writes the clone lacks nothing, and may have the higher boot number.
   if (random.chance(0.4)) await site.write(random.between(1, 12));
   if (random.chance(0.3)) await restartAll(site, [original]);
-  addStarts(image, random.pick([0, 0, 5]));
+  advanceBootNumber(image, random.pick([0, 0, 5]));
 
-  // One peer may have lost sight of the original, and so sees no reason to refuse the clone.
+  // One peer may be disconnected from the original, and so has no reason to refuse the clone.
   const unaware = random.chance(0.4) ? [random.pick(peers)] : [];
   const heal = site.cut(original, unaware);
   for (const peer of unaware) await site.restart(peer);
   const copy = site.addMachineLike(original);
-  install(copy, image);
-  const allow = site.forbid(copy, image);
+  installImage(copy, image);
+  const allow = site.forbidParticipation(copy, image);
   copy.start();
   await site.untilRefused(copy);
   heal();
   await site.untilHealthy();
 
   if (random.chance(0.7)) original.crash(random.chance(0.7));
-  await pester(site, copy, peers);
+  await restartRandomly(site, copy, peers);
   original.start();
   await site.untilHealthy();
   allow();
   copy.crash();
 }
 
-/** A member's disk is reverted while a peer that knows better runs. It is then emptied, and rejoins. */
+/**
+ * A member's disk is reverted while a peer that saw its newer state is running. The disk is then
+ * wiped, and the member rejoins.
+ */
 export async function revert(site: CopySite): Promise<void> {
-  const { random, stage } = site;
+  const { random, testbed } = site;
   const victim = random.pick(site.members);
   const peers = site.peersOf(victim);
   // A follower that misses the writes would accept the victim's vote.
@@ -70,19 +73,19 @@ export async function revert(site: CopySite): Promise<void> {
   await site.write(random.between(1, 12));
 
   victim.crash(random.chance(0.7));
-  install(victim, image);
+  installImage(victim, image);
   healVictim();
-  await stage.runFor(random.pick([0, 1000, 1000, 6000]));
-  const allow = site.forbid(victim, image);
+  await testbed.runFor(random.pick([0, 1000, 1000, 6000]));
+  const allow = site.forbidParticipation(victim, image);
   // The witnesses reply late, but within the timeout of a dial.
-  stage.after(random.pick([0, 550, 550, 550]), site.cut(victim, witnesses));
+  testbed.after(random.pick([0, 550, 550, 550]), site.cut(victim, witnesses));
   victim.start();
   await site.untilRefused(victim);
   healOthers();
-  await pester(site, victim, peers);
+  await restartRandomly(site, victim, peers);
   if (random.chance(0.6)) {
     await restartAll(site, peers, peers);
-    install(victim, image);
+    installImage(victim, image);
     victim.start();
     await site.untilRefused(victim);
   }
@@ -95,7 +98,8 @@ export async function revert(site: CopySite): Promise<void> {
 
 /**
  * The case that cannot be detected, in a cluster of three: a disk is reverted while the only peer
- * that knows better is away. The others lose its last writes. When it returns, it must stop with them.
+ * that saw its newer state is unreachable. The other two lose that peer's last writes. When the
+ * peer returns, it must stop and keep those writes.
  */
 export async function revertUnseen(site: CopySite): Promise<void> {
   const { random, leadingHost: leader } = site;
@@ -116,8 +120,8 @@ export async function revertUnseen(site: CopySite): Promise<void> {
   const isDown = random.chance(0.25);
   if (isDown) leader.crash();
   heals.push(site.cut(leader, [victim]));
-  const kept = { lastIndex: disk.lastIndex, lastTerm: disk.lastTerm };
-  install(victim, image);
+  const logEnd = { lastIndex: disk.lastIndex, lastTerm: disk.lastTerm };
+  installImage(victim, image);
   forkLineage(others.map(({ data }) => data));
   healVictim();
   victim.start();
@@ -129,29 +133,30 @@ export async function revertUnseen(site: CopySite): Promise<void> {
   leader.start();
   await site.until("the returning member stops", () => !leader.isRunning);
   requireInvariant(
-    disk.lastIndex >= kept.lastIndex && disk.lastTerm === kept.lastTerm,
+    disk.lastIndex >= logEnd.lastIndex && disk.lastTerm === logEnd.lastTerm,
     "Committed Immutable",
     () => `${leader.settings.machine} gave up entries that only it had`,
   );
-  await site.stage.runFor(SETTLE_MS);
+  await site.testbed.runFor(SETTLE_MS);
   await site.untilHealthy(others);
 }
 
 /**
- * Copies of all members run as a cluster, and then the originals go on. A minority of the copies is
- * later started in place of their originals. Those copies must stop, and cost the originals nothing.
+ * A recovery drill: copies of all members run as a cluster, and then the originals resume. A
+ * minority of the copies is later started in place of their originals. Those copies must stop
+ * without harming the originals.
  */
 export async function drill(site: CopySite): Promise<void> {
-  const { random, members, stage } = site;
+  const { random, members, testbed } = site;
   const copies = await runDrill(site);
   await site.write(random.between(1, 3));
   await site.untilHealthy();
   // A restarted original shows the fork only if it had stored its commit index.
-  await stage.runFor(SETTLE_MS);
+  await testbed.runFor(SETTLE_MS);
   if (random.chance(0.6)) {
     // After enough starts, neither side looks reverted to the other.
-    for (const host of members) addStarts(host.data, 10);
-    for (const { member } of copies.values()) if (member !== null) addStarts(member, 20);
+    for (const host of members) advanceBootNumber(host.data, 10);
+    for (const { member } of copies.values()) if (member !== null) advanceBootNumber(member, 20);
     await restartAll(site, members);
   }
 
@@ -160,7 +165,7 @@ export async function drill(site: CopySite): Promise<void> {
   const others = members.filter((host) => !swapped.has(host));
   const undo = [...swapped].map((host) => {
     const original = host.swapDisk(copies.get(host));
-    const allow = site.forbid(host, host.data.copy());
+    const allow = site.forbidParticipation(host, host.data.copy());
     host.mayBeContradicted = true;
     host.start();
     return (): void => {
@@ -171,14 +176,14 @@ export async function drill(site: CopySite): Promise<void> {
     };
   });
   // Meanwhile the originals lose their quorum, for a moment or for longer than any election.
-  await stage.runFor(random.pick([0, random.below(1000)]));
-  const away = random.pick(others);
-  if (random.chance(0.8)) away.crash(random.chance(0.6));
-  await stage.runFor(random.pick([1, 1500, 6000]));
-  away.start();
+  await testbed.runFor(random.pick([0, random.below(1000)]));
+  const victim = random.pick(others);
+  if (random.chance(0.8)) victim.crash(random.chance(0.6));
+  await testbed.runFor(random.pick([1, 1500, 6000]));
+  victim.start();
   await site.until("the copies stop", () => [...swapped].every((host) => !host.isRunning));
   await site.untilHealthy(others);
-  for (const putBack of undo) putBack();
+  for (const restore of undo) restore();
   await site.untilHealthy();
 }
 
@@ -186,10 +191,10 @@ export async function drill(site: CopySite): Promise<void> {
 async function runDrill(site: CopySite): Promise<Map<SimNode, SimVolume>> {
   const { random, members } = site;
   // A client that had seen the drill would refuse the originals.
-  const heals = members.map(({ settings }) => site.stage.cut(settings.machine, ["writer"]));
+  const heals = members.map(({ settings }) => site.testbed.cut(settings.machine, ["writer"]));
   for (const host of members) host.crash();
   const originals = new Map(members.map((host) => [host, host.volume]));
-  for (const host of members) install(host, host.data);
+  for (const host of members) installImage(host, host.data);
   forkLineage(members.map(({ data }) => data));
   for (const host of members) host.start();
   await site.untilHealthy();
@@ -199,15 +204,15 @@ async function runDrill(site: CopySite): Promise<Map<SimNode, SimVolume>> {
     for (const host of members) host.start();
     await site.untilHealthy();
   }
-  await site.stage.runFor(SETTLE_MS);
+  await site.testbed.runFor(SETTLE_MS);
   const copies = new Map(members.map((host) => [host, host.swapDisk(originals.get(host))]));
   for (const heal of heals) heal();
   for (const host of members) host.start();
   return copies;
 }
 
-function addStarts({ identity }: MemberData, count: number): void {
-  for (let left = count; left > 0; left--) identity.started();
+function advanceBootNumber({ identity }: MemberData, count: number): void {
+  for (let left = count; left > 0; left--) identity.recordBoot();
 }
 
 /** Restarts `hosts` one by one, and each time waits for `working` to recover. */
@@ -220,14 +225,18 @@ export async function restartAll(
     await site.restart(host);
     await site.untilHealthy(working);
   }
-  await site.stage.runFor(SETTLE_MS);
+  await site.testbed.runFor(SETTLE_MS);
 }
 
 /** Restarts a refused copy and its peers in any order. */
-async function pester(site: CopySite, copy: SimNode, peers: readonly SimNode[]): Promise<void> {
+async function restartRandomly(
+  site: CopySite,
+  copy: SimNode,
+  peers: readonly SimNode[],
+): Promise<void> {
   const { random } = site;
   for (let steps = random.between(1, 6); steps > 0; steps--) {
     await site.restart(random.chance(0.6) ? copy : random.pick(peers));
-    await site.stage.runFor(random.below(1500));
+    await site.testbed.runFor(random.below(1500));
   }
 }

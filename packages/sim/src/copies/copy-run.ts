@@ -1,6 +1,6 @@
 import { clone, drill, move, restartAll, revert, revertUnseen, SETTLE_MS } from "./copy-faults.ts";
 import { CopySite } from "./copy-site.ts";
-import { alone } from "../campaign/guarded-run.ts";
+import { runExclusively } from "../campaign/guarded-run.ts";
 import type { NodeParts } from "../machine/node-settings.ts";
 
 export type CopyFault = "restart" | "move" | "clone" | "revert" | "revertUnseen" | "drill";
@@ -21,9 +21,9 @@ const FAULTS: Readonly<Record<CopyFault, (site: CopySite) => Promise<void>>> = {
 };
 
 /**
- * One seeded run in which members restart, move and are cloned, one disk is reverted, and copies from a
- * drill return. No copy may take part, no original may be locked out, and no write may be lost while a
- * peer knows better.
+ * One seeded run in which members restart, move and are cloned, one disk is reverted, and copies
+ * from a recovery drill are started again. No copy may take part in Raft, no original may be locked
+ * out, and no write may be lost while a peer that saw the newer state is reachable.
  *
  * @throws InvariantViolation
  */
@@ -33,24 +33,24 @@ export async function simulateCopies(
   parts: NodeParts = {},
 ): Promise<CopyReport> {
   const site = new CopySite(seed, seed % 5 === 0 ? 5 : 3, onEvent, parts);
-  const { random, members, stage } = site;
+  const { random, members, testbed } = site;
   const faults: CopyFault[] = [
     random.pick(["restart", "move", "clone"] as const),
     "clone",
     members.length === 3 && random.chance(0.35) ? "revertUnseen" : "revert",
   ];
   if (faults.includes("revert") && seed % 4 !== 2) faults.push("drill");
-  return await alone(stage.promises, async () => {
+  return await runExclusively(testbed.promises, async () => {
     site.startAll();
     await site.initialize();
     for (const fault of faults) {
       await site.write(random.between(1, 8));
       await site.untilHealthy();
-      await stage.runFor(SETTLE_MS);
-      stage.trace.record("fault", fault, 0);
+      await testbed.runFor(SETTLE_MS);
+      testbed.trace.record("fault", fault, 0);
       await FAULTS[fault](site);
       if (fault !== "revertUnseen") await site.checkWrites();
     }
-    return { digest: stage.trace.digest(), faults };
+    return { digest: testbed.trace.digest(), faults };
   });
 }

@@ -1,5 +1,5 @@
 import type { SeededRandom } from "@quorate/wire/random";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { SimNode } from "../machine/sim-node.ts";
 import { SimSite } from "../founding/sim-site.ts";
 import type { MemberData } from "../disk/sim-volume.ts";
@@ -9,7 +9,7 @@ const CHECK_INTERVAL_MS = 100;
 
 /** A cluster whose machines an operator snapshots, clones, reverts and moves. */
 export class CopySite extends SimSite {
-  readonly random: SeededRandom = this.stage.random.fork("copies");
+  readonly random: SeededRandom = this.testbed.random.fork("copies");
   /** The hosts that run the members. A clone is not one of them. */
   readonly members: SimNode[] = [...this.hosts];
   #machines = 0;
@@ -33,7 +33,7 @@ export class CopySite extends SimSite {
   /** Kills the process or cuts the power, and starts the host again. */
   async restart(host: SimNode): Promise<void> {
     host.crash(this.random.chance(0.6));
-    await this.stage.runFor(this.random.pick([1, 30, 1500, 7000]) * this.random.unit());
+    await this.testbed.runFor(this.random.pick([1, 30, 1500, 7000]) * this.random.unit());
     host.start();
   }
 
@@ -44,7 +44,7 @@ export class CopySite extends SimSite {
       await this.request((client) => client.put(key, "x".repeat(400)));
       this.acknowledged.push(key);
     }
-    await this.stage.runFor(300);
+    await this.testbed.runFor(300);
   }
 
   /** Waits until `hosts` are connected to each other, and have committed the log of one leader. */
@@ -64,7 +64,7 @@ export class CopySite extends SimSite {
   }
 
   /** Fails the run if `host` takes part in Raft with `image`, until the returned function is called. */
-  forbid(host: SimNode, { disk: image }: MemberData): () => void {
+  forbidParticipation(host: SimNode, { disk: image }: MemberData): () => void {
     const monitor = { isOn: true };
     const check = (): void => {
       if (!monitor.isOn) return;
@@ -78,7 +78,7 @@ export class CopySite extends SimSite {
         "Admission",
         () => `the copy on ${host.settings.machine} has voted or followed a leader`,
       );
-      this.stage.after(CHECK_INTERVAL_MS, check);
+      this.testbed.after(CHECK_INTERVAL_MS, check);
     };
     check();
     return () => {
@@ -93,11 +93,11 @@ export class CopySite extends SimSite {
         (refusal ?? "").includes("member replace"),
       ),
     );
-    await this.stage.runFor(CHECK_INTERVAL_MS);
+    await this.testbed.runFor(CHECK_INTERVAL_MS);
   }
 }
 
 /** Kills `host`, and gives it a new disk with the contents of `image`. */
-export function install(host: SimNode, image: MemberData): void {
+export function installImage(host: SimNode, image: MemberData): void {
   host.swapDisk(new SimVolume(image.copy()));
 }

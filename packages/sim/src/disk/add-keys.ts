@@ -6,7 +6,7 @@ const VALUE = Buffer.alloc(100, "v");
 const CHUNK_BYTES = 128 * 1024;
 
 /** Resolves when `call` invokes its callback. */
-function done(call: (onDone: () => void) => void): Promise<void> {
+function awaitCallback(call: (onDone: () => void) => void): Promise<void> {
   return new Promise((resolve) => call(resolve));
 }
 
@@ -39,9 +39,9 @@ export async function addKeys(directory: string, keyCount: number): Promise<void
   const state = store.snapshot();
   for (let chunk = state.read(CHUNK_BYTES); chunk !== null; chunk = state.read(CHUNK_BYTES)) {
     const bytes = chunk;
-    await done((onDone) => writer.write(bytes, onDone));
+    await awaitCallback((onDone) => writer.write(bytes, onDone));
   }
-  await done((onDone) => writer.finish(onDone));
+  await awaitCallback((onDone) => writer.finish(onDone));
   const point = { ...snapshot, lastIncludedIndex: index, lastIncludedTerm: term };
   const beforeFirst = { index, term };
   const batch = {
@@ -50,6 +50,6 @@ export async function addKeys(directory: string, keyCount: number): Promise<void
     entries: [],
     snapshot: { point, beforeFirst, keepsLog: false },
   };
-  await done((onDone) => storage.persist(batch, onDone));
+  await awaitCallback((onDone) => storage.persist(batch, onDone));
   await storage.close();
 }

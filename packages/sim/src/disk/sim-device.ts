@@ -40,7 +40,7 @@ export class SimDevice {
   }
 }
 
-export interface DeviceUser {
+export interface DeviceContext {
   readonly device: SimDevice;
   readonly data: MemberData;
   readonly process: SimProcess;
@@ -49,19 +49,19 @@ export interface DeviceUser {
 /** A data directory whose writes take space and time on a device. */
 export class DeviceDirectory extends SimDirectory implements NodeDirectory {
   readonly volume: Volume;
-  readonly #user: DeviceUser;
+  readonly #context: DeviceContext;
   #isFull = false;
   #isLost = false;
 
-  constructor(options: SimDirectoryOptions, user: DeviceUser) {
-    super({ ...options, snapshots: limitedSnapshots(options.snapshots, user) });
-    this.#user = user;
-    this.volume = volumeOf(user);
+  constructor(options: SimDirectoryOptions, context: DeviceContext) {
+    super({ ...options, snapshots: limitedSnapshots(options.snapshots, context) });
+    this.#context = context;
+    this.volume = createVolume(context);
   }
 
   override persist(batch: PersistBatch, done: () => void): void {
     if (this.#isLost) return;
-    const { device, data, process } = this.#user;
+    const { device, data, process } = this.#context;
     const bytes = batch.entries.reduce((sum, entry) => sum + entry.data.length, 0);
     const finish = (): void => {
       if (batch.snapshot !== undefined) device.setSnapshotLost(false);
@@ -77,12 +77,12 @@ export class DeviceDirectory extends SimDirectory implements NodeDirectory {
   }
 
   whenSnapshotLost(onChange: (loss: string | null) => void): void {
-    const { device, process } = this.#user;
+    const { device, process } = this.#context;
     device.onSnapshotChange = (loss) => process.soon(() => onChange(loss));
   }
 
   whenLost(onLost: (loss: string) => void): void {
-    const { device, process } = this.#user;
+    const { device, process } = this.#context;
     device.deleteFiles = () => {
       this.#isLost = true;
       process.deliver(() => onLost("its data directory was deleted"));
@@ -90,7 +90,7 @@ export class DeviceDirectory extends SimDirectory implements NodeDirectory {
   }
 }
 
-function volumeOf({ device, data, process }: DeviceUser): Volume {
+function createVolume({ device, data, process }: DeviceContext): Volume {
   return {
     measure: (done) => {
       const space = {
@@ -109,8 +109,8 @@ function volumeOf({ device, data, process }: DeviceUser): Volume {
   };
 }
 
-function limitedSnapshots(store: SnapshotStore, user: DeviceUser): SnapshotStore {
-  const { device, data, process } = user;
+function limitedSnapshots(store: SnapshotStore, context: DeviceContext): SnapshotStore {
+  const { device, data, process } = context;
   const limit = <File extends Pick<SnapshotWriter, "write" | "abort">>(
     file: File,
     onDiscarded: OnDiscarded | undefined,
@@ -131,7 +131,7 @@ function limitedSnapshots(store: SnapshotStore, user: DeviceUser): SnapshotStore
     create: (index, term, onDiscarded) => {
       const file = limit(store.create(index, term), onDiscarded);
       if (index !== data.disk.snapshot.lastIncludedIndex) return file;
-      // It takes the place of the current file, with no switch of the log.
+      // The new file replaces the current one, so the log need not switch to another snapshot.
       const finish = file.finish.bind(file);
       file.finish = (done, check) =>
         finish(() => {

@@ -24,8 +24,8 @@ export class SimDirectory implements NodeDirectory {
   readonly snapshots: SnapshotStore;
   readonly addresses: ReadonlyMap<NodeId, string>;
   readonly #options: SimDirectoryOptions;
-  readonly #written = new Map<NodeId, number>();
-  #asked = 0;
+  readonly #writtenOrder = new Map<NodeId, number>();
+  #requestCount = 0;
 
   constructor(options: SimDirectoryOptions) {
     this.#options = options;
@@ -55,11 +55,11 @@ export class SimDirectory implements NodeDirectory {
   }
 
   rememberPeer(id: NodeId, start: PeerStart, done: () => void): void {
-    const order = ++this.#asked;
+    const order = ++this.#requestCount;
     this.#options.afterSync(() => {
       // The real thread writes in request order, so the latest request wins.
-      if (order > (this.#written.get(id) ?? 0)) {
-        this.#written.set(id, order);
+      if (order > (this.#writtenOrder.get(id) ?? 0)) {
+        this.#writtenOrder.set(id, order);
         this.#options.identity.remember(id, start);
       }
       done();

@@ -1,6 +1,6 @@
 import type { NodeId } from "@quorate/wire";
 import type { PeerStart } from "@quorate/node/internal/transport/peer-admission";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 
 /** The incarnation of the only data directory of `id`. */
 export function incarnationOf(id: NodeId): string {
@@ -9,7 +9,7 @@ export function incarnationOf(id: NodeId): string {
 
 /**
  * What a data directory stores besides the log: its incarnation, its boot number, and the last
- * admitted start of each peer.
+ * admitted boot of each peer.
  */
 export class SimIdentity {
   readonly incarnation: string;
@@ -42,7 +42,7 @@ export class SimIdentity {
    * `bootNumber`. It must increase with each start, or peers would take the node for an older copy
    * (rule 60).
    */
-  started(bootNumber: number = this.#bootNumber + 1): void {
+  recordBoot(bootNumber: number = this.#bootNumber + 1): void {
     requireInvariant(
       bootNumber > this.#bootNumber,
       "Storage As Modelled",

@@ -1,9 +1,9 @@
 import type { BackupSource } from "@quorate/wire/backup";
 import { BackupEncoder } from "@quorate/wire/backup";
 import type { RecoveredState } from "@quorate/node/internal/raft/index";
-import type { KeptData, Seal } from "@quorate/node/internal/storage/directory/seal";
+import type { SealedData, Seal } from "@quorate/node/internal/storage/directory/seal";
 import type { DirectoryListener } from "@quorate/node/internal/storage/index";
-import type { SimDisk } from "@quorate/node/internal/sim/disk/sim-disk";
+import type { SimDisk } from "@quorate/node/internal/model/disk/sim-disk";
 import type { SimSnapshotFiles } from "./sim-snapshot-store.ts";
 
 /** Far less than a real node sends, so that faults fall between the chunks of a small store. */
@@ -21,10 +21,10 @@ export function snapshotPieces({ disk, snapshots }: Contents): readonly Uint8Arr
 }
 
 /** A member's data, as a recovery has set it aside on a simulated volume. */
-export class SimKeptData<Data extends Contents> implements KeptData {
+export class SimKeptData<Data extends Contents> implements SealedData {
   readonly data: Data;
   seal: Seal;
-  /** Set by each process, whose death ends its reads and writes. */
+  /** Replaced by each new process, so that a crash abandons that process's pending reads and writes. */
   afterSync: () => Promise<void> = () => Promise.resolve();
   readonly #volume: { readonly onWritten: () => void; readonly unseal: () => void };
   #copy: Uint8Array | null = null;

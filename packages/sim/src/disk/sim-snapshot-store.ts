@@ -34,7 +34,7 @@ export interface Tear {
 }
 
 /** Whether `bytes` match the snapshot's id, which is a hash of its contents. */
-export function isContentOf({ snapshotId }: SnapshotName, bytes: Uint8Array): boolean {
+export function matchesSnapshotId({ snapshotId }: SnapshotName, bytes: Uint8Array): boolean {
   return contentId(bytes) === snapshotId;
 }
 
@@ -112,11 +112,11 @@ export class SimSnapshotFiles {
   }
 
   /** Flips one byte of the complete file at `index`. Returns whether there is such a file. */
-  rot(index: LogIndex, term: Term, offsetOf: (sizeBytes: number) => number): boolean {
+  rot(index: LogIndex, term: Term, pickOffset: (sizeBytes: number) => number): boolean {
     const file = this.wholeAt(index, term);
     if (file === null || file.sizeBytes === 0) return false;
     const bytes = bytesOf(file);
-    const offset = offsetOf(bytes.length);
+    const offset = pickOffset(bytes.length);
     bytes[offset] = ~(bytes[offset] ?? 0);
     file.pieces = [bytes];
     return true;
@@ -143,7 +143,7 @@ export class SimSnapshotFiles {
   /** Whether the file of the snapshot at `index` exists and is intact. */
   isSoundAt(index: LogIndex, term: Term): boolean {
     const file = this.wholeAt(index, term);
-    return file !== null && isContentOf(file.name, bytesOf(file));
+    return file !== null && matchesSnapshotId(file.name, bytesOf(file));
   }
 
   /** The size of the files at `index` and later. A real store deletes those before its current one. */
@@ -184,7 +184,7 @@ export class SimSnapshotStore implements SnapshotStore {
   create(lastIncludedIndex: LogIndex, lastIncludedTerm: Term): SnapshotWriter {
     const { files, later } = this.#options;
     const file = files.create({ lastIncludedIndex, lastIncludedTerm, snapshotId: "" }, null);
-    const calls = new OneCall(later);
+    const calls = new CallGuard(later);
     return {
       get name() {
         return file.name;
@@ -197,7 +197,7 @@ export class SimSnapshotStore implements SnapshotStore {
         calls.begin(() => {
           const bytes = bytesOf(file);
           file.name = { ...file.name, snapshotId: contentId(bytes) };
-          file.isWhole = passes(bytes, check);
+          file.isWhole = passesCheck(bytes, check);
           done();
         });
       },
@@ -213,7 +213,7 @@ export class SimSnapshotStore implements SnapshotStore {
     files.removeReceivedBut(name);
     const file = files.findReceived(name) ?? files.create(name, totalBytes);
     if (file.storedBytes > 0) onResumed?.(name);
-    const calls = new OneCall(later);
+    const calls = new CallGuard(later);
     return {
       name,
       get nextOffset() {
@@ -233,10 +233,10 @@ export class SimSnapshotStore implements SnapshotStore {
         );
         calls.begin(() => {
           const bytes = bytesOf(file);
-          const sound = (isSound?.(bytes, name) ?? true) && passes(bytes, check);
-          if (sound) file.isWhole = true;
+          const isIntact = (isSound?.(bytes, name) ?? true) && passesCheck(bytes, check);
+          if (isIntact) file.isWhole = true;
           else files.remove(file);
-          done(sound);
+          done(isIntact);
         });
       },
       abort: () => {
@@ -252,7 +252,7 @@ export class SimSnapshotStore implements SnapshotStore {
     const file = files.wholeAt(lastIncludedIndex, lastIncludedTerm);
     if (file === null) return null;
     const bytes = bytesOf(file);
-    const calls = new OneCall(readLater);
+    const calls = new CallGuard(readLater);
     return {
       name: file.name,
       totalBytes: bytes.length,
@@ -269,7 +269,7 @@ export class SimSnapshotStore implements SnapshotStore {
 }
 
 /** Enforces the port's contract: calls do not overlap, and none follows the last. */
-class OneCall {
+class CallGuard {
   readonly #later: Later;
   #isInFlight = false;
   #isEnded = false;
@@ -295,7 +295,7 @@ class OneCall {
   }
 }
 
-function passes(bytes: Uint8Array, check: ContentCheck | undefined): boolean {
+function passesCheck(bytes: Uint8Array, check: ContentCheck | undefined): boolean {
   check?.write(bytes);
   return check?.finish(true) ?? true;
 }

@@ -1,9 +1,9 @@
 import type { SeededRandom } from "@quorate/wire/random";
 import type { Storage } from "@quorate/node/internal/ports/storage";
 import type { PersistBatch, RecoveredState } from "@quorate/node/internal/raft/index";
-import type { Coverage } from "@quorate/node/internal/sim/checkers/coverage";
-import { FAULT_POLL_US } from "@quorate/node/internal/sim/disk/disk-trouble";
-import type { SimDisk } from "@quorate/node/internal/sim/disk/sim-disk";
+import type { Coverage } from "@quorate/node/internal/model/checkers/coverage";
+import { FAULT_POLL_US } from "@quorate/node/internal/model/disk/disk-trouble";
+import type { SimDisk } from "@quorate/node/internal/model/disk/sim-disk";
 import type { SimProcess } from "../machine/sim-process.ts";
 import type { SimScheduler } from "../machine/sim-scheduler.ts";
 
@@ -61,7 +61,7 @@ export class SimStorage implements Storage {
   /** Callbacks of the batches that are being synced, oldest first. */
   readonly #syncing: (() => void)[] = [];
   #lastSyncEndUs = 0;
-  #isCut = false;
+  #isStopped = false;
 
   constructor(context: SimStorageContext) {
     this.#context = context;
@@ -80,7 +80,7 @@ export class SimStorage implements Storage {
 
   /** The process or the machine has died. The disk decides what happens to unsynced batches. */
   cut(): void {
-    this.#isCut = true;
+    this.#isStopped = true;
   }
 
   sizeBytes(): number {
@@ -90,7 +90,7 @@ export class SimStorage implements Storage {
   close(): Promise<void> {
     const { disk } = this.#context;
     disk.sync(disk.unsyncedBatches);
-    this.#isCut = true;
+    this.#isStopped = true;
     return Promise.resolve();
   }
 
@@ -104,7 +104,7 @@ export class SimStorage implements Storage {
       if (disk.trouble.isFull) {
         coverage.add("writesThatFoundNoRoom");
         process.after(FULL_RETRY_MS, () => {
-          if (!this.#isCut) this.#writeWaiting();
+          if (!this.#isStopped) this.#writeWaiting();
         });
         return;
       }
@@ -125,7 +125,7 @@ export class SimStorage implements Storage {
   }
 
   #endSync(): void {
-    if (this.#isCut) return;
+    if (this.#isStopped) return;
     const { disk, process, scheduler } = this.#context;
     const { trouble } = disk;
     const stallUs = trouble.stalledUntilUs - scheduler.nowUs;
@@ -146,7 +146,7 @@ export class SimStorage implements Storage {
   }
 
   #fail(reason: string): void {
-    this.#isCut = true;
+    this.#isStopped = true;
     const { process, scheduler, onFailure } = this.#context;
     scheduler.schedule(1, () => process.deliver(() => onFailure(reason)));
   }

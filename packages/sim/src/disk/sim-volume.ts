@@ -1,18 +1,18 @@
 import type { NodeId, RecoveryPlan } from "@quorate/wire";
 import type {
   DirectoryPlan,
-  FirstState,
-  RestoreStage,
+  InitialState,
+  RestoreStaging,
   WaitingDirectory,
   WaitingRecord,
 } from "@quorate/node/internal/storage/directory/waiting-directory";
 import type { Seal, SealStore } from "@quorate/node/internal/storage/directory/seal";
 import { ContentHash } from "@quorate/node/internal/storage/snapshot/snapshot-file";
-import { SimDisk } from "@quorate/node/internal/sim/disk/sim-disk";
-import type { ClusterChecker } from "@quorate/node/internal/sim/checkers/cluster-checker";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { SimDisk } from "@quorate/node/internal/model/disk/sim-disk";
+import type { ClusterChecker } from "@quorate/node/internal/model/checkers/cluster-checker";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import { assert } from "@quorate/node/internal/raft/index";
-import type { OnDurable } from "@quorate/node/internal/sim/disk/sim-disk";
+import type { OnDurable } from "@quorate/node/internal/model/disk/sim-disk";
 import { SimIdentity } from "./sim-identity.ts";
 import { SimSnapshotFiles } from "./sim-snapshot-store.ts";
 import { SimKeptData } from "./sim-kept-data.ts";
@@ -82,15 +82,18 @@ export function forkLineage(members: readonly MemberData[]): void {
 /** How a run follows the nodes that create their own data. */
 export interface VolumeObserver {
   /** The checker of the lineage that a new member belongs to. */
-  readonly checkerOf: (plan: DirectoryPlan) => ClusterChecker;
+  readonly findChecker: (plan: DirectoryPlan) => ClusterChecker;
   /** Called after each durable step of a blank node, and before it can reply. */
   readonly onWritten: () => void;
 }
 
-/** Writing takes several turns, so that a crash or another plan can come in between. */
-class SimStage implements RestoreStage {
-  state: FirstState | null = null;
-  /** Set by each process, whose death ends its writes. */
+/**
+ * The staging area of a restore. Writing takes several event loop turns, so that a crash or another
+ * plan can interrupt it.
+ */
+class SimRestoreStaging implements RestoreStaging {
+  state: InitialState | null = null;
+  /** Replaced by each new process, so that a crash abandons that process's pending writes. */
   afterSync: () => Promise<void> = () => Promise.resolve();
   #pieces: Uint8Array[] = [];
   readonly #onWritten: () => void;
@@ -100,7 +103,7 @@ class SimStage implements RestoreStage {
   }
 
   async write(
-    state: FirstState,
+    state: InitialState,
     chunks: Iterable<Uint8Array>,
     verify?: () => Promise<void>,
   ): Promise<void> {
@@ -116,7 +119,7 @@ class SimStage implements RestoreStage {
     this.#onWritten();
   }
 
-  moveTo({ disk, snapshots }: MemberData, { index, term }: FirstState): void {
+  moveTo({ disk, snapshots }: MemberData, { index, term }: InitialState): void {
     const hash = new ContentHash();
     for (const piece of this.#pieces) hash.add(piece);
     const name = {
@@ -142,7 +145,7 @@ export class SimVolume implements WaitingDirectory, SealStore {
   isReplaced = false;
   /** Another volume is mounted over it. */
   isHidden = false;
-  readonly stage: SimStage = new SimStage(() => this.#onWritten());
+  readonly stage: SimRestoreStaging = new SimRestoreStaging(() => this.#onWritten());
   readonly #observer: VolumeObserver | null;
   readonly #onWritten = (): void => this.#observer?.onWritten();
 
@@ -163,12 +166,12 @@ export class SimVolume implements WaitingDirectory, SealStore {
   seal(seal: Seal): void {
     const { member } = this;
     if (member === null) return;
-    const become = (kept: SimVolume["kept"]): void => {
+    const setKept = (kept: SimVolume["kept"]): void => {
       [this.kept, this.member, this.record] = [kept, kept === null ? member : null, null];
       this.#onWritten();
     };
-    become(
-      new SimKeptData(member, seal, { onWritten: this.#onWritten, unseal: () => become(null) }),
+    setKept(
+      new SimKeptData(member, seal, { onWritten: this.#onWritten, unseal: () => setKept(null) }),
     );
   }
 
@@ -180,7 +183,7 @@ export class SimVolume implements WaitingDirectory, SealStore {
     this.#recoveredBy = this.kept?.seal.plan ?? null;
     this.kept = null;
     assert(this.#observer !== null, "only a node with auto-join creates its own data");
-    this.member = new MemberData(plan, this.#observer.checkerOf(plan));
+    this.member = new MemberData(plan, this.#observer.findChecker(plan));
     for (const [id, row] of plan.peers ?? []) this.member.identity.remember(id, row);
     if (plan.restored !== undefined) this.stage.moveTo(this.member, plan.restored);
     this.#onWritten();

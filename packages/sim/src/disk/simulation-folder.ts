@@ -20,11 +20,11 @@ export function removeOwnSimulationFolders(): void {
   removeFolders((pid) => pid === process.pid);
 }
 
-function removeFolders(isMeant: (pid: number) => boolean): void {
+function removeFolders(shouldRemove: (pid: number) => boolean): void {
   const parent = parentFolder();
   for (const name of fs.readdirSync(parent)) {
     const pid = NAME.exec(name)?.groups?.["pid"];
-    if (pid === undefined || !isMeant(Number(pid))) continue;
+    if (pid === undefined || !shouldRemove(Number(pid))) continue;
     try {
       fs.rmSync(join(parent, name), { recursive: true, force: true });
     } catch {

@@ -21,7 +21,7 @@ const WAL_SALTS_OFFSET = 8;
 const WAL_FRAME_BYTES = WAL_FRAME_HEADER_BYTES + PAGE_BYTES;
 /** Favours the last header: the fewer frames follow the damage, the harder it is to detect. */
 const LAST_HEADER_CHANCE = 0.5;
-const ROT_TRIES = 30;
+const CORRUPTION_TRIES = 30;
 
 /** The contents of the files, currently or after a crash. */
 export interface DirectoryImage {
@@ -37,14 +37,14 @@ export class SqliteDirectory {
   readonly #folder: string;
   readonly #nodeId: NodeId;
   /** Incremented by each crash, so that old handles refer to files that are no longer used. */
-  #life = 0;
-  #isRotten = false;
+  #generation = 0;
+  #isCorrupted = false;
 
   /** Creates the directory, in `parent`, for a server that starts with `configuration`. */
   constructor(parent: string, nodeId: NodeId, configuration: Configuration) {
     this.#folder = join(parent, nodeId);
     this.#nodeId = nodeId;
-    fs.mkdirSync(this.#lifeFolder, { recursive: true });
+    fs.mkdirSync(this.#currentFolder, { recursive: true });
     const identity = {
       clusterId: "sim",
       nodeId,
@@ -71,21 +71,21 @@ export class SqliteDirectory {
 
   /** The folder that currently holds its files. */
   get folder(): string {
-    return this.#lifeFolder;
+    return this.#currentFolder;
   }
 
   get databasePath(): string {
-    return join(this.#lifeFolder, DATABASE_FILE);
+    return join(this.#currentFolder, DATABASE_FILE);
   }
 
   /** Whether it was corrupted since it was last opened. */
-  get isRotten(): boolean {
-    return this.#isRotten;
+  get isCorrupted(): boolean {
+    return this.#isCorrupted;
   }
 
   /** Records that it was opened, and that any damage was detected. */
   opened(): void {
-    this.#isRotten = false;
+    this.#isCorrupted = false;
   }
 
   read(): DirectoryImage {
@@ -94,19 +94,19 @@ export class SqliteDirectory {
 
   /**
    * Simulates a power cut that leaves `image` on the disk. Open handles keep the old files, which
-   * are now orphaned. Close them before calling {@link SqliteDirectory.forget}.
+   * are now orphaned. Close them before calling {@link SqliteDirectory.removeOldFiles}.
    */
   crash(image: DirectoryImage): void {
-    this.#life += 1;
-    fs.mkdirSync(this.#lifeFolder);
+    this.#generation += 1;
+    fs.mkdirSync(this.#currentFolder);
     fs.writeFileSync(this.databasePath, image.database);
     if (image.wal.length > 0) fs.writeFileSync(this.#walPath, image.wal);
   }
 
   /** Removes the files from before the last crash. */
-  forget(): void {
+  removeOldFiles(): void {
     for (const name of fs.readdirSync(this.#folder)) {
-      if (name !== `${this.#life}`) fs.rmSync(join(this.#folder, name), { recursive: true });
+      if (name !== `${this.#generation}`) fs.rmSync(join(this.#folder, name), { recursive: true });
     }
   }
 
@@ -116,20 +116,20 @@ export class SqliteDirectory {
    * are most of a real server's data but little of a short-lived database, and headers are small
    * but every byte matters.
    */
-  rot(random: SeededRandom): void {
-    const rot = random.pick([
-      () => this.#rotEntry(random),
-      () => this.#rotFrameHeader(random),
-      () => this.#rotPageHeader(random),
+  corrupt(random: SeededRandom): void {
+    const tryTargeted = random.pick([
+      () => this.#corruptEntry(random),
+      () => this.#corruptFrameHeader(random),
+      () => this.#corruptPageHeader(random),
       () => false,
     ]);
-    if (!rot()) this.#rotAnywhere(random);
-    this.#isRotten = true;
+    if (!tryTargeted()) this.#corruptAnywhere(random);
+    this.#isCorrupted = true;
   }
 
   /** Returns false if no entry has any data. */
-  #rotEntry(random: SeededRandom): boolean {
-    return this.#inOneFile((database) => {
+  #corruptEntry(random: SeededRandom): boolean {
+    return this.#withCheckpoint((database) => {
       const entries = database
         .prepare<[], { idx: number; data: Buffer }>("SELECT idx, data FROM log WHERE data != x''")
         .all();
@@ -142,8 +142,8 @@ export class SqliteDirectory {
   }
 
   /** Corrupts a page header, which records the page's type and the number and offsets of cells. */
-  #rotPageHeader(random: SeededRandom): boolean {
-    this.#inOneFile((database) => database.pragma("schema_version"));
+  #corruptPageHeader(random: SeededRandom): boolean {
+    this.#withCheckpoint((database) => database.pragma("schema_version"));
     const { database } = this.read();
     const page = random.below(database.length / PAGE_BYTES);
     const start = page === 0 ? DATABASE_HEADER_BYTES : page * PAGE_BYTES;
@@ -156,17 +156,17 @@ export class SqliteDirectory {
    * Opens and closes the database, which checkpoints the write-ahead log. Otherwise the log would
    * mask corruption in the main file.
    */
-  #inOneFile<Result>(act: (database: Database) => Result): Result {
+  #withCheckpoint<Result>(use: (database: Database) => Result): Result {
     const database = new SqliteDatabase(this.databasePath);
     try {
-      return act(database);
+      return use(database);
     } finally {
       database.close();
     }
   }
 
   /** Corrupts a header in the write-ahead log. Returns false if no damage there is detectable. */
-  #rotFrameHeader(random: SeededRandom): boolean {
+  #corruptFrameHeader(random: SeededRandom): boolean {
     const { wal } = this.read();
     const detectableBytes = detectableEnd(wal);
     if (detectableBytes === 0) return false;
@@ -175,13 +175,13 @@ export class SqliteDirectory {
     return true;
   }
 
-  #rotAnywhere(random: SeededRandom): void {
+  #corruptAnywhere(random: SeededRandom): void {
     const { database, wal } = this.read();
     const bytes = Buffer.concat([database, wal]);
     const end = database.length + detectableEnd(wal);
     let offset = random.below(end);
     // Most of a small database is empty.
-    for (let tries = 0; bytes[offset] === 0 && tries < ROT_TRIES; tries++) {
+    for (let tries = 0; bytes[offset] === 0 && tries < CORRUPTION_TRIES; tries++) {
       offset = random.below(end);
     }
     flip(bytes, offset);
@@ -189,8 +189,8 @@ export class SqliteDirectory {
     if (wal.length > 0) fs.writeFileSync(this.#walPath, bytes.subarray(database.length));
   }
 
-  get #lifeFolder(): string {
-    return join(this.#folder, `${this.#life}`);
+  get #currentFolder(): string {
+    return join(this.#folder, `${this.#generation}`);
   }
 
   get #walPath(): string {
@@ -211,13 +211,13 @@ export class SqliteDirectory {
 export function tearWal(before: Buffer, after: Buffer, random: SeededRandom): Buffer {
   const old = Buffer.concat([before, Buffer.alloc(Math.max(0, after.length - before.length))]);
   after.copy(old, 0, 0, WAL_HEADER_BYTES);
-  const known = transactionEnds(old).at(-1) ?? WAL_HEADER_BYTES;
-  const end = transactionEnds(after).find((one) => one > known) ?? after.length;
+  const committedEnd = transactionEnds(old).at(-1) ?? WAL_HEADER_BYTES;
+  const end = transactionEnds(after).find((one) => one > committedEnd) ?? after.length;
   const torn = Buffer.concat([after.subarray(0, end), old.subarray(end)]);
   const changed = changedSectors(old, torn);
   const lost = changed.filter(() => random.chance(0.5));
-  const surely = changed.length === 0 ? [] : [random.pick(changed)];
-  for (const start of [...lost, ...surely]) {
+  const alwaysLost = changed.length === 0 ? [] : [random.pick(changed)];
+  for (const start of [...lost, ...alwaysLost]) {
     old.copy(torn, start, start, Math.min(start + SECTOR_BYTES, torn.length));
   }
   return torn;

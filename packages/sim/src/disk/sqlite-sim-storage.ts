@@ -15,9 +15,9 @@ import type {
   StorageRequest,
 } from "@quorate/node/internal/storage/contracts/thread-messages";
 import { WalFile } from "@quorate/node/internal/storage/log/wal-file";
-import { FAULT_POLL_US } from "@quorate/node/internal/sim/disk/disk-trouble";
+import { FAULT_POLL_US } from "@quorate/node/internal/model/disk/disk-trouble";
 import { requireNoSecondBootstrap, requireNoSecondProcess } from "./directory-misuse.ts";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { CrashableStorage, SimStorageContext } from "./sim-storage.ts";
 import { syncDurationUs } from "./sim-storage.ts";
 import type { DirectoryImage, SqliteDirectory } from "./sqlite-directory.ts";
@@ -42,22 +42,22 @@ const PREFILL_BYTES = 64 * 1024;
 
 /** A write-ahead log whose syncs may fail. */
 class FailingWal extends WalFile {
-  readonly #fails: (isTakingBack: boolean) => boolean;
-  #isTakingBack = false;
+  readonly #fails: (isRollingBack: boolean) => boolean;
+  #isRollingBack = false;
 
-  constructor(path: string, fails: (isTakingBack: boolean) => boolean) {
+  constructor(path: string, fails: (isRollingBack: boolean) => boolean) {
     super(path, PREFILL_BYTES);
     this.#fails = fails;
   }
 
   override eraseAfter(frames: number): void {
-    this.#isTakingBack = true;
+    this.#isRollingBack = true;
     super.eraseAfter(frames);
-    this.#isTakingBack = false;
+    this.#isRollingBack = false;
   }
 
   override sync(): void {
-    if (this.#fails(this.#isTakingBack)) {
+    if (this.#fails(this.#isRollingBack)) {
       throw Object.assign(new Error("EIO: i/o error, fdatasync"), { code: "EIO" });
     }
     super.sync();
@@ -104,7 +104,7 @@ export class SqliteSimStorage implements CrashableStorage {
   #isLimited = false;
   #isFull = false;
   #hasFailed = false;
-  #isCut = false;
+  #hasCrashed = false;
   /** An exception thrown while a storage report was being handled. */
   #thrown: { readonly error: unknown } | null = null;
 
@@ -113,8 +113,8 @@ export class SqliteSimStorage implements CrashableStorage {
     this.#context = context;
     this.#directory = directory;
     const { process } = context;
-    const opening = new Opening();
-    let onReport = (report: StorageReport): void => opening.onReport(report);
+    const collector = new OpenReportCollector();
+    let onReport = (report: StorageReport): void => collector.onReport(report);
     this.#loop = new StorageLoop(
       {
         report: (report) => onReport(report),
@@ -124,7 +124,7 @@ export class SqliteSimStorage implements CrashableStorage {
         after: (delayMs, fn) => process.after(delayMs, () => this.#runInBackground(fn)),
       },
       { databasePath: directory.databasePath, expect: {}, sizeMaxBytes: null },
-      (path) => new FailingWal(path, (isTakingBack) => this.#failsThisSync(isTakingBack)),
+      (path) => new FailingWal(path, (isRollingBack) => this.#failsThisSync(isRollingBack)),
     );
     requireNoSecondBootstrap(directory);
     context.coverage.add("secondBootstrapsRefused");
@@ -136,8 +136,8 @@ export class SqliteSimStorage implements CrashableStorage {
         this.#thrown ??= { error };
       }
     };
-    const { contents, recovered } = opening.result();
-    this.#requireSame(contents, recovered);
+    const { contents, recovered } = collector.result();
+    this.#requireMatchesModel(contents, recovered);
     directory.opened();
     if (context.random.chance(SECOND_PROCESS_CHANCE)) {
       requireNoSecondProcess(directory);
@@ -185,18 +185,18 @@ export class SqliteSimStorage implements CrashableStorage {
    * torn.
    */
   cut(survivors: number): void {
-    if (this.#isCut) return;
-    this.#isCut = true;
+    if (this.#hasCrashed) return;
+    this.#hasCrashed = true;
     const { random } = this.#context;
     const directory = this.#directory;
     const image =
       this.#beforeFailure === null
-        ? this.#cutWaiting(survivors)
-        : this.#cutFailed(this.#beforeFailure, survivors);
+        ? this.#imageAfterPowerCut(survivors)
+        : this.#imageAfterFailedSync(this.#beforeFailure, survivors);
     directory.crash(image);
     this.#loop.onRequest({ kind: "close" });
     if (random.chance(0.2)) crashDuringStart(random, directory);
-    directory.forget();
+    directory.removeOldFiles();
   }
 
   sizeBytes(): number {
@@ -204,11 +204,11 @@ export class SqliteSimStorage implements CrashableStorage {
   }
 
   close(): Promise<void> {
-    assert(this.#isCut, "a simulated process ends by crashes only");
+    assert(this.#hasCrashed, "a simulated process ends by crashes only");
     return Promise.resolve();
   }
 
-  #cutWaiting(survivors: number): DirectoryImage {
+  #imageAfterPowerCut(survivors: number): DirectoryImage {
     const unsynced = this.#waiting.filter(({ isWritten }) => isWritten);
     if (unsynced.length === 0) return this.#directory.read();
     this.#liftLimit();
@@ -217,21 +217,21 @@ export class SqliteSimStorage implements CrashableStorage {
     const next = unsynced[survivors];
     if (next === undefined) return image;
     this.#loop.onRequest(next.request);
-    return this.#torn(image);
+    return this.#tornImage(image);
   }
 
   /** The data of a failed sync is on the disk either completely or in part. */
-  #cutFailed(before: DirectoryImage, survivors: number): DirectoryImage {
-    return survivors > 0 ? this.#directory.read() : this.#torn(before);
+  #imageAfterFailedSync(before: DirectoryImage, survivors: number): DirectoryImage {
+    return survivors > 0 ? this.#directory.read() : this.#tornImage(before);
   }
 
-  #torn(before: DirectoryImage): DirectoryImage {
+  #tornImage(before: DirectoryImage): DirectoryImage {
     const { wal } = this.#directory.read();
     return { ...before, wal: tearWal(before.wal, wal, this.#context.random) };
   }
 
   #submit(request: StorageRequest): void {
-    if (this.#isCut || this.#hasFailed) return;
+    if (this.#hasCrashed || this.#hasFailed) return;
     const { disk, scheduler, onFailure, process } = this.#context;
     const { trouble } = disk;
     const stallUs = trouble.stalledUntilUs - scheduler.nowUs;
@@ -243,21 +243,21 @@ export class SqliteSimStorage implements CrashableStorage {
       if (trouble.isFull && !this.#isLimited) this.#limit();
       this.#chooseFailure();
       this.#request(request);
-      this.#requireEndAfterFailure();
+      this.#requireStopAfterFailure();
       if (this.#hasFailed) return;
-      this.#failNothing();
-      const isKept = this.#waiting.some((waiting) => waiting.request === request);
-      if (isKept) this.#takeBack(this.#waiting);
+      this.#clearPlannedFailure();
+      const isPending = this.#waiting.some((waiting) => waiting.request === request);
+      if (isPending) this.#rollBack(this.#waiting);
     }
   }
 
   #request(request: StorageRequest): void {
     this.#loop.onRequest(request);
-    this.#throwFinding();
+    this.#rethrow();
   }
 
   /** Rethrows outside the loop, which would mistake a checker's violation for a disk failure. */
-  #throwFinding(): void {
+  #rethrow(): void {
     if (this.#thrown !== null) throw this.#thrown.error;
   }
 
@@ -273,26 +273,26 @@ export class SqliteSimStorage implements CrashableStorage {
   }
 
   /** Runs the loop's background work. */
-  #runInBackground(act: () => void): void {
-    if (this.#isCut || this.#hasFailed) return;
+  #runInBackground(work: () => void): void {
+    if (this.#hasCrashed || this.#hasFailed) return;
     if (this.#context.disk.trouble.failsNextTidying) {
       this.#failing = "first";
       this.#failsInBackground = true;
       this.#beforeFailure = this.#directory.read();
     }
-    act();
-    this.#throwFinding();
-    this.#requireEndAfterFailure();
-    if (!this.#hasFailed) this.#failNothing();
+    work();
+    this.#rethrow();
+    this.#requireStopAfterFailure();
+    if (!this.#hasFailed) this.#clearPlannedFailure();
   }
 
-  #failNothing(): void {
+  #clearPlannedFailure(): void {
     this.#failing = "none";
     this.#failsInBackground = false;
     this.#beforeFailure = null;
   }
 
-  #failsThisSync(isTakingBack: boolean): boolean {
+  #failsThisSync(isRollingBack: boolean): boolean {
     if (this.#failing === "second") {
       // The write is in the log, and its own sync succeeds.
       this.#beforeFailure = this.#directory.read();
@@ -306,12 +306,12 @@ export class SqliteSimStorage implements CrashableStorage {
     this.#context.disk.trouble.failsNextTidying = false;
     this.#hasSyncFailed = true;
     // A write that failed for lack of space is not in the log, so it cannot survive.
-    this.#failsInBackground ||= isTakingBack;
+    this.#failsInBackground ||= isRollingBack;
     return true;
   }
 
   /** After a failed sync the disk's contents are unknown, so the storage must stop. */
-  #requireEndAfterFailure(): void {
+  #requireStopAfterFailure(): void {
     requireInvariant(
       !this.#hasSyncFailed || this.#hasFailed,
       "Storage As Modelled",
@@ -327,7 +327,7 @@ export class SqliteSimStorage implements CrashableStorage {
 
   #pollForSpace(): void {
     this.#context.scheduler.schedule(FAULT_POLL_US, () => {
-      if (this.#isCut) return;
+      if (this.#hasCrashed) return;
       if (this.#context.disk.trouble.isFull) this.#pollForSpace();
       else this.#liftLimit();
     });
@@ -340,11 +340,11 @@ export class SqliteSimStorage implements CrashableStorage {
   }
 
   #onReport(report: StorageReport): void {
-    if (this.#isCut) return;
+    if (this.#hasCrashed) return;
     const { coverage, process, onFailure } = this.#context;
     switch (report.kind) {
       case "durable":
-        this.#durable(report.ticket);
+        this.#onDurable(report.ticket);
         return;
       case "size":
         this.#sizeBytes = report.sizeBytes;
@@ -365,7 +365,7 @@ export class SqliteSimStorage implements CrashableStorage {
         coverage.add("syncsFailed");
         if (this.#failsInBackground) coverage.add("tidyingsFailed");
         this.#hasFailed = true;
-        this.#takeBack(this.#failsInBackground ? this.#waiting : this.#waiting.slice(1));
+        this.#rollBack(this.#failsInBackground ? this.#waiting : this.#waiting.slice(1));
         process.deliver(() => onFailure(report.error.cause ?? report.error.verb));
         return;
       case "closed":
@@ -381,14 +381,14 @@ export class SqliteSimStorage implements CrashableStorage {
   }
 
   /** Undoes batches that were not written, because the disk was full or had already failed. */
-  #takeBack(batches: readonly WaitingBatch[]): void {
+  #rollBack(batches: readonly WaitingBatch[]): void {
     for (const waiting of batches) {
       if (waiting.isWritten) this.#context.disk.takeBack();
       waiting.isWritten = false;
     }
   }
 
-  #durable(durableTicket: number): void {
+  #onDurable(durableTicket: number): void {
     const { disk, process } = this.#context;
     for (let first = this.#waiting[0]; first !== undefined; first = this.#waiting[0]) {
       if (first.ticket > durableTicket) return;
@@ -400,11 +400,11 @@ export class SqliteSimStorage implements CrashableStorage {
   }
 
   /** The directory must match the model, and any damage to it must have been detected. */
-  #requireSame({ warning }: DirectoryContents, recovered: RecoveredState): void {
+  #requireMatchesModel({ warning }: DirectoryContents, recovered: RecoveredState): void {
     const { disk, coverage } = this.#context;
     if (warning !== null) {
       requireInvariant(
-        this.#directory.isRotten,
+        this.#directory.isCorrupted,
         "Storage As Modelled",
         () => `${this.#directory.label}: ${warning}, but no damage was injected`,
       );
@@ -423,17 +423,17 @@ export class SqliteSimStorage implements CrashableStorage {
       disk.repaired(recovered);
     }
     const model = describe(disk.recover());
-    const found = describe(recovered);
+    const actual = describe(recovered);
     requireInvariant(
-      found === model,
+      actual === model,
       "Storage As Modelled",
-      () => `${this.#directory.label} holds ${found}, not ${model}`,
+      () => `${this.#directory.label} holds ${actual}, not ${model}`,
     );
   }
 }
 
 /** Collects the reports of an opening storage. */
-class Opening {
+class OpenReportCollector {
   #entries: LogEntry[] = [];
   #contents: DirectoryContents | null = null;
 

@@ -2,9 +2,9 @@ import type { LeaseId, RangeSelection, Transaction } from "@quorate/wire";
 import type * as etcd from "@quorate/wire/etcd";
 import { EtcdError } from "@quorate/wire/etcd";
 import type { StoreChange } from "@quorate/node/internal/kv/commands/kv-command";
-import type { Stage } from "../machine/stage.ts";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
-import { answerOf, rangeRequestOf, stepAnswerOf, txnRequestOf } from "./etcd-messages.ts";
+import type { Testbed } from "../machine/testbed.ts";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { toTxnAnswer, toRangeRequest, toStepAnswer, toTxnRequest } from "./etcd-messages.ts";
 import type { FrontEnd } from "./front-end.ts";
 import type { SimCall } from "./sim-call.ts";
 import type { WriteLedger } from "./write-ledger.ts";
@@ -13,8 +13,8 @@ import type { WriteLedger } from "./write-ledger.ts";
 const TIMED_OUT = "etcdserver: request timed out";
 
 /** What the clients of both APIs share. */
-export interface EtcdWorld {
-  readonly stage: Stage;
+export interface EtcdContext {
+  readonly testbed: Testbed;
   readonly ledger: WriteLedger;
   /** The newest revision that any client has seen. A linearizable read must not precede it. */
   seenRevision: number;
@@ -30,79 +30,80 @@ interface Reply {
 /** One call to a front end, whose result is checked against the log. Each method returns its error, if any. */
 export class CheckedCall {
   readonly #client: string;
-  readonly #world: EtcdWorld;
+  readonly #context: EtcdContext;
   readonly #frontEnd: FrontEnd;
   readonly #call: SimCall;
 
-  constructor(client: string, world: EtcdWorld, frontEnd: FrontEnd, call: SimCall) {
+  constructor(client: string, context: EtcdContext, frontEnd: FrontEnd, call: SimCall) {
     this.#client = client;
-    this.#world = world;
+    this.#context = context;
     this.#frontEnd = frontEnd;
     this.#call = call;
   }
 
   async write(change: StoreChange): Promise<EtcdError | null> {
-    const { ledger, stage } = this.#world;
+    const { ledger, testbed } = this.#context;
     const checkSlots = this.#frontEnd.expectWrite();
     const write = ledger.begin(this.#client, change, (session) => {
       checkSlots(session);
-      if (this.#call.deadlineMs === null) this.#world.onExecuted(this.#frontEnd);
+      if (this.#call.deadlineMs === null) this.#context.onExecuted(this.#frontEnd);
     });
     if (write === null) return null;
     const { requestedCompaction, compactRevision } = this.#frontEnd.node.assembly.store;
     const reply = await this.#send(change);
     if (reply instanceof EtcdError) {
       const isInDoubt = reply.message === TIMED_OUT;
-      if (!isInDoubt) stage.coverage.add("etcdWritesRefused");
+      if (!isInDoubt) testbed.coverage.add("etcdWritesRefused");
       ledger.failed(write, isInDoubt ? "inDoubt" : "refused");
-      return this.#failed(change.kind, reply);
+      return this.#traceError(change.kind, reply);
     }
-    const revision = this.#saw(change.kind, reply.header, 0);
+    const revision = this.#checkHeader(change.kind, reply.header, 0);
     // A compaction that an automatic one has overtaken succeeds, although the store refuses it.
-    const wanted = change.kind === "compact" ? change.revision : -1;
-    if (wanted > requestedCompaction && wanted <= compactRevision) ledger.failed(write, "refused");
-    else ledger.acknowledged(write, revision, reply.answer);
+    const requestedRevision = change.kind === "compact" ? change.revision : -1;
+    if (requestedRevision > requestedCompaction && requestedRevision <= compactRevision) {
+      ledger.failed(write, "refused");
+    } else ledger.acknowledged(write, revision, reply.answer);
     this.#frontEnd.writtenRevision = Math.max(this.#frontEnd.writtenRevision, revision);
-    stage.coverage.add("etcdWritesAcknowledged");
+    testbed.coverage.add("etcdWritesAcknowledged");
     const isLeader = this.#frontEnd.node.assembly.driver.live.role === "leader";
-    if (!isLeader) stage.coverage.add("etcdWritesForwarded");
+    if (!isLeader) testbed.coverage.add("etcdWritesForwarded");
     return null;
   }
 
   async read(selection: RangeSelection, serializable: boolean): Promise<EtcdError | null> {
-    const floor = serializable ? this.#frontEnd.writtenRevision : this.#world.seenRevision;
-    const reply = await this.#call.unary("Range", { ...rangeRequestOf(selection), serializable });
+    const minRevision = serializable ? this.#frontEnd.writtenRevision : this.#context.seenRevision;
+    const reply = await this.#call.unary("Range", { ...toRangeRequest(selection), serializable });
     if (!(reply instanceof EtcdError)) {
-      this.#checkRange(selection, this.#saw("range", reply.header, floor), reply);
+      this.#checkRange(selection, this.#checkHeader("range", reply.header, minRevision), reply);
       return null;
     }
-    const { compactRevision } = this.#world.ledger.store.model;
-    const wanted = selection.revision === 0 ? floor : selection.revision;
+    const { compactRevision } = this.#context.ledger.store.model;
+    const requestedRevision = selection.revision === 0 ? minRevision : selection.revision;
     const isWrong = reply.message.endsWith("future revision")
-      ? wanted <= floor
-      : reply.message.endsWith("compacted") && wanted >= compactRevision;
+      ? requestedRevision <= minRevision
+      : reply.message.endsWith("compacted") && requestedRevision >= compactRevision;
     requireInvariant(
       !isWrong,
       "Fresh Reads",
       () =>
-        `${this.#client} read at revision ${wanted} and got "${reply.message}"; revisions ` +
-        `${compactRevision} to ${floor} were readable`,
+        `${this.#client} read at revision ${requestedRevision} and got "${reply.message}"; revisions ` +
+        `${compactRevision} to ${minRevision} were readable`,
     );
-    return this.#failed("range", reply);
+    return this.#traceError("range", reply);
   }
 
   /** A transaction that cannot write does not pass through the log. */
   async readAll(transaction: Transaction): Promise<EtcdError | null> {
-    const floor = this.#world.seenRevision;
-    const reply = await this.#call.unary("Txn", txnRequestOf(transaction));
-    if (reply instanceof EtcdError) return this.#failed("ranges", reply);
-    this.#checkBranch(transaction, this.#saw("ranges", reply.header, floor), reply);
+    const minRevision = this.#context.seenRevision;
+    const reply = await this.#call.unary("Txn", toTxnRequest(transaction));
+    if (reply instanceof EtcdError) return this.#traceError("ranges", reply);
+    this.#checkBranch(transaction, this.#checkHeader("ranges", reply.header, minRevision), reply);
     return null;
   }
 
   /** Responses come in order, and each renewal has passed through the log since it was sent. */
   async keepAlive(ids: readonly LeaseId[]): Promise<null> {
-    const { ledger, stage } = this.#world;
+    const { ledger, testbed } = this.#context;
     const before = new Map(ledger.renewals);
     for (const [at, { id, ttl }] of (await this.#call.keepAlive(ids)).entries()) {
       const isRenewed = id !== null && ledger.renewals.get(id) !== before.get(id);
@@ -111,16 +112,16 @@ export class CheckedCall {
         "Leases Last",
         () => `${this.#client} renewed lease ${ids[at] ?? ""}, and got ${ttl} s for ${id ?? ""}`,
       );
-      if (ttl > 0) stage.coverage.add("etcdLeasesRenewed");
+      if (ttl > 0) testbed.coverage.add("etcdLeasesRenewed");
     }
     return null;
   }
 
   async timeToLive(id: LeaseId): Promise<EtcdError | null> {
-    const floor = this.#world.seenRevision;
+    const minRevision = this.#context.seenRevision;
     const reply = await this.#call.unary("LeaseTimeToLive", { id, keys: true });
-    if (reply instanceof EtcdError) return this.#failed("timeToLive", reply);
-    this.#saw("timeToLive", reply.header, floor);
+    if (reply instanceof EtcdError) return this.#traceError("timeToLive", reply);
+    this.#checkHeader("timeToLive", reply.header, minRevision);
     return null;
   }
 
@@ -130,13 +131,13 @@ export class CheckedCall {
       case "txn":
         return await this.#transact(change.transaction);
       case "compact":
-        return replyOf(await call.unary("Compact", { revision: change.revision }), () => null);
+        return toReply(await call.unary("Compact", { revision: change.revision }), () => null);
       case "leaseGrant": {
         const request = { id: change.leaseId, ttl: change.ttlMs / 1000 };
-        return replyOf(await call.unary("LeaseGrant", request), () => null);
+        return toReply(await call.unary("LeaseGrant", request), () => null);
       }
       case "leaseRevoke":
-        return replyOf(await call.unary("LeaseRevoke", { id: change.leaseId }), () => null);
+        return toReply(await call.unary("LeaseRevoke", { id: change.leaseId }), () => null);
     }
   }
 
@@ -144,22 +145,24 @@ export class CheckedCall {
   async #transact(transaction: Transaction): Promise<Reply | EtcdError> {
     const { compare, success, failure } = transaction;
     const step = compare.length + failure.length === 0 && success.length === 1 ? success[0] : null;
-    const alone = (response: Partial<etcd.ResponseOp>): object => ({
+    const asTxnAnswer = (response: Partial<etcd.ResponseOp>): object => ({
       succeeded: true,
-      responses: [stepAnswerOf(response)],
+      responses: [toStepAnswer(response)],
     });
     if (step?.kind === "put") {
-      return replyOf(await this.#call.unary("Put", step), (responsePut) => alone({ responsePut }));
+      return toReply(await this.#call.unary("Put", step), (responsePut) =>
+        asTxnAnswer({ responsePut }),
+      );
     }
     if (step?.kind === "deleteRange") {
       const response = await this.#call.unary("DeleteRange", step);
-      return replyOf(response, (responseDeleteRange) => alone({ responseDeleteRange }));
+      return toReply(response, (responseDeleteRange) => asTxnAnswer({ responseDeleteRange }));
     }
-    return replyOf(await this.#call.unary("Txn", txnRequestOf(transaction)), answerOf);
+    return toReply(await this.#call.unary("Txn", toTxnRequest(transaction)), toTxnAnswer);
   }
 
   #checkBranch(transaction: Transaction, revision: number, reply: etcd.TxnResponse | null): void {
-    const succeeded = this.#world.ledger.store.model.succeeds(transaction, revision);
+    const succeeded = this.#context.ledger.store.model.succeeds(transaction, revision);
     const steps = succeeded ? transaction.success : transaction.failure;
     requireInvariant(
       reply?.succeeded === succeeded && reply.responses.length === steps.length,
@@ -179,45 +182,48 @@ export class CheckedCall {
     revision: number,
     { kvs, count, more }: Omit<etcd.RangeResponse, "header">,
   ): void {
-    const { ledger, stage } = this.#world;
+    const { ledger, testbed } = this.#context;
     const at = selection.revision === 0 ? revision : selection.revision;
     ledger.store.rangeAnswered(this.#client, selection, at, { kvs, count, more });
-    stage.coverage.add("etcdReads");
+    testbed.coverage.add("etcdReads");
   }
 
-  #saw(what: string, header: etcd.ResponseHeader | null, floor: number): number {
+  #checkHeader(what: string, header: etcd.ResponseHeader | null, minRevision: number): number {
     const revision = header?.revision ?? 0;
-    this.#world.stage.trace.record(what, this.#client, revision);
-    sawRevision(this.#world, this.#client, revision, floor);
+    this.#context.testbed.trace.record(what, this.#client, revision);
+    checkRevision(this.#context, this.#client, revision, minRevision);
     return revision;
   }
 
-  #failed(what: string, error: EtcdError): EtcdError {
-    this.#world.stage.trace.record(what, this.#client, error.message);
+  #traceError(what: string, error: EtcdError): EtcdError {
+    this.#context.testbed.trace.record(what, this.#client, error.message);
     return error;
   }
 }
 
-/** A reply has `revision`, and its request was sent after `floor` had been seen. */
-export function sawRevision(
-  world: EtcdWorld,
+/**
+ * Checks and records the revision of a reply. `minRevision` is the newest revision that had been
+ * seen when the request was sent.
+ */
+export function checkRevision(
+  context: EtcdContext,
   client: string,
   revision: number,
-  floor: number,
+  minRevision: number,
 ): void {
-  const committed = world.ledger.store.model.revision;
+  const committed = context.ledger.store.model.revision;
   requireInvariant(
-    floor <= revision && revision <= committed,
+    minRevision <= revision && revision <= committed,
     "Fresh Reads",
-    () => `${client} read at revision ${revision}, not between ${floor} and ${committed}`,
+    () => `${client} read at revision ${revision}, not between ${minRevision} and ${committed}`,
   );
-  world.seenRevision = Math.max(world.seenRevision, revision);
+  context.seenRevision = Math.max(context.seenRevision, revision);
 }
 
-function replyOf<Response extends Pick<Reply, "header">>(
+function toReply<Response extends Pick<Reply, "header">>(
   response: Response | EtcdError,
-  answerIn: (response: Response) => object | null,
+  toAnswer: (response: Response) => object | null,
 ): Reply | EtcdError {
   if (response instanceof EtcdError) return response;
-  return { header: response.header, answer: answerIn(response) };
+  return { header: response.header, answer: toAnswer(response) };
 }

@@ -14,49 +14,49 @@ const TARGETS = {
   lease: [4, "lease"],
 } as const;
 
-export function rangeRequestOf(selection: RangeSelection): etcd.Init<etcd.RangeRequest> {
+export function toRangeRequest(selection: RangeSelection): etcd.Init<etcd.RangeRequest> {
   const { sortOrder, sortTarget } = selection;
   return { ...selection, sortOrder: SORT_ORDERS[sortOrder], sortTarget: SORT_TARGETS[sortTarget] };
 }
 
-export function txnRequestOf(transaction: Transaction): etcd.Init<etcd.TxnRequest> {
+export function toTxnRequest(transaction: Transaction): etcd.Init<etcd.TxnRequest> {
   return {
-    compare: transaction.compare.map(compareOf),
-    success: transaction.success.map(requestOpOf),
-    failure: transaction.failure.map(requestOpOf),
+    compare: transaction.compare.map(toCompare),
+    success: transaction.success.map(toRequestOp),
+    failure: transaction.failure.map(toRequestOp),
   };
 }
 
-function requestOpOf(step: Operation): etcd.Init<etcd.RequestOp> {
+function toRequestOp(step: Operation): etcd.Init<etcd.RequestOp> {
   switch (step.kind) {
     case "put":
       return { requestPut: step };
     case "deleteRange":
       return { requestDeleteRange: step };
     case "range":
-      return { requestRange: rangeRequestOf(step) };
+      return { requestRange: toRangeRequest(step) };
     case "txn":
-      return { requestTxn: txnRequestOf(step) };
+      return { requestTxn: toTxnRequest(step) };
   }
 }
 
-function compareOf({ key, rangeEnd, result, target, operand }: Compare): etcd.Init<etcd.Compare> {
+function toCompare({ key, rangeEnd, result, target, operand }: Compare): etcd.Init<etcd.Compare> {
   const [number, field] = TARGETS[target];
   return { key, rangeEnd, result: RESULTS[result], target: number, [field]: operand };
 }
 
 /** Has the shape of the model's answer to a transaction, once its bytes are converted to text. */
-export function answerOf({ succeeded, responses }: Omit<etcd.TxnResponse, "header">): object {
-  return { succeeded, responses: responses.map(stepAnswerOf) };
+export function toTxnAnswer({ succeeded, responses }: Omit<etcd.TxnResponse, "header">): object {
+  return { succeeded, responses: responses.map(toStepAnswer) };
 }
 
-export function stepAnswerOf({
+export function toStepAnswer({
   responsePut = null,
   responseDeleteRange = null,
   responseRange = null,
   responseTxn = null,
 }: Partial<etcd.ResponseOp>): object {
-  if (responseTxn !== null) return { kind: "txn", ...answerOf(responseTxn) };
+  if (responseTxn !== null) return { kind: "txn", ...toTxnAnswer(responseTxn) };
   if (responsePut !== null) return { kind: "put", prevKv: responsePut.prevKv };
   const { header: _header, ...fields } = responseDeleteRange ?? responseRange ?? {};
   return { kind: responseRange === null ? "deleteRange" : "range", ...fields };

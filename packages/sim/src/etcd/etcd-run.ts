@@ -1,16 +1,16 @@
 import { RequestError } from "@quorate/client/lib";
 import { SESSION_TTL_DEFAULT_MS } from "@quorate/node/internal/kv/commands/kv-command";
 import { STORE_LIMITS } from "@quorate/node/internal/kv/state/store-limits";
-import type { Invariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import type { Invariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import { ApplicationFaults } from "../applications/application-faults.ts";
 import { Deployment } from "../applications/deployment.ts";
-import type { Stage } from "../machine/stage.ts";
+import type { Testbed } from "../machine/testbed.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
-import { settled, SimProgram } from "../clients/sim-program.ts";
+import { resultOrError, SimProgram } from "../clients/sim-program.ts";
 import { CALM_STREAMS } from "../network/stream-faults.ts";
-import type { EtcdWorld } from "./etcd-calls.ts";
-import { sawRevision } from "./etcd-calls.ts";
+import type { EtcdContext } from "./etcd-calls.ts";
+import { checkRevision } from "./etcd-calls.ts";
 import { FrontEnd } from "./front-end.ts";
 import { KEY_COUNT, SimEtcdClient } from "./sim-etcd-client.ts";
 import { WriteLedger } from "./write-ledger.ts";
@@ -27,53 +27,58 @@ const PROBES = 4;
  * Clients call the etcd front end of every node, beside a native client, while nodes and connections
  * fail. Then the faults end. Every front end must serve again, and hold nothing once its clients have left.
  */
-export async function runEtcd(stage: Stage, plan: SimulationPlan): Promise<void> {
-  stage.coverage.add("etcdRuns");
-  const ledger = new WriteLedger(stage.coverage);
-  const world: EtcdWorld = { stage, ledger, seenRevision: 0, onExecuted: () => undefined };
+export async function runEtcd(testbed: Testbed, plan: SimulationPlan): Promise<void> {
+  testbed.coverage.add("etcdRuns");
+  const ledger = new WriteLedger(testbed.coverage);
+  const context: EtcdContext = { testbed, ledger, seenRevision: 0, onExecuted: () => undefined };
   const byNode = new Map<string, FrontEnd>();
   const frontEnds = (): FrontEnd[] => [...byNode.values()];
-  const cluster = deploy(world, byNode);
-  await requireSoon(stage, () => byNode.size === HOSTS.length, "Liveness", "a node does not start");
-  const clients = ["e1", "e2", "e3"].map((name) => new SimEtcdClient(name, world));
+  const cluster = deploy(context, byNode);
+  await requireEventually(
+    testbed,
+    () => byNode.size === HOSTS.length,
+    "Liveness",
+    "a node does not start",
+  );
+  const clients = ["e1", "e2", "e3"].map((name) => new SimEtcdClient(name, context));
   for (const client of clients) client.start(frontEnds);
   const { endpoints } = cluster;
-  const native = new SimProgram("native", stage, stage.random.fork("native"), { endpoints });
+  const native = new SimProgram("native", testbed, testbed.random.fork("native"), { endpoints });
   const phase = { isOver: false };
-  native.run(() => useNatively(native, world, phase));
+  native.run(() => runNativeClient(native, context, phase));
 
-  stage.streams.faults = { ...(plan.streams ?? CALM_STREAMS), slowReaderChance: 0 };
-  const faults = new ApplicationFaults(stage, plan, {
+  testbed.streams.faults = { ...(plan.streams ?? CALM_STREAMS), slowReaderChance: 0 };
+  const faults = new ApplicationFaults(testbed, plan, {
     cluster,
     deployments: [],
     programs: [native],
   });
-  loseOneReply(world);
-  await stage.runFor(FAULT_TIME_MS);
+  loseOneReply(context);
+  await testbed.runFor(FAULT_TIME_MS);
   faults.stop();
-  world.onExecuted = () => undefined;
+  context.onExecuted = () => undefined;
   phase.isOver = true;
   for (const client of clients) client.stop();
 
   const isUp = ({ node }: FrontEnd): boolean =>
     cluster.servers.some(({ process }) => process === node.process);
   const areIdle = (): boolean => frontEnds().every((one) => isUp(one) && one.openCalls === 0);
-  await requireSoon(stage, areIdle, "Liveness", "a call never ends");
+  await requireEventually(testbed, areIdle, "Liveness", "a call never ends");
   for (const client of clients) client.connect(null);
-  for (const frontEnd of frontEnds()) await probe(world, frontEnd);
+  for (const frontEnd of frontEnds()) await probe(context, frontEnd);
   const holdsNothing = ({ node }: FrontEnd): boolean =>
     node.budget.usedBytes === 0 && node.assembly.status().clientConnections === 0;
-  await requireSoon(
-    stage,
+  await requireEventually(
+    testbed,
     () => frontEnds().every(holdsNothing),
     "Nothing Leaks",
     "a node holds memory or a forwarding connection, although all clients have left",
   );
 }
 
-function deploy({ stage, ledger }: EtcdWorld, frontEnds: Map<string, FrontEnd>): Deployment {
-  const random = stage.random.fork("deployment");
-  const cluster = new Deployment(stage, {
+function deploy({ testbed, ledger }: EtcdContext, frontEnds: Map<string, FrontEnd>): Deployment {
+  const random = testbed.random.fork("deployment");
+  const cluster = new Deployment(testbed, {
     name: "main",
     hosts: HOSTS,
     storeLimits: random.chance(0.25) ? SMALL_QUOTA : STORE_LIMITS,
@@ -91,65 +96,65 @@ function deploy({ stage, ledger }: EtcdWorld, frontEnds: Map<string, FrontEnd>):
  * Cuts a follower off just before the leader replies to a write that it has forwarded, often for
  * longer than its session lasts. Random partitions seldom hit that moment.
  */
-function loseOneReply(world: EtcdWorld): void {
-  const { stage } = world;
-  const random = stage.random.fork("lost reply");
-  const aim = ({ node }: FrontEnd): void => {
+function loseOneReply(context: EtcdContext): void {
+  const { testbed } = context;
+  const random = testbed.random.fork("lost reply");
+  const isolateFollower = ({ node }: FrontEnd): void => {
     if (node.assembly.driver.live.role === "leader") return;
-    world.onExecuted = () => undefined;
-    stage.after(random.pick([0.5, 1.5, 2.5]) * SHORT_SESSION_MS, stage.cut(node.id, HOSTS));
+    context.onExecuted = () => undefined;
+    testbed.after(random.pick([0.5, 1.5, 2.5]) * SHORT_SESSION_MS, testbed.cut(node.id, HOSTS));
   };
-  stage.after(random.below(FAULT_TIME_MS / 2), () => (world.onExecuted = aim));
+  testbed.after(random.below(FAULT_TIME_MS / 2), () => (context.onExecuted = isolateFollower));
 }
 
 /** Writes and reads the same keys through the client library, so that both APIs share one history. */
-async function useNatively(
+async function runNativeClient(
   program: SimProgram,
-  world: EtcdWorld,
+  context: EtcdContext,
   phase: { readonly isOver: boolean },
 ): Promise<void> {
   const { client, name, random } = program;
-  const { ledger } = world;
+  const { ledger } = context;
   for (let count = 1; !phase.isOver; count++) {
     const key = Buffer.from(`key-${random.below(KEY_COUNT)}`);
     const value = Buffer.from(`${name}-${count}`);
     const write = ledger.begin(name, { kind: "put", key, value }, () => undefined);
-    const put = await settled(client.put(key, value));
+    const put = await resultOrError(client.put(key, value));
     if (write !== null && put instanceof RequestError) {
       ledger.failed(write, put.outcome === "notApplied" ? "refused" : "inDoubt");
     } else if (write !== null && !(put instanceof RequestError)) {
       ledger.acknowledged(write, put.revision, null);
-      sawRevision(world, name, put.revision, 0);
+      checkRevision(context, name, put.revision, 0);
     }
     await program.sleep(random.exponential(50));
-    const floor = world.seenRevision;
-    const read = await settled(client.get(key));
-    if (!(read instanceof RequestError)) sawRevision(world, name, read.revision, floor);
+    const floor = context.seenRevision;
+    const read = await resultOrError(client.get(key));
+    if (!(read instanceof RequestError)) checkRevision(context, name, read.revision, floor);
   }
   await client.close();
 }
 
 /** A healthy front end serves one write after another, in one session. */
-async function probe(world: EtcdWorld, frontEnd: FrontEnd): Promise<void> {
-  const { stage, ledger } = world;
+async function probe(context: EtcdContext, frontEnd: FrontEnd): Promise<void> {
+  const { testbed, ledger } = context;
   const { id } = frontEnd.node;
-  const client = new SimEtcdClient(`probe of ${id}`, world);
+  const client = new SimEtcdClient(`probe of ${id}`, context);
   client.connect(frontEnd);
   const write = async (): Promise<void> => {
     const reply = { isSuccess: false };
     const send = (): void =>
       client.probe((error) => {
         if (error === null) reply.isSuccess = true;
-        else stage.after(100, send);
+        else testbed.after(100, send);
       });
     send();
-    await requireSoon(stage, () => reply.isSuccess, "Liveness", `${id} serves no write`);
+    await requireEventually(testbed, () => reply.isSuccess, "Liveness", `${id} serves no write`);
   };
   await write();
-  const [sessions, sinceMs] = [ledger.sessionsOpened, stage.nowMs];
+  const [sessions, sinceMs] = [ledger.sessionsOpened, testbed.nowMs];
   for (let left = PROBES; left > 0; left--) await write();
   // After a late election, the session may have been idle for too long.
-  const isUndisturbed = stage.nowMs - sinceMs < SHORT_SESSION_MS / 4;
+  const isUndisturbed = testbed.nowMs - sinceMs < SHORT_SESSION_MS / 4;
   const opened = ledger.sessionsOpened - sessions;
   requireInvariant(
     !isUndisturbed || opened < PROBES / 2,
@@ -159,11 +164,11 @@ async function probe(world: EtcdWorld, frontEnd: FrontEnd): Promise<void> {
   client.connect(null);
 }
 
-async function requireSoon(
-  stage: Stage,
+async function requireEventually(
+  testbed: Testbed,
   isDone: () => boolean,
   invariant: Invariant,
   what: string,
 ): Promise<void> {
-  requireInvariant(await stage.runUntil(isDone, LIVENESS_LIMIT_MS), invariant, () => what);
+  requireInvariant(await testbed.runUntil(isDone, LIVENESS_LIMIT_MS), invariant, () => what);
 }

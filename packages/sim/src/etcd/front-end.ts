@@ -2,7 +2,7 @@ import type { SessionOperation } from "@quorate/wire";
 import { Backend } from "@quorate/node/internal/api/etcd/backend";
 import type { Handlers } from "@quorate/node/internal/api/etcd/rpc";
 import { createHandlers } from "@quorate/node/internal/api/etcd/services/index";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { ServingNode } from "../machine/node-settings.ts";
 import { SimConnection } from "./sim-call.ts";
 
@@ -33,8 +33,9 @@ export class FrontEnd {
   }
 
   /**
-   * Counts a write, and returns a check for its session fields. An idle front end holds no slot, so
-   * a write can find only as many unacknowledged serials as there have been writes since.
+   * Counts a write, and returns a check for its session fields. An idle front end holds no session
+   * slot, so the number of unacknowledged serials cannot exceed the number of writes since it was
+   * last idle.
    */
   expectWrite(): (session: SessionOperation | null) => void {
     const period = this.#busyPeriod;

@@ -7,7 +7,7 @@ import type { Account } from "@quorate/node/internal/budget/account";
 import type { ServingNode } from "../machine/node-settings.ts";
 
 /** Something that ends once, and notifies its listeners. */
-class Ending {
+class EndSignal {
   isEnded = false;
   readonly #listeners = new Set<() => void>();
 
@@ -24,7 +24,7 @@ class Ending {
   }
 }
 
-export class SimConnection extends Ending implements ClientConnection {
+export class SimConnection extends EndSignal implements ClientConnection {
   readonly address = "client:1";
   readonly isEncrypted = false;
   readonly identity = null;
@@ -53,7 +53,7 @@ export class SimConnection extends Ending implements ClientConnection {
   noteRead(): void {}
 }
 
-export class SimCall extends Ending implements Call {
+export class SimCall extends EndSignal implements Call {
   readonly connection: SimConnection;
   readonly account: Account;
   readonly token = null;
@@ -90,7 +90,7 @@ export class SimCall extends Ending implements Call {
     request: Init<RequestOf<Name>>,
   ): Promise<ResponseOf<Name> | EtcdError> {
     const method = METHODS[name] as { request: Message<unknown>; response: Message<unknown> };
-    const handler = this.connection.handlers[name] as (...given: unknown[]) => Promise<unknown>;
+    const handler = this.connection.handlers[name] as (...args: unknown[]) => Promise<unknown>;
     try {
       const response = await handler(transmit(method.request, request), this);
       if (this.#slices.length === 0) return transmit(method.response, response) as ResponseOf<Name>;

@@ -1,19 +1,19 @@
 import type { Operation, Transaction } from "@quorate/wire";
 import type { EtcdError } from "@quorate/wire/etcd";
 import type { SeededRandom } from "@quorate/wire/random";
-import { anyReadOf, onlyReads } from "@quorate/node/internal/api/etcd/services/kv/branches";
-import { SMALL, viewOf } from "../clients/store-workload.ts";
+import { findReadRange, onlyReads } from "@quorate/node/internal/api/etcd/services/kv/branches";
+import { SMALL_LIMITS, createStoreView } from "../clients/store-workload.ts";
 import { RequestGenerator } from "../requests/request-generator.ts";
 import { NO_BYTES } from "../requests/request-parts.ts";
-import type { EtcdWorld } from "./etcd-calls.ts";
+import type { EtcdContext } from "./etcd-calls.ts";
 import { CheckedCall } from "./etcd-calls.ts";
 import type { FrontEnd } from "./front-end.ts";
 import type { SimConnection } from "./sim-call.ts";
 import { SimCall } from "./sim-call.ts";
-import { only } from "./write-ledger.ts";
+import { singleStepTxn } from "./write-ledger.ts";
 
 export const KEY_COUNT = 6;
-/** More than one session has slots for. */
+/** More writes than fit in the slots of one session. */
 const BURST_WRITES = 70;
 const TYPES = [
   ...(["Put", "Delete", "Txn", "Compact", "Range"] as const),
@@ -21,7 +21,7 @@ const TYPES = [
 ];
 const PLAIN_PUT = { lease: null, ignoreValue: false, ignoreLease: false, prevKv: false };
 
-type Act = (call: CheckedCall) => Promise<EtcdError | null>;
+type CallAction = (call: CheckedCall) => Promise<EtcdError | null>;
 
 /**
  * Sends generated requests to the front end of one node after another. It does not wait for replies,
@@ -29,21 +29,21 @@ type Act = (call: CheckedCall) => Promise<EtcdError | null>;
  */
 export class SimEtcdClient {
   readonly #name: string;
-  readonly #world: EtcdWorld;
+  readonly #context: EtcdContext;
   readonly #random: SeededRandom;
   readonly #generator: RequestGenerator;
   #link: { readonly frontEnd: FrontEnd; readonly connection: SimConnection } | null = null;
   #isActive = true;
   #puts = 0;
 
-  constructor(name: string, world: EtcdWorld) {
+  constructor(name: string, context: EtcdContext) {
     this.#name = name;
-    this.#world = world;
-    this.#random = world.stage.random.fork(name);
+    this.#context = context;
+    this.#random = context.testbed.random.fork(name);
     this.#generator = new RequestGenerator(this.#random.fork("requests"), {
-      store: viewOf(world.ledger.store.model),
+      store: createStoreView(context.ledger.store.model),
       keyCount: KEY_COUNT,
-      limits: SMALL,
+      limits: SMALL_LIMITS,
     });
   }
 
@@ -58,11 +58,12 @@ export class SimEtcdClient {
       if (random.chance(0.004)) {
         for (let left = BURST_WRITES; left > 0; left--) this.#send((call) => this.#put(call));
       } else {
-        // A read at once is the one that a follower is most likely to serve too early.
+        // A read right after a write is the one that a follower is most likely to serve from stale
+        // state.
         const read = (): void => this.#send(this.#draw(["Range"]), true);
         this.#send(this.#draw(TYPES), true, random.chance(0.3) ? read : undefined);
       }
-      this.#world.stage.after(random.exponential(thinkMeanMs), next);
+      this.#context.testbed.after(random.exponential(thinkMeanMs), next);
     };
     next();
   }
@@ -71,7 +72,7 @@ export class SimEtcdClient {
     this.#isActive = false;
   }
 
-  /** Closes the current connection, with its calls. Null opens no other. */
+  /** Closes the current connection and its calls, and connects to `frontEnd` unless it is null. */
   connect(frontEnd: FrontEnd | null): void {
     const old = this.#link?.connection;
     old?.node.process.deliver(() => old.end());
@@ -81,37 +82,37 @@ export class SimEtcdClient {
   /** One write that fits even in a full store. Its error goes to `done`. */
   probe(done: (error: EtcdError | null) => void): void {
     const key = Buffer.from(`${this.#name}-${++this.#puts}`);
-    const change = only({ kind: "deleteRange", key, rangeEnd: NO_BYTES, prevKv: false });
+    const change = singleStepTxn({ kind: "deleteRange", key, rangeEnd: NO_BYTES, prevKv: false });
     this.#send((call) => call.write(change), false, done);
   }
 
-  #send(act: Act, mayGiveUp = false, done?: (error: EtcdError | null) => void): void {
+  #send(action: CallAction, mayGiveUp = false, done?: (error: EtcdError | null) => void): void {
     if (this.#link === null) return;
     const { frontEnd, connection } = this.#link;
     const { process } = frontEnd.node;
-    const { promises } = this.#world.stage;
+    const { promises } = this.#context.testbed;
     const random = this.#random;
     const timeoutMs = mayGiveUp ? random.pick([null, null, 20, 300, 2000]) : null;
     const cancelMs = mayGiveUp && random.chance(0.1) ? random.exponential(50) : null;
     process.deliver(() => {
       const call = new SimCall(connection, timeoutMs);
       if (cancelMs !== null) process.after(cancelMs, () => call.end());
-      const checked = new CheckedCall(this.#name, this.#world, frontEnd, call);
+      const checked = new CheckedCall(this.#name, this.#context, frontEnd, call);
       const served = frontEnd.serve(async () => {
-        const error = await act(checked);
+        const error = await action(checked);
         done?.(error);
       });
       served.catch((error: unknown) => promises.failed(error));
     });
   }
 
-  #put(call: CheckedCall): ReturnType<Act> {
+  #put(call: CheckedCall): ReturnType<CallAction> {
     const key = Buffer.from(`key-${this.#random.below(KEY_COUNT)}`);
     const value = Buffer.from(`${this.#name}-${++this.#puts}`);
-    return call.write(only({ kind: "put", key, value, ...PLAIN_PUT }));
+    return call.write(singleStepTxn({ kind: "put", key, value, ...PLAIN_PUT }));
   }
 
-  #draw(types: typeof TYPES): Act {
+  #draw(types: typeof TYPES): CallAction {
     const request = this.#generator.oneOf(types);
     switch (request.type) {
       case "Put":
@@ -152,19 +153,19 @@ export class SimEtcdClient {
   }
 }
 
-function transact(step: Operation): Act {
-  return transactAll(only(step).transaction);
+function transact(step: Operation): CallAction {
+  return transactAll(singleStepTxn(step).transaction);
 }
 
-function transactAll(transaction: Transaction): Act {
-  const isRead = onlyReads(transaction) && anyReadOf(transaction) !== null;
+function transactAll(transaction: Transaction): CallAction {
+  const isRead = onlyReads(transaction) && findReadRange(transaction) !== null;
   return (call) => (isRead ? call.readAll(transaction) : call.write({ kind: "txn", transaction }));
 }
 
 function withoutWrites({ compare, success, failure }: Transaction): Transaction {
-  const readsOf = (step: Operation): Operation[] => {
+  const keepReads = (step: Operation): Operation[] => {
     if (step.kind === "txn") return [{ kind: "txn", ...withoutWrites(step) }];
     return step.kind === "range" ? [step] : [];
   };
-  return { compare, success: success.flatMap(readsOf), failure: failure.flatMap(readsOf) };
+  return { compare, success: success.flatMap(keepReads), failure: failure.flatMap(keepReads) };
 }

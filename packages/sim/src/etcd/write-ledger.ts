@@ -6,13 +6,13 @@ import type {
   KeyChange,
   StoreChange,
 } from "@quorate/node/internal/kv/commands/kv-command";
-import type { Coverage } from "@quorate/node/internal/sim/checkers/coverage";
-import { placeOf, withTimesOf } from "@quorate/node/internal/sim/checkers/change-place";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
-import { SessionLedger } from "@quorate/node/internal/sim/checkers/session-ledger";
-import { plain, StoreChecker } from "@quorate/node/internal/sim/checkers/store-checker";
+import type { Coverage } from "@quorate/node/internal/model/checkers/coverage";
+import { changePosition, withTimesOf } from "@quorate/node/internal/model/checkers/change-position";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { SessionLedger } from "@quorate/node/internal/model/checkers/session-ledger";
+import { toPlain, StoreChecker } from "@quorate/node/internal/model/checkers/store-checker";
 import { NO_BYTES } from "../requests/request-parts.ts";
-import type { ModelOutcome } from "@quorate/node/internal/sim/store/store-model";
+import type { ModelOutcome } from "@quorate/node/internal/model/store/store-model";
 
 const WRITES = new Set(["put", "delete", "txn", "compact", "leaseGrant", "leaseRevoke"]);
 
@@ -24,7 +24,7 @@ export interface Write {
   readonly onLogged: (session: SessionOperation | null) => void;
   state: "open" | "acknowledged" | "refused" | "inDoubt";
   /** Its position in the log, once it has been executed. */
-  place: number | null;
+  position: number | null;
 }
 
 /**
@@ -46,33 +46,44 @@ export class WriteLedger {
     this.#coverage = coverage;
   }
 
-  /** Null if the write could not be told from an earlier one that may still be executed. */
+  /**
+   * Registers a write. Returns null if it is indistinguishable from an earlier one that may still
+   * be executed.
+   */
   begin(
     client: string,
     change: KeyChange | StoreChange,
     onLogged: Write["onLogged"],
   ): Write | null {
-    const content = contentOf(change);
+    const content = contentKey(change);
     const { state } = this.#writes.get(content) ?? {};
     if (state === "open" || state === "inDoubt") return null;
-    const write: Write = { name: `${client}'s ${content}`, onLogged, state: "open", place: null };
+    const write: Write = {
+      name: `${client}'s ${content}`,
+      onLogged,
+      state: "open",
+      position: null,
+    };
     this.#writes.set(content, write);
     return write;
   }
 
-  /** The reply must describe the one execution. `answer` is that of the equivalent transaction. */
+  /**
+   * Checks that the reply matches the write's single execution. `answer` has the form of the
+   * equivalent transaction's answer.
+   */
   acknowledged(write: Write, revision: number, answer: object | null): void {
     write.state = "acknowledged";
-    const point = write.place === null ? null : this.store.model.pointAt(write.place);
-    const expected = answerIn(point?.outcome ?? null);
+    const point = write.position === null ? null : this.store.model.pointAt(write.position);
+    const expected = expectedAnswer(point?.outcome ?? null);
     requireInvariant(
       point?.outcome?.kind === "done" &&
         // A retry gets the original revision, whatever has been written since.
         point.revision === revision &&
-        (answer === null || isDeepStrictEqual(plain(answer), expected)),
+        (answer === null || isDeepStrictEqual(toPlain(answer), expected)),
       "Acknowledged Writes Survive",
       () =>
-        `${write.name} returned ${JSON.stringify(plain(answer))} at revision ${revision}; ` +
+        `${write.name} returned ${JSON.stringify(toPlain(answer))} at revision ${revision}; ` +
         `the model has ${JSON.stringify(point)}`,
     );
   }
@@ -91,7 +102,7 @@ export class WriteLedger {
       this.#sessions.committed(entry, command);
       for (const [at, change] of command.changes.entries()) {
         this.#committed(
-          { ...entry, index: placeOf(entry.index, at) },
+          { ...entry, index: changePosition(entry.index, at) },
           withTimesOf(command, change),
         );
       }
@@ -112,26 +123,26 @@ export class WriteLedger {
       this.#coverage.add(isLate ? "etcdSessionsExpired" : "etcdRetriesDeduplicated");
       return;
     }
-    const content = contentOf(command);
+    const content = contentKey(command);
     const write = this.#writes.get(content);
     requireInvariant(write !== undefined, "Exactly Once", () => `no client has sent ${content}`);
     requireInvariant(
-      write.place === null,
+      write.position === null,
       "Exactly Once",
-      () => `${write.name} was executed at ${write.place ?? 0} and again at ${entry.index}`,
+      () => `${write.name} was executed at ${write.position ?? 0} and again at ${entry.index}`,
     );
-    write.place = entry.index;
+    write.position = entry.index;
     write.onLogged(command.session);
     this.#checkFailure(write);
   }
 
-  #checkFailure({ name, state, place }: Write): void {
-    if (place === null || this.store.model.pointAt(place).outcome?.kind !== "done") return;
+  #checkFailure({ name, state, position }: Write): void {
+    if (position === null || this.store.model.pointAt(position).outcome?.kind !== "done") return;
     if (state === "inDoubt") this.#coverage.add("etcdTimeoutsApplied");
     requireInvariant(
       state !== "refused",
       "Honest Outcomes",
-      () => `${name} failed with an error other than a timeout, but took effect at ${place}`,
+      () => `${name} failed with an error other than a timeout, but took effect at ${position}`,
     );
   }
 }
@@ -141,23 +152,25 @@ function isWrite<T extends DecodedCommand>(command: T): command is T & (KeyChang
 }
 
 /** The transaction of one step. */
-export function only(step: Operation): StoreChange & { readonly kind: "txn" } {
+export function singleStepTxn(step: Operation): StoreChange & { readonly kind: "txn" } {
   return { kind: "txn", transaction: { compare: [], success: [step], failure: [] } };
 }
 
 /** Equal for a plain put or delete and for the transaction that does the same. */
-function contentOf(change: KeyChange | StoreChange): string {
+function contentKey(change: KeyChange | StoreChange): string {
   switch (change.kind) {
     case "put": {
       const options = { lease: null, ignoreValue: false, ignoreLease: false, prevKv: false };
-      return contentOf(only({ kind: "put", key: change.key, value: change.value, ...options }));
+      return contentKey(
+        singleStepTxn({ kind: "put", key: change.key, value: change.value, ...options }),
+      );
     }
     case "delete":
-      return contentOf(
-        only({ kind: "deleteRange", key: change.key, rangeEnd: NO_BYTES, prevKv: false }),
+      return contentKey(
+        singleStepTxn({ kind: "deleteRange", key: change.key, rangeEnd: NO_BYTES, prevKv: false }),
       );
     case "txn":
-      return JSON.stringify(plain(change.transaction), withSortedFields);
+      return JSON.stringify(toPlain(change.transaction), withSortedFields);
     case "compact":
       return `compaction at ${change.revision}`;
     case "leaseGrant":
@@ -173,7 +186,7 @@ function withSortedFields(_name: string, value: unknown): unknown {
 }
 
 /** The model's answer, as that of a transaction even if the log has a plain put or delete. */
-function answerIn(outcome: ModelOutcome | null): unknown {
+function expectedAnswer(outcome: ModelOutcome | null): unknown {
   if (outcome?.kind !== "done") return null;
   const { kind, deleted, answer } = outcome.fields;
   if (kind === "txnAnswer") return answer;

@@ -4,13 +4,13 @@ import { RequestError } from "@quorate/client/lib";
 import { Dialer } from "@quorate/wire/net";
 import type { InitOptions } from "@quorate/wire/founding";
 import type { RaftView } from "@quorate/node/internal/raft/index";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
-import type { ClusterChecker } from "@quorate/node/internal/sim/checkers/cluster-checker";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import type { ClusterChecker } from "@quorate/node/internal/model/checkers/cluster-checker";
 import { CHUNK_MAX_BYTES } from "@quorate/node/internal/driver/snapshot-transfer";
 import type { DirectoryPlan } from "@quorate/node/internal/storage/directory/waiting-directory";
 import { allMembers } from "@quorate/node/internal/raft/index";
-import type { Stage } from "../machine/stage.ts";
-import { settled, type SimProgram } from "../clients/sim-program.ts";
+import type { Testbed } from "../machine/testbed.ts";
+import { resultOrError, type SimProgram } from "../clients/sim-program.ts";
 import { SimProcess } from "../machine/sim-process.ts";
 import { simAddress } from "../network/sim-fabric.ts";
 import { SimStack } from "../network/sim-stack.ts";
@@ -51,9 +51,9 @@ export interface SimCommand<Outcome> {
   outcome: Outcome | null;
 }
 
-/** Hosts with `auto-join` and one configuration. Each lineage that they found gets its own checker. */
+/** Hosts with `auto-join` and one configuration. Each lineage that they create gets its own checker. */
 export abstract class HostGroup {
-  readonly stage: Stage;
+  readonly testbed: Testbed;
   readonly hosts: SimNode[] = [];
   /** Called after each durable step of a node without data, and before it can reply. */
   onWritten: (host: SimNode) => void = () => undefined;
@@ -62,24 +62,27 @@ export abstract class HostGroup {
   readonly #checkers = new Map<string | undefined, ClusterChecker>();
 
   /** The hosts are blank, and down. */
-  constructor(stage: Stage, size: number) {
-    this.stage = stage;
+  constructor(testbed: Testbed, size: number) {
+    this.testbed = testbed;
     this.#initialCluster = nodeNames(size).map((id) => ({ id, address: simAddress(id) }));
     for (const name of nodeNames(size)) this.addHost({ name, machine: name });
   }
 
   /** The operator's time of day. */
   get wallMs(): number {
-    return START_WALL_MS + Math.floor(this.stage.nowMs);
+    return START_WALL_MS + Math.floor(this.testbed.nowMs);
   }
 
   /** The host is down until it is started. */
   addHost(settings: Pick<NodeSettings, "name" | "machine"> & Partial<NodeSettings>): SimNode {
-    const host: SimNode = new SimNode(this.stage, {
+    const host: SimNode = new SimNode(this.testbed, {
       ...HOST_DEFAULTS,
       initialCluster: this.#initialCluster,
-      autoJoin: { checkerOf: (plan) => this.#checkerOf(plan), onWritten: () => this.written(host) },
-      observerOf: () => ({ onStep: (before, after) => this.stepped(host, before, after) }),
+      autoJoin: {
+        findChecker: (plan) => this.#findOrCreateChecker(plan),
+        onWritten: () => this.handleWrite(host),
+      },
+      observerOf: () => ({ onStep: (before, after) => this.handleStep(host, before, after) }),
       ...settings,
     });
     this.hosts.push(host);
@@ -93,16 +96,16 @@ export abstract class HostGroup {
   /** Blocks the traffic between `host` and `others` until the returned function is called. */
   cut(host: SimNode, others: readonly SimNode[] = this.hosts): () => void {
     const machines = others.filter((other) => other !== host).map((other) => other.host);
-    return this.stage.cut(host.host, machines);
+    return this.testbed.cut(host.host, machines);
   }
 
   /** Starts a command. An error of the class `Expected` is its outcome, and any other fails the run. */
   launch<Result, Failure = never>(
     machine: string,
     run: (caller: Pick<InitOptions, "stack" | "dialer" | "hello">) => Promise<Result>,
-    Expected?: new (...given: never[]) => Failure,
+    Expected?: new (...args: never[]) => Failure,
   ): SimCommand<Result | Failure> {
-    const { scheduler, streams, trace, promises } = this.stage;
+    const { scheduler, streams, trace, promises } = this.testbed;
     const process = new SimProcess(scheduler, 1, () => undefined);
     const stack = new SimStack(streams, machine, process);
     const kill = (): void => {
@@ -125,21 +128,21 @@ export abstract class HostGroup {
     return command;
   }
 
-  async finished<Outcome>(command: SimCommand<Outcome>): Promise<Outcome> {
+  async waitForOutcome<Outcome>(command: SimCommand<Outcome>): Promise<Outcome> {
     await this.until(`${command.machine} returns`, () => command.outcome !== null);
     return command.outcome as Outcome;
   }
 
   /** Runs until `isDone` holds, and fails the run if it does not within two simulated minutes. */
   async until(what: string, isDone: () => boolean): Promise<void> {
-    const { stage } = this;
-    const endMs = stage.nowMs + WAIT_MAX_MS;
+    const { testbed } = this;
+    const endMs = testbed.nowMs + WAIT_MAX_MS;
     while (!isDone()) {
-      requireInvariant(stage.nowMs < endMs, "Liveness", () => {
+      requireInvariant(testbed.nowMs < endMs, "Liveness", () => {
         const states = this.hosts.map((host) => `${host.settings.machine} ${describe(host)}`);
         return `never happened: ${what}\n${states.join("\n")}`;
       });
-      await stage.runFor(CHECK_INTERVAL_MS);
+      await testbed.runFor(CHECK_INTERVAL_MS);
     }
   }
 
@@ -151,7 +154,7 @@ export abstract class HostGroup {
     const results: T[] = [];
     program.run(async () => {
       for (;;) {
-        const result = await settled(send(program.client));
+        const result = await resultOrError(send(program.client));
         if (!(result instanceof RequestError)) return results.push(result);
         await program.sleep(RETRY_MS);
       }
@@ -162,10 +165,10 @@ export abstract class HostGroup {
 
   /** Checks that `program` can read each of these acknowledged keys. */
   async requireKeys(program: SimProgram, keys: readonly string[]): Promise<void> {
-    const found = await this.requestFrom(program, (client) =>
+    const replies = await this.requestFrom(program, (client) =>
       Promise.all(keys.map((key) => client.get(key))),
     );
-    const lost = keys.filter((_key, at) => (found[at]?.found ?? null) === null);
+    const lost = keys.filter((_key, at) => (replies[at]?.found ?? null) === null);
     requireInvariant(
       lost.length === 0,
       "Acknowledged Writes Survive",
@@ -173,29 +176,32 @@ export abstract class HostGroup {
     );
   }
 
-  protected written(host: SimNode): void {
+  protected handleWrite(host: SimNode): void {
     this.onWritten(host);
   }
 
-  protected abstract stepped(host: SimNode, before: RaftView, after: RaftView): void;
+  protected abstract handleStep(host: SimNode, before: RaftView, after: RaftView): void;
 
-  #checkerOf({ nodeId, configuration, restored }: DirectoryPlan): ClusterChecker {
+  #findOrCreateChecker({ nodeId, configuration, restored }: DirectoryPlan): ClusterChecker {
     const { voters, origin } = configuration;
-    if (voters.length === 0) return this.#admitterOf(nodeId);
+    if (voters.length === 0) return this.#findAdmittingChecker(nodeId);
     const checker =
-      this.#checkers.get(origin?.id) ?? this.stage.newChecker(configuration, restored?.index);
+      this.#checkers.get(origin?.id) ?? this.testbed.newChecker(configuration, restored?.index);
     this.#checkers.set(origin?.id, checker);
     return checker;
   }
 
-  /** A joiner's data names no origin. By the time it is written, the joiner may even be removed again. */
-  #admitterOf(id: NodeId): ClusterChecker {
-    const led = [...this.#checkers.values()].filter(
+  /**
+   * Finds the checker of the cluster that admitted `id`. A joining node's data names no origin, and
+   * by the time it is written, the node may even have been removed again.
+   */
+  #findAdmittingChecker(id: NodeId): ClusterChecker {
+    const active = [...this.#checkers.values()].filter(
       ({ ledger }) => ledger.lastIndex > ledger.startIndex,
     );
-    const admitter = led.findLast((checker) =>
+    const admitter = active.findLast((checker) =>
       checker
-        .configurationsInPlay()
+        .possibleConfigurations()
         .some((one) => [...allMembers(one), ...one.retired].includes(id)),
     );
     requireInvariant(admitter !== undefined, "Admission", () => `no cluster has admitted ${id}`);

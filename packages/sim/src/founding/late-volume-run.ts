@@ -1,13 +1,13 @@
 import { InitError } from "@quorate/wire/founding";
 import type { SeededRandom } from "@quorate/wire/random";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { SimNode } from "../machine/sim-node.ts";
 import { SIM_REPLACE_MS } from "./host-group.ts";
 import { SimSite } from "./sim-site.ts";
 import type { SimVolume } from "../disk/sim-volume.ts";
-import { alone } from "../campaign/guarded-run.ts";
+import { runExclusively } from "../campaign/guarded-run.ts";
 import type { NodeParts } from "../machine/node-settings.ts";
-import { FaultPhase } from "../machine/stage.ts";
+import { FaultPhase } from "../machine/testbed.ts";
 
 const FAULTS_MS = 45_000;
 const SIZES = [7, 3, 4, 5] as const;
@@ -38,15 +38,15 @@ export async function simulateLateVolumes(
 ): Promise<LateVolumeReport> {
   const site = new SimSite(seed, SIZES[seed % SIZES.length] ?? 3, onEvent, parts);
   const faults = new VolumeFaults(site);
-  const { stage } = site;
-  return await alone(stage.promises, async () => {
+  const { testbed } = site;
+  return await runExclusively(testbed.promises, async () => {
     site.startAll();
     const outcome = await site.initialize();
     requireInvariant(!(outcome instanceof InitError), "Liveness", () => "init fails");
     await site.untilVoters();
     site.keepWriting();
     faults.start();
-    await stage.runFor(FAULTS_MS);
+    await testbed.runFor(FAULTS_MS);
     faults.stop();
     await site.until("the cluster has a leader on its volumes", () => site.leader() !== null);
     await site.request((client) => client.put("after", "the volumes are back"));
@@ -56,7 +56,7 @@ export async function simulateLateVolumes(
       return site.committedMembers()?.length === site.hosts.length && faults.isWhole();
     });
     await site.checkWrites();
-    return { digest: stage.trace.digest(), ...faults.counts };
+    return { digest: testbed.trace.digest(), ...faults.counts };
   });
 }
 
@@ -70,15 +70,15 @@ class VolumeFaults {
   readonly #site: SimSite;
   readonly #random: SeededRandom;
   /** The volumes that are not mounted. */
-  readonly #late = new Map<SimNode, SimVolume>();
+  readonly #unmounted = new Map<SimNode, SimVolume>();
   /** What a host has left in the directory under its volume. */
   readonly #rootDisks = new Map<SimNode, SimVolume>();
   readonly #phase: FaultPhase;
 
   constructor(site: SimSite) {
     this.#site = site;
-    this.#random = site.stage.random.fork("volumes");
-    this.#phase = new FaultPhase(site.stage, this.#random);
+    this.#random = site.testbed.random.fork("volumes");
+    this.#phase = new FaultPhase(site.testbed, this.#random);
   }
 
   start(): void {
@@ -86,69 +86,69 @@ class VolumeFaults {
     const random = this.#random;
     const anyHost = (): SimNode => random.pick(site.hosts);
     const returnChance = random.pick([0, 0.15, 0.4]);
-    // The volume returns, or the leader dies, just as the successor is added or gets its vote.
+    // Mount the volume, or crash the leader, just as the replacement member is added or promoted.
     site.onChange = (leader) => {
-      const late = [...this.#late.keys()];
+      const late = [...this.#unmounted.keys()];
       if (late.length > 0 && random.chance(returnChance)) {
         this.#phase.after(random.pick([0, 1, 20]), () => this.#mount(random.pick(late)));
       }
       if (random.chance(0.1)) this.#phase.after(random.below(20), () => this.#restart(leader));
     };
     this.#phase.repeat(
-      [random.pick([700, 2000]), () => this.#bootLate(anyHost())],
-      [random.pick([4000, 15_000]), () => this.#disturb(anyHost())],
-      [random.pick([2000, 20_000]), () => this.#attend(anyHost())],
+      [random.pick([700, 2000]), () => this.#bootWithoutVolume(anyHost())],
+      [random.pick([4000, 15_000]), () => this.#injectFault(anyHost())],
+      [random.pick([2000, 20_000]), () => this.#actAsOperator(anyHost())],
     );
   }
 
   stop(): void {
     this.#phase.end();
-    for (const host of this.#late.keys()) this.#mount(host);
+    for (const host of this.#unmounted.keys()) this.#mount(host);
     this.#site.startAll();
   }
 
   /** Whether every host is a voter on its own volume. */
   isWhole(): boolean {
-    return this.#late.size === 0 && this.#site.hosts.every((host) => this.#site.isVoter(host));
+    return this.#unmounted.size === 0 && this.#site.hosts.every((host) => this.#site.isVoter(host));
   }
 
   /** Follows the advice of `status` for a volume whose member was replaced. */
   emptyIfReplaced(host: SimNode): void {
-    if (this.#late.has(host) || host.status()?.retired !== true) return;
+    if (this.#unmounted.has(host) || host.status()?.retired !== true) return;
     host.swapDisk();
     host.start();
   }
 
-  #bootLate(host: SimNode): void {
+  #bootWithoutVolume(host: SimNode): void {
     const site = this.#site;
     const random = this.#random;
-    // Mostly in turn: hosts that are blank at once leave no quorum to replace them.
-    const isTurn = site.hosts.every((one) => site.isVoter(one)) || random.chance(0.1);
-    if (!isTurn || this.#late.has(host)) return;
+    // Mostly one host at a time: if several are blank at once, no quorum is left to replace them.
+    const mayBoot = site.hosts.every((one) => site.isVoter(one)) || random.chance(0.1);
+    if (!mayBoot || this.#unmounted.has(host)) return;
     this.counts.lateBoots += 1;
     const root = random.chance(0.5) ? this.#rootDisks.get(host) : undefined;
-    this.#late.set(host, host.swapDisk(root));
+    this.#unmounted.set(host, host.swapDisk(root));
     host.start();
     const lateMs = random.pick([2, 6, 15, 30]) * SIM_REPLACE_MS * random.unit();
     this.#phase.after(lateMs, () => this.#mount(host));
   }
 
   #mount(host: SimNode): void {
-    const volume = this.#late.get(host);
+    const volume = this.#unmounted.get(host);
     if (volume === undefined) return;
     const waiting = host.waiting();
     if (waiting !== null) this.counts.mountsWhileWaiting += 1;
     if (waiting?.text.includes("an operator") === true) this.counts.returnsWhileHeld += 1;
     if (this.#site.isVoter(host)) this.counts.returnsAfterReplacement += 1;
-    this.#late.delete(host);
+    this.#unmounted.delete(host);
     this.#rootDisks.set(host, host.volume);
     host.mount(volume);
   }
 
-  #disturb(host: SimNode): void {
+  #injectFault(host: SimNode): void {
     const kind = this.#random.pick(["crash", "crash", "cut", "loss"]);
     if (kind === "cut") {
-      this.#site.stage.after(this.#random.below(2 * SIM_REPLACE_MS), this.#site.cut(host));
+      this.#site.testbed.after(this.#random.below(2 * SIM_REPLACE_MS), this.#site.cut(host));
       return;
     }
     // Beside other missing voters, a lost disk could cost the quorum whatever the leader does.
@@ -157,8 +157,8 @@ class VolumeFaults {
   }
 
   /** An operator who knows which hosts are on their volumes, and confirms only those. */
-  #attend(host: SimNode): void {
-    if (this.#late.has(host)) return;
+  #actAsOperator(host: SimNode): void {
+    if (this.#unmounted.has(host)) return;
     this.emptyIfReplaced(host);
     const id = host.volume.member?.id;
     const member = this.#site.committedMembers()?.find((one) => one.id === id);

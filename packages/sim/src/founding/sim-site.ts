@@ -4,9 +4,9 @@ import { initCluster, InitError, restoreCluster } from "@quorate/wire/founding";
 import { RequestError } from "@quorate/client/lib";
 import { SeededRandom } from "@quorate/wire/random";
 import type { RaftView } from "@quorate/node/internal/raft/index";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
-import { Stage } from "../machine/stage.ts";
-import { settled, SimProgram } from "../clients/sim-program.ts";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { Testbed } from "../machine/testbed.ts";
+import { resultOrError, SimProgram } from "../clients/sim-program.ts";
 import { simAddress } from "../network/sim-fabric.ts";
 import type { SimNode } from "../machine/sim-node.ts";
 import type { SimCommand } from "./host-group.ts";
@@ -36,10 +36,10 @@ export class SimSite extends HostGroup {
     onEvent: ((line: string) => void) | null = null,
     parts: NodeParts = {},
   ) {
-    super(new Stage(new SeededRandom(`founding ${seed}`), onEvent, parts), size);
+    super(new Testbed(new SeededRandom(`founding ${seed}`), onEvent, parts), size);
     const endpoints = this.hosts.map(({ address }) => address);
-    const random = this.stage.random.fork("writer");
-    this.program = new SimProgram("writer", this.stage, random, { endpoints, timeoutMs: 2000 });
+    const random = this.testbed.random.fork("writer");
+    this.program = new SimProgram("writer", this.testbed, random, { endpoints, timeoutMs: 2000 });
   }
 
   get acknowledgedCount(): number {
@@ -63,7 +63,7 @@ export class SimSite extends HostGroup {
 
   /** Runs `init` to its end. */
   initialize(timeoutMs = 30_000): Promise<InitResult | InitError> {
-    return this.finished(this.init(timeoutMs));
+    return this.waitForOutcome(this.init(timeoutMs));
   }
 
   /** From now on a client writes a new key every 400 ms. */
@@ -72,29 +72,29 @@ export class SimSite extends HostGroup {
     program.run(async () => {
       for (let count = 0; ; count++) {
         const key = `key/${count}`;
-        const result = await settled(program.client.put(key, "x".repeat(400)));
+        const result = await resultOrError(program.client.put(key, "x".repeat(400)));
         if (!(result instanceof RequestError)) this.acknowledged.push(key);
         await program.sleep(WRITE_INTERVAL_MS);
       }
     });
   }
 
-  /** Requests a membership change once, whatever comes of it. */
+  /** Requests a membership change once, and ignores the result. */
   change(change: MembersChange): void {
     const { program } = this;
-    program.run(() => settled(program.client.changeMembers(change)));
+    program.run(() => resultOrError(program.client.changeMembers(change)));
   }
 
   /** From now on an operator runs each command that a node asks for in order to join. */
   keepConfirming(): void {
-    for (const { joinObstacle } of this.hosts) {
+    for (const { lastJoinLog } of this.hosts) {
       const [kind, id = "", second = "", third = ""] =
-        /quorate member (.+)$/u.exec(joinObstacle)?.[1]?.split(" ") ?? [];
+        /quorate member (.+)$/u.exec(lastJoinLog)?.[1]?.split(" ") ?? [];
       if (kind === "replace") this.change({ kind, id, withId: second, address: third });
       if (kind === "add") this.change({ kind, id, address: second, asLearner: false });
       if (kind === "promote") this.change({ kind, id });
     }
-    this.stage.after(SIM_REPLACE_MS, () => this.keepConfirming());
+    this.testbed.after(SIM_REPLACE_MS, () => this.keepConfirming());
   }
 
   /** A recovery is about to replace the lineage. */
@@ -104,8 +104,8 @@ export class SimSite extends HostGroup {
 
   /** The status of the leader with the highest term. */
   leader(): NodeStatus | null {
-    const leaders = this.hosts.flatMap((host) => host.status() ?? []);
-    const newest = leaders.toSorted((a, b) => b.currentTerm - a.currentTerm);
+    const statuses = this.hosts.flatMap((host) => host.status() ?? []);
+    const newest = statuses.toSorted((a, b) => b.currentTerm - a.currentTerm);
     return newest.find(({ role }) => role === "leader") ?? null;
   }
 
@@ -145,7 +145,7 @@ export class SimSite extends HostGroup {
   }
 
   /** Founders with different origins would never accept each other. */
-  protected override written(host: SimNode): void {
+  protected override handleWrite(host: SimNode): void {
     const origins = this.hosts.flatMap(
       ({ volume }) => volume.member?.plan.configuration.origin?.id ?? [],
     );
@@ -154,10 +154,10 @@ export class SimSite extends HostGroup {
       "One History",
       () => `directories were founded with the origins ${origins.join(", ")}`,
     );
-    super.written(host);
+    super.handleWrite(host);
   }
 
-  protected stepped(host: SimNode, before: RaftView, after: RaftView): void {
+  protected handleStep(host: SimNode, before: RaftView, after: RaftView): void {
     if (after.role !== "leader") return;
     // A cluster that was made with --bootstrap has no origin at first.
     const origin = after.origin?.id ?? null;

@@ -4,14 +4,14 @@ import { initCluster, restoreCluster } from "@quorate/wire/founding";
 import { SeededRandom } from "@quorate/wire/random";
 import type { RecoveryTarget } from "@quorate/wire/recovery";
 import { applyRecovery, planRecovery } from "@quorate/wire/recovery";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { RaftView } from "@quorate/node/internal/raft/index";
-import { Stage } from "../machine/stage.ts";
-import { settled, SimProgram } from "../clients/sim-program.ts";
+import { Testbed } from "../machine/testbed.ts";
+import { resultOrError, SimProgram } from "../clients/sim-program.ts";
 import { simBackup } from "./sim-backup.ts";
 import type { SimNode } from "../machine/sim-node.ts";
 import type { SimVolume } from "../disk/sim-volume.ts";
-import { alone } from "../campaign/guarded-run.ts";
+import { runExclusively } from "../campaign/guarded-run.ts";
 import type { NodeParts } from "../machine/node-settings.ts";
 import { HostGroup } from "./host-group.ts";
 
@@ -49,13 +49,13 @@ export async function simulateSuccession(
   options: SuccessionOptions = {},
 ): Promise<SuccessionReport> {
   const run = new SuccessionRun(seed, options);
-  await alone(run.stage.promises, () => run.play());
+  await runExclusively(run.testbed.promises, () => run.run());
   return run.report;
 }
 
 interface Client {
   readonly program: SimProgram;
-  /** The position in the line of lineages of the one that last replied. */
+  /** The index of the lineage that last replied, in order of succession. */
   generation: number;
 }
 
@@ -73,74 +73,77 @@ class SuccessionRun extends HostGroup {
   /** The first revision of each lineage after the first, which tells who sent a reply. */
   readonly #firstRevisions: number[] = [];
   /** Disks that were taken out at a restore. */
-  readonly #attic: (readonly [SimNode, SimVolume])[] = [];
+  readonly #removedDisks: (readonly [SimNode, SimVolume])[] = [];
 
   constructor(seed: number, options: SuccessionOptions) {
     const random = new SeededRandom(`succession ${seed}`);
-    super(new Stage(random, options.onEvent, options.parts), seed % 3 === 0 ? 5 : 3);
+    super(new Testbed(random, options.onEvent, options.parts), seed % 3 === 0 ? 5 : 3);
     this.#options = options;
-    this.#random = this.stage.random.fork("disasters");
+    this.#random = this.testbed.random.fork("disasters");
   }
 
-  async play(): Promise<void> {
+  async run(): Promise<void> {
     this.startAll();
-    await this.#operate("init", this.hosts, initCluster);
+    await this.#runCommand("init", this.hosts, initCluster);
     for (let at = 1; at <= CLIENTS; at++) this.#startClient(`client${at}`);
-    await this.#untilWhole();
-    for (let left = this.#random.between(1, 2); left > 0; left--) await this.#disaster();
-    if (this.#attic.length === 0) return;
-    const [host, volume] = this.#random.pick(this.#attic);
+    await this.#untilRecovered();
+    for (let left = this.#random.between(1, 2); left > 0; left--) await this.#runDisaster();
+    if (this.#removedDisks.length === 0) return;
+    const [host, volume] = this.#random.pick(this.#removedDisks);
     host.swapDisk(volume);
     await this.#retire([host]);
   }
 
-  async #disaster(): Promise<void> {
-    const { stage } = this;
+  async #runDisaster(): Promise<void> {
+    const { testbed } = this;
     const random = this.#random;
     // A client looks for a successor at the voters that it knows, and refreshes them every 5 s.
-    if (this.#firstRevisions.length > 0) await stage.runFor(6000);
+    if (this.#firstRevisions.length > 0) await testbed.runFor(6000);
     const backup = this.#backUp();
     const hosts = random.shuffle(this.hosts);
     const lost = hosts.splice(random.between(1, hosts.length - 1));
     const sides = [hosts, lost].map((side) => side.map(({ settings }) => settings.machine));
     const operator = `operator${this.#firstRevisions.length}`;
-    stage.cut(operator, sides[1] ?? []);
+    testbed.cut(operator, sides[1] ?? []);
     const heals = [
-      ...lost.map(({ settings }) => stage.cut(settings.machine, sides[0] ?? [])),
-      ...this.#clients.map(({ program }) => stage.cut(program.name, random.pick([...sides, []]))),
+      ...lost.map(({ settings }) => testbed.cut(settings.machine, sides[0] ?? [])),
+      ...this.#clients.map(({ program }) => testbed.cut(program.name, random.pick([...sides, []]))),
     ];
     for (const host of lost) if (random.chance(0.3)) host.crash(random.chance(0.5));
     const recovers =
       hosts.length < lost.length && random.chance(0.7) && backup.header.origin !== null;
-    const before = recovers ? [] : hosts.map((host) => [host, host.swapDisk()] as const);
+    const oldDisks = recovers ? [] : hosts.map((host) => [host, host.swapDisk()] as const);
     for (const host of hosts) host.start();
     // A recovery is refused until a surviving leader has stepped down.
-    if (recovers) await stage.runFor(2000);
+    if (recovers) await testbed.runFor(2000);
     const { wallMs } = this;
     this.#firstRevisions.push(wallMs * 1000);
-    await this.#operate(operator, hosts, (options) =>
+    await this.#runCommand(operator, hosts, (options) =>
       recovers
         ? recover({ ...options, endpoints: hosts.map(({ address }) => address) }, wallMs)
         : restoreCluster({ ...options, backup, wallMs, ignoresInitialCluster: true }),
     );
     if (recovers) this.report.recoveries += 1;
-    await stage.runFor(random.between(1000, 5000));
-    if (!recovers && random.chance(0.6)) await this.#rollBack(before, heals.splice(0));
+    await testbed.runFor(random.between(1000, 5000));
+    if (!recovers && random.chance(0.6)) await this.#rollBack(oldDisks, heals.splice(0));
     for (const heal of random.shuffle(heals)) {
       heal();
-      await stage.runFor(random.below(800));
+      await testbed.runFor(random.below(800));
     }
-    this.#attic.push(...before);
+    this.#removedDisks.push(...oldDisks);
     await this.#retire(lost);
   }
 
-  /** For a while the old lineage is whole again, at all addresses, and the successor is down. */
-  async #rollBack(before: readonly (readonly [SimNode, SimVolume])[], heals: (() => void)[]) {
+  /**
+   * For a while, all members of the old lineage run again at their addresses, and the successor is
+   * down.
+   */
+  async #rollBack(oldDisks: readonly (readonly [SimNode, SimVolume])[], heals: (() => void)[]) {
     this.report.rollbacks += 1;
-    const restored = before.map(([host, volume]) => [host, host.swapDisk(volume)] as const);
+    const restored = oldDisks.map(([host, volume]) => [host, host.swapDisk(volume)] as const);
     for (const heal of heals) heal();
     this.startAll();
-    await this.stage.runFor(8000);
+    await this.testbed.runFor(8000);
     for (const [host, volume] of restored) host.swapDisk(volume);
     for (const [host] of restored) host.start();
   }
@@ -159,12 +162,12 @@ class SuccessionRun extends HostGroup {
       host.swapDisk();
       host.start();
     }
-    await this.#untilWhole();
+    await this.#untilRecovered();
   }
 
-  #untilWhole(): Promise<void> {
+  #untilRecovered(): Promise<void> {
     const hosts = this.hosts;
-    const isWhole = (host: SimNode): boolean => {
+    const isRecovered = (host: SimNode): boolean => {
       const status = host.status();
       if (status === null || status.commitIndex < status.configurationIndex) return false;
       const { members, leaderId, origin = null } = status;
@@ -179,7 +182,7 @@ class SuccessionRun extends HostGroup {
       generation === this.#firstRevisions.length;
     return this.until(
       "every host votes in the last lineage, and every client uses it",
-      () => hosts.every(isWhole) && this.#clients.every(isCurrent),
+      () => hosts.every(isRecovered) && this.#clients.every(isCurrent),
     );
   }
 
@@ -190,24 +193,24 @@ class SuccessionRun extends HostGroup {
   }
 
   #startClient(name: string): void {
-    const random = this.stage.random.fork(name);
+    const random = this.testbed.random.fork(name);
     const addresses = random.shuffle(this.hosts).map(({ address }) => address);
     const endpoints = addresses.slice(0, random.between(1, addresses.length));
-    const program = new SimProgram(name, this.stage, random, { endpoints, timeoutMs: 2000 });
+    const program = new SimProgram(name, this.testbed, random, { endpoints, timeoutMs: 2000 });
     const state: Client = { program, generation: -1 };
     this.#clients.push(state);
     program.run(async () => {
-      let wasTold = false;
+      let wasNotified = false;
       for (;;) {
         const { client } = program;
         const isWrite = state.generation < 0 || random.chance(0.6);
-        const reply = await settled<{ revision: number }>(
+        const reply = await resultOrError<{ revision: number }>(
           isWrite ? client.put("key", name) : client.get("key", { consistency: "stale" }),
         );
         if (reply instanceof RequestError) {
-          wasTold ||= reply.code === "historyChanged";
+          wasNotified ||= reply.code === "historyChanged";
         } else {
-          if (this.#replied(state, reply.revision, wasTold)) wasTold = false;
+          if (this.#checkReply(state, reply.revision, wasNotified)) wasNotified = false;
           if (isWrite && state.generation < this.#firstRevisions.length) this.report.splitWrites++;
         }
         await program.sleep(random.between(100, 600));
@@ -216,31 +219,31 @@ class SuccessionRun extends HostGroup {
   }
 
   /** Returns whether the client has moved to a later lineage. */
-  #replied(client: Client, revision: number, wasTold: boolean): boolean {
+  #checkReply(client: Client, revision: number, wasNotified: boolean): boolean {
     const { program, generation: before } = client;
-    const now = this.#firstRevisions.filter((first) => revision >= first).length;
-    client.generation = now;
-    if (before < 0 || now === before) return false;
-    const move = `${program.name} went from lineage ${before} to ${now}`;
-    requireInvariant(now > before, "One History", () => move);
-    requireInvariant(wasTold, "One History", () => `${move} without historyChanged`);
+    const current = this.#firstRevisions.filter((first) => revision >= first).length;
+    client.generation = current;
+    if (before < 0 || current === before) return false;
+    const move = `${program.name} went from lineage ${before} to ${current}`;
+    requireInvariant(current > before, "One History", () => move);
+    requireInvariant(wasNotified, "One History", () => `${move} without historyChanged`);
     this.report.moves += 1;
     return true;
   }
 
   /** Runs a command for these hosts on a machine of its own. Its failure fails the run. */
-  async #operate(
+  async #runCommand(
     machine: string,
     hosts: readonly SimNode[],
     command: (options: InitOptions) => Promise<unknown>,
   ): Promise<void> {
     const members = hosts.map(({ settings, address }) => ({ id: settings.name, address }));
     const options = { endpoints: [], members, timeoutMs: 30_000 };
-    await this.finished(this.launch(machine, (caller) => command({ ...caller, ...options })));
+    await this.waitForOutcome(this.launch(machine, (caller) => command({ ...caller, ...options })));
   }
 
   /** No open connection of a member may lead to a member of another lineage. */
-  protected stepped({ host, serving }: SimNode, _before: RaftView, after: RaftView): void {
+  protected handleStep({ host, serving }: SimNode, _before: RaftView, after: RaftView): void {
     const { origin, configuration } = after;
     if (serving === null || origin === null) return;
     const { transport, listener } = serving.assembly;

@@ -2,19 +2,19 @@ import { type QuorateClient, RequestError } from "@quorate/client/lib";
 import { SNAPSHOT_LOG_DEFAULT_BYTES } from "@quorate/node/internal/driver/snapshot-taker";
 import { SESSION_TTL_DEFAULT_MS } from "@quorate/node/internal/kv/commands/kv-command";
 import { assert, RAFT_DEFAULTS } from "@quorate/node/internal/raft/index";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import { Deployment } from "../applications/deployment.ts";
-import { settled, SimProgram } from "../clients/sim-program.ts";
+import { resultOrError, SimProgram } from "../clients/sim-program.ts";
 import { SimDevice } from "../disk/sim-device.ts";
 import { FrontEnd } from "../etcd/front-end.ts";
 import { SimCall } from "../etcd/sim-call.ts";
 import type { SimNode } from "../machine/sim-node.ts";
-import type { Stage } from "../machine/stage.ts";
+import type { Testbed } from "../machine/testbed.ts";
 
 export const MIB: number = 1024 * 1024;
 const VALUE_BYTES = MIB / 8;
 /** The client's default timeout. */
-const PROMPT_MS = 5000;
+const REPLY_TIMEOUT_MS = 5000;
 const RECOVERY_MS = 60_000;
 const SNAPSHOTS = {
   logBytes: SNAPSHOT_LOG_DEFAULT_BYTES,
@@ -30,15 +30,15 @@ export function deviceOf({ settings }: SimNode): SimDevice {
 
 /** Three nodes with the daemon's limits on simulated devices, and the checks of their liveness. */
 export class GuardSite {
-  readonly stage: Stage;
+  readonly testbed: Testbed;
   readonly cluster: Deployment;
   readonly client: QuorateClient;
 
-  constructor(stage: Stage) {
-    this.stage = stage;
+  constructor(testbed: Testbed) {
+    this.testbed = testbed;
     const etcd = { sessionTtlMs: SESSION_TTL_DEFAULT_MS, onServing: () => undefined };
     const hosts = ["n1", "n2", "n3"];
-    this.cluster = new Deployment(stage, { name: "main", hosts, etcd });
+    this.cluster = new Deployment(testbed, { name: "main", hosts, etcd });
     for (const node of this.cluster.servers) {
       const device = new SimDevice();
       node.settings = { ...node.settings, raft: RAFT_DEFAULTS, snapshots: SNAPSHOTS, device };
@@ -47,7 +47,7 @@ export class GuardSite {
   }
 
   program(name: string, endpoints: string[] = this.cluster.endpoints): SimProgram {
-    return new SimProgram(name, this.stage, this.stage.random.fork(name), { endpoints });
+    return new SimProgram(name, this.testbed, this.testbed.random.fork(name), { endpoints });
   }
 
   /** The leader, and then its followers. */
@@ -59,31 +59,31 @@ export class GuardSite {
   }
 
   /** Another program takes all but `freeBytes` of the node's disk. */
-  leave(node: SimNode, freeBytes: number): void {
+  fillDisk(node: SimNode, freeBytes: number): void {
     const device = deviceOf(node);
     device.foreignBytes += device.freeBytes(node.data) - freeBytes;
   }
 
-  async require(what: string, isDone: () => boolean, limitMs: number): Promise<void> {
-    const holds = await this.stage.runUntil(isDone, limitMs);
+  async requireWithin(what: string, isDone: () => boolean, limitMs: number): Promise<void> {
+    const holds = await this.testbed.runUntil(isDone, limitMs);
     requireInvariant(holds, "Liveness", () => `not within ${limitMs} ms: ${what}`);
   }
 
   async finish<T>(what: string, work: Promise<T>, limitMs: number = RECOVERY_MS): Promise<T> {
     let isSettled = false;
     void Promise.allSettled([work]).then(() => (isSettled = true));
-    await this.require(what, () => isSettled, limitMs);
+    await this.requireWithin(what, () => isSettled, limitMs);
     return await work;
   }
 
-  async succeed<T>(what: string, request: Promise<T>): Promise<T> {
-    const result = await this.finish(what, settled(request));
+  async requireSuccess<T>(what: string, request: Promise<T>): Promise<T> {
+    const result = await this.finish(what, resultOrError(request));
     const hasFailed = result instanceof RequestError;
     requireInvariant(!hasFailed, "Liveness", () => `${what} fails: ${String(result)}`);
     return result;
   }
 
-  /** Writes `bytes`, in turn to `keys` keys. */
+  /** Writes `bytes` in total, cycling through `keys` distinct keys. */
   async write(prefix: string, bytes: number, keys: number = Infinity): Promise<void> {
     const value = new Uint8Array(VALUE_BYTES);
     for (let count = 0; count * VALUE_BYTES < bytes; count += 4) {
@@ -94,24 +94,31 @@ export class GuardSite {
 
   /** What `status` advises for a disk that is short of space. */
   async deleteAndCompact(prefix: string): Promise<void> {
-    const { revision } = await this.succeed("a delete", this.client.deleteRange({ prefix }));
-    await this.succeed("a compaction", this.client.compact(revision));
+    const { revision } = await this.requireSuccess("a delete", this.client.deleteRange({ prefix }));
+    await this.requireSuccess("a compaction", this.client.compact(revision));
   }
 
-  /** Every member has room and has caught up, and a put succeeds. */
+  /** Requires that every member has free disk space and has caught up, and that a put succeeds. */
   async requireHealthy(): Promise<void> {
-    const isWell = (node: SimNode): boolean =>
+    const isHealthy = (node: SimNode): boolean =>
       node.status()?.storageState === "ok" &&
       node.disk.lastIndex === this.cluster.leader?.disk.lastIndex;
-    await this.require("all are healthy", () => this.cluster.servers.every(isWell), RECOVERY_MS);
-    await this.succeed("a put", this.client.put("probe", ""));
+    await this.requireWithin(
+      "all are healthy",
+      () => this.cluster.servers.every(isHealthy),
+      RECOVERY_MS,
+    );
+    await this.requireSuccess("a put", this.client.put("probe", ""));
   }
 
-  /** A linearizable read at `node` gets a prompt reply through etcd's API, be it an error. */
+  /**
+   * Requires that a linearizable read at `node` through etcd's API gets a prompt reply, even if it
+   * is an error.
+   */
   async requireReply({ serving, id }: SimNode): Promise<void> {
     assert(serving !== null, `${id} is down`);
     const call = new SimCall(new FrontEnd(serving).connect("reader"), null);
     const read = call.unary("Range", { key: Buffer.from("probe") });
-    await this.finish(`${id} replies to a read`, read, PROMPT_MS);
+    await this.finish(`${id} replies to a read`, read, REPLY_TIMEOUT_MS);
   }
 }

@@ -5,9 +5,9 @@ import { CopyWriter } from "@quorate/node/internal/recovery/copy-writer";
 import { SealedNode } from "@quorate/node/internal/recovery/sealed-node";
 import { PortSecurity } from "@quorate/node/internal/security/port-security";
 import { PORT_LIMITS } from "@quorate/node/internal/server/assembly-options";
-import { SIM_PORT, surroundingsOf } from "../network/sim-fabric.ts";
+import { SIM_PORT, createProcessContext } from "../network/sim-fabric.ts";
 import type { MemberData, SimVolume } from "../disk/sim-volume.ts";
-import type { JoiningParts } from "../network/sim-fabric.ts";
+import type { AutoJoinHooks } from "../network/sim-fabric.ts";
 import type { Boot } from "./node-settings.ts";
 
 const SYNC_MS = 1;
@@ -18,11 +18,14 @@ interface Machine {
   start(): void;
 }
 
-/** What a process with `auto-join` does besides being a member: it founds, joins and is recovered. */
+/**
+ * The extra steps of a process with `auto-join`: creating a cluster, joining one, and taking part
+ * in a recovery.
+ */
 export class AutoJoin {
   waiting: WaitingNode | null = null;
   /** What the process has last logged about its join. */
-  obstacle = "";
+  lastJoinLog = "";
   readonly #machine: Machine;
   readonly #boot: Boot;
 
@@ -36,12 +39,12 @@ export class AutoJoin {
     const { settings, process, isAlive } = this.#boot;
     while (isAlive() && this.#machine.volume.member === null) {
       const { volume } = this.#machine;
-      const around = this.#surroundings();
-      const plaintext = { clusterId: around.identity.clusterId, tls: null, isSecure: false };
-      const security = new PortSecurity({ ...around, ...plaintext });
+      const context = this.#createContext();
+      const plaintext = { clusterId: context.identity.clusterId, tls: null, isSecure: false };
+      const security = new PortSecurity({ ...context, ...plaintext });
       volume.stage.afterSync = () => new Promise((resolve) => process.after(SYNC_MS, resolve));
       const sealed = this.#sealedNode(volume);
-      const waiting = assembleWaiting({ ...around, sealed, security, directory: volume });
+      const waiting = assembleWaiting({ ...context, sealed, security, directory: volume });
       this.waiting = waiting.node;
       if (!isAlive()) return;
       const listener = await waiting.listen(settings.machine, SIM_PORT);
@@ -50,14 +53,14 @@ export class AutoJoin {
     }
   }
 
-  partsOf({ plan }: MemberData): JoiningParts {
+  partsOf({ plan }: MemberData): AutoJoinHooks {
     const { settings, exit } = this.#boot;
     const { volume } = this.#machine;
-    const around = this.#surroundings();
+    const context = this.#createContext();
     return {
       options: {
-        log: around.log,
-        port: around.port,
+        log: context.log,
+        port: context.port,
         sealing: { name: settings.name, store: volume, onSealed: () => this.#restart() },
         onReplaced: () => {
           volume.isReplaced = true;
@@ -70,21 +73,24 @@ export class AutoJoin {
       },
       onBegun: (node) => {
         const { security } = node;
-        assembleJoiner({ ...around, ...plan, security, status: () => node.status() }).start();
+        assembleJoiner({ ...context, ...plan, security, status: () => node.status() }).start();
       },
     };
   }
 
   #sealedNode({ kept, stage }: SimVolume): SealedNode | undefined {
     if (kept === null) return undefined;
-    const { clock, log } = this.#surroundings();
+    const { clock, log } = this.#createContext();
     kept.afterSync = stage.afterSync;
     const wallMs = (): number => Math.round(clock.nowMs());
     const copy = new CopyWriter({ kept, application: null, clock, log, wallMs });
     return new SealedNode({ kept, copy, log, onUnsealed: () => this.#restart() });
   }
 
-  /** A real node stays in its process, but shares nothing with its previous life either. */
+  /**
+   * A real node restarts within its process. That is equivalent, because it keeps no state from
+   * before the restart.
+   */
   #restart(): void {
     this.#boot.process.after(SYNC_MS, () => {
       this.#boot.exit();
@@ -92,15 +98,22 @@ export class AutoJoin {
     });
   }
 
-  #surroundings() {
+  #createContext() {
     const { world, settings, random } = this.#boot;
     const { name, machine, initialCluster, autoReplaceMs } = settings;
     const record = (_fields: unknown, text = ""): void => {
-      if (/to join:|joining:|was admitted/u.test(text)) this.obstacle = text;
+      if (/to join:|joining:|was admitted/u.test(text)) this.lastJoinLog = text;
       world.trace.record("log", machine, text);
     };
     const log = { debug: () => undefined, info: record, warn: record };
-    const own = { nodeId: name, initialCluster, autoReplaceMs, port: PORT_LIMITS, random, log };
-    return { ...surroundingsOf(this.#boot), ...own };
+    const nodeOptions = {
+      nodeId: name,
+      initialCluster,
+      autoReplaceMs,
+      port: PORT_LIMITS,
+      random,
+      log,
+    };
+    return { ...createProcessContext(this.#boot), ...nodeOptions };
   }
 }

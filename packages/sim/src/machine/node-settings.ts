@@ -9,7 +9,7 @@ import type { SnapshotStore } from "@quorate/node/internal/ports/snapshot-store"
 import type { RaftConfig } from "@quorate/node/internal/raft/index";
 import type { DriverObserver } from "@quorate/node/internal/driver/driver-outcomes";
 import type { CreateCore } from "@quorate/node/internal/driver/raft-driver";
-import type { Coverage } from "@quorate/node/internal/sim/checkers/coverage";
+import type { Coverage } from "@quorate/node/internal/model/checkers/coverage";
 import type { MemoryBudget } from "@quorate/node/internal/budget/memory-budget";
 import { SESSION_TTL_DEFAULT_MS } from "@quorate/node/internal/kv/commands/kv-command";
 import { STORE_LIMITS } from "@quorate/node/internal/kv/state/store-limits";
@@ -21,7 +21,7 @@ import type { SimSnapshotStoreOptions } from "../disk/sim-snapshot-store.ts";
 import type { CrashableStorage, DiskSpeed, SimStorageContext } from "../disk/sim-storage.ts";
 import type { SimDevice } from "../disk/sim-device.ts";
 import type { SqliteDirectory } from "../disk/sqlite-directory.ts";
-import type { LeaseTimes } from "../checkers/lease-times.ts";
+import type { LeaseTimeChecker } from "../checkers/lease-times.ts";
 import type { SimNetwork } from "../network/sim-network.ts";
 import type { SimScheduler } from "./sim-scheduler.ts";
 import type { SimStreams } from "../network/sim-streams.ts";
@@ -54,7 +54,7 @@ export interface SimWorld {
   /** Byte streams; null if the run sends whole messages over `network`. */
   readonly streams: SimStreams | null;
   readonly network?: SimNetwork;
-  readonly leaseTimes?: LeaseTimes;
+  readonly leaseTimes?: LeaseTimeChecker;
   readonly trace: Trace;
   readonly coverage: Coverage;
 }
@@ -140,7 +140,7 @@ export interface NodeSettings extends NodeTuning {
   readonly onStorageFailed?: () => void;
 }
 
-/** One start of a node: what its process has before it opens any data. */
+/** One start of a node: the context that its process has before it opens any data. */
 export interface Boot {
   readonly world: SimWorld;
   readonly settings: NodeSettings;

@@ -44,8 +44,8 @@ export class PromiseLoop {
    */
   async repeat(step: () => boolean): Promise<void> {
     await new Promise<void>((resolve, reject) => {
-      const settled = (goesOn: boolean): void => {
-        if (goesOn && this.#rejection === null) queueMicrotask(next);
+      const settled = (shouldContinue: boolean): void => {
+        if (shouldContinue && this.#rejection === null) queueMicrotask(next);
         else resolve();
       };
       const next = (): void => {

@@ -3,9 +3,9 @@ import type { Configuration, NodeId } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
 import { hasQuorum, allMembers } from "@quorate/node/internal/raft/index";
-import { ClusterChecker } from "@quorate/node/internal/sim/checkers/cluster-checker";
-import { Coverage } from "@quorate/node/internal/sim/checkers/coverage";
-import { LeaseTimes } from "../checkers/lease-times.ts";
+import { ClusterChecker } from "@quorate/node/internal/model/checkers/cluster-checker";
+import { Coverage } from "@quorate/node/internal/model/checkers/coverage";
+import { LeaseTimeChecker } from "../checkers/lease-times.ts";
 import { LockLedger } from "../checkers/lock-ledger.ts";
 import { PromiseLoop } from "./promise-loop.ts";
 import { CALM_NETWORK, SimNetwork } from "../network/sim-network.ts";
@@ -40,7 +40,7 @@ const TRANSFER_POLL_US = 1_000_000;
 const SNAPSHOT_RATE_MIN = 100_000;
 
 /** Maximum clock drift with lease reads, in thousandths. */
-const STEADY_DRIFT = 47;
+const LEASE_DRIFT_MAX = 47;
 /** Without lease reads, clocks run at half to double speed. */
 const DRIFT_MAX = 2;
 
@@ -57,7 +57,7 @@ export class SimCluster implements SimWorld {
   readonly scheduler: SimScheduler = new SimScheduler();
   readonly coverage: Coverage = new Coverage();
   readonly checker: ClusterChecker;
-  readonly leaseTimes: LeaseTimes;
+  readonly leaseTimes: LeaseTimeChecker;
   /** Null if this run's clocks are too unreliable for lock guarantees. */
   readonly locks: LockLedger | null;
   readonly trace: Trace;
@@ -85,14 +85,14 @@ export class SimCluster implements SimWorld {
         ? null
         : new SimStreams(this.scheduler, random.fork("streams"), this, plan.streams);
     this.checker = new ClusterChecker(this.coverage, plan.configuration, plan.raft);
-    this.leaseTimes = new LeaseTimes(
+    this.leaseTimes = new LeaseTimeChecker(
       this.coverage,
       () => this.scheduler.nowUs,
-      clockRateMaxOf(plan),
+      maxClockRate(plan),
     );
-    this.locks = clockRateMaxOf(plan) === 1 ? new LockLedger() : null;
+    this.locks = maxClockRate(plan) === 1 ? new LockLedger() : null;
     this.checker.history.store.model.onLeaseEnded = (lease, term) => {
-      this.leaseTimes.ended(lease, term);
+      this.leaseTimes.checkExpiry(lease, term);
       this.locks?.leaseEnded(lease.id);
     };
     this.random = random;
@@ -157,7 +157,7 @@ export class SimCluster implements SimWorld {
       return;
     }
     if (!this.#isCalm) this.coverage.add("restarts");
-    const [{ retired }] = this.checker.configurationsInPlay();
+    const [{ retired }] = this.checker.possibleConfigurations();
     if (retired.includes(node.id)) this.coverage.add("removedServersReturned");
     node.start();
   }
@@ -166,14 +166,14 @@ export class SimCluster implements SimWorld {
   crash(node: SimNode): void {
     // A crash that is part of healing the cluster does not count as a fault.
     const isFault = node.isRunning && !this.#isCalm;
-    const lostBatches = this.#end(node);
+    const lostBatches = this.#killProcess(node);
     if (!isFault) return;
     this.coverage.add("crashes");
     if (lostBatches > 0) this.coverage.add("crashesThatLostWrites");
   }
 
   /** Ends a node's process, for any reason. Returns the number of unsynced batches lost. */
-  #end(node: SimNode): number {
+  #killProcess(node: SimNode): number {
     if (!node.isRunning) return 0;
     const survivors = this.#crashRandom.below(node.disk.unsyncedBatches + 1);
     const isTorn = this.#plan.faults.has("tornWrite");
@@ -197,7 +197,7 @@ export class SimCluster implements SimWorld {
   /** Deletes a server's data directory, if the others can continue without it. */
   wipe(node: SimNode): void {
     if (!this.#canSpare(node)) return;
-    this.#end(node);
+    this.#killProcess(node);
     this.coverage.add("wipes");
     node.wipe();
   }
@@ -222,12 +222,12 @@ export class SimCluster implements SimWorld {
   }
 
   /** Ends all faults of network, disks and processes; a node that is down stays down. */
-  calm(): void {
+  endFaults(): void {
     this.trace.record("calm", null, 0);
     this.#isCalm = true;
     this.network.faults = CALM_NETWORK;
     this.network.unblockAll();
-    this.streams?.calm();
+    this.streams?.endFaults();
     for (const node of this.nodes) {
       if (node.isPaused) node.resume();
       node.disk.trouble.end();
@@ -235,21 +235,21 @@ export class SimCluster implements SimWorld {
   }
 
   /** Whether these servers alone form a quorum of every configuration that may be in force. */
-  canDecide(isUp: (node: SimNode) => boolean): boolean {
-    const holds = (id: NodeId): boolean => {
+  formsQuorum(isUp: (node: SimNode) => boolean): boolean {
+    const isAvailable = (id: NodeId): boolean => {
       const node = this.node(id);
       return node !== null && node.isSound && isUp(node);
     };
     // A staging server may be promoted at any moment, even just after it went down.
     return this.checker
-      .configurationsInPlay()
-      .every((members) => hasQuorum(members, holds) && members.staging.every(holds));
+      .possibleConfigurations()
+      .every((members) => hasQuorum(members, isAvailable) && members.staging.every(isAvailable));
   }
 
   /** Whether the others can permanently continue without `node`. */
   #canSpare(node: SimNode): boolean {
     if (node.isLost || this.#nodes.some(({ isPausedOnChange }) => isPausedOnChange)) return false;
-    return this.canDecide((other) => other !== node);
+    return this.formsQuorum((other) => other !== node);
   }
 
   /** Runs until `isDone` holds, for at most `limitUs`. Returns whether it holds. */
@@ -268,14 +268,14 @@ export class SimCluster implements SimWorld {
    * before in this wait. A transfer that stalls, or keeps restarting, gets no extension.
    */
   async runUntilCaughtUp(isDone: () => boolean, limitUs: number): Promise<boolean> {
-    const mostBytes = new Map(this.#nodes.map((node) => [node, node.receivedSnapshotBytes()]));
+    const maxReceived = new Map(this.#nodes.map((node) => [node, node.receivedSnapshotBytes()]));
     let endUs = this.scheduler.nowUs + limitUs;
     while (this.scheduler.nowUs < endUs) {
       if (await this.runUntil(isDone, TRANSFER_POLL_US)) return true;
       for (const node of this.#nodes) {
         const bytes = node.receivedSnapshotBytes();
-        if (bytes <= (mostBytes.get(node) ?? 0)) continue;
-        mostBytes.set(node, bytes);
+        if (bytes <= (maxReceived.get(node) ?? 0)) continue;
+        maxReceived.set(node, bytes);
         endUs = this.scheduler.nowUs + limitUs;
       }
     }
@@ -302,7 +302,7 @@ export class SimCluster implements SimWorld {
       machine: nodeId,
       initialCluster: allMembers(configuration).map((id) => ({ id, address: simAddress(id) })),
       raft: plan.raft,
-      snapshots: snapshotsOf(plan),
+      snapshots: snapshotSettings(plan),
       sessionTtlMs: plan.sessionTtlMs,
       storeLimits: plan.store?.limits ?? null,
       servesEtcd: plan.store?.etcdNodeId === nodeId,
@@ -310,11 +310,11 @@ export class SimCluster implements SimWorld {
       clockRate: this.#drawClockRate(),
       diskSpeed: () => (this.#isCalm ? CALM_DISK : plan.disk),
       turnMeanUs: () => (this.#isCalm ? 0 : plan.turnMeanUs),
-      onSyncStarted: (durationUs) => this.#perhapsCrashDuringSync(node, durationUs),
+      onSyncStarted: (durationUs) => this.#maybeCrashDuringSync(node, durationUs),
       directory:
         this.#folder === null ? null : new SqliteDirectory(this.#folder, nodeId, configuration),
       onStorageFailed: () => {
-        this.#end(node);
+        this.#killProcess(node);
         this.scheduler.schedule(this.#crashRandom.exponential(RESTART_MEAN_US), () => {
           this.start(node);
         });
@@ -336,17 +336,19 @@ export class SimCluster implements SimWorld {
     const { faults, raft } = this.#plan;
     if (!faults.has("clockDrift")) return 1;
     this.coverage.add("clocksDrifting");
-    if (raft.leaseReads) return 1 + this.#clockRandom.between(-STEADY_DRIFT, STEADY_DRIFT) / 1000;
+    if (raft.leaseReads) {
+      return 1 + this.#clockRandom.between(-LEASE_DRIFT_MAX, LEASE_DRIFT_MAX) / 1000;
+    }
     return DRIFT_MAX ** (this.#clockRandom.between(-1000, 1000) / 1000);
   }
 
   /** A file may have its new length without its new contents. */
   #tear(unsyncedBytes: number): Tear | null {
     if (unsyncedBytes === 0) return null;
-    const kept = this.#crashRandom.below(unsyncedBytes + 1);
-    const sound = this.#crashRandom.below(kept + 1);
-    if (sound < kept) this.coverage.add("snapshotPiecesTorn");
-    return { kept, sound };
+    const keptBytes = this.#crashRandom.below(unsyncedBytes + 1);
+    const intactBytes = this.#crashRandom.below(keptBytes + 1);
+    if (intactBytes < keptBytes) this.coverage.add("snapshotPiecesTorn");
+    return { kept: keptBytes, sound: intactBytes };
   }
 
   /**
@@ -358,14 +360,14 @@ export class SimCluster implements SimWorld {
     if (!this.#canSpare(node)) return;
     if (this.#crashRandom.chance(0.15)) {
       const isForged = this.#crashRandom.chance(0.4);
-      const isRotten = isForged
+      const isCorrupted = isForged
         ? node.forgeSnapshot()
-        : node.rotSnapshot((sizeBytes) => this.#crashRandom.below(sizeBytes));
-      if (isRotten) this.coverage.add(isForged ? "snapshotsForged" : "snapshotsRotten");
+        : node.corruptSnapshot((sizeBytes) => this.#crashRandom.below(sizeBytes));
+      if (isCorrupted) this.coverage.add(isForged ? "snapshotsForged" : "snapshotsRotten");
       return;
     }
     if (this.#folder !== null) {
-      if (node.rotDatabase(this.#crashRandom)) this.coverage.add("databasesRotten");
+      if (node.corruptDatabase(this.#crashRandom)) this.coverage.add("databasesRotten");
       return;
     }
     const first = disk.snapshot.lastIncludedIndex + 1;
@@ -376,7 +378,7 @@ export class SimCluster implements SimWorld {
     disk.damage(index);
   }
 
-  #perhapsCrashDuringSync(node: SimNode, durationUs: number): void {
+  #maybeCrashDuringSync(node: SimNode, durationUs: number): void {
     const chance = this.#isCalm ? 0 : this.#plan.crashDuringSyncChance;
     if (!this.#crashRandom.chance(chance)) return;
     this.scheduler.schedule(this.#crashRandom.below(durationUs), () => {
@@ -390,15 +392,15 @@ export class SimCluster implements SimWorld {
 }
 
 /** Snapshots with old revisions are larger, and must still arrive within the calm phase. */
-function snapshotsOf({ snapshots, store }: SimulationPlan): SnapshotSettings {
+function snapshotSettings({ snapshots, store }: SimulationPlan): SnapshotSettings {
   if (store === null) return snapshots;
   const { sendBytesPerSecond } = snapshots;
   return { ...snapshots, sendBytesPerSecond: Math.max(sendBytesPerSecond, SNAPSHOT_RATE_MIN) };
 }
 
 /** The rate of the fastest possible clock; null if clocks can jump. */
-function clockRateMaxOf({ faults, raft }: SimulationPlan): number | null {
+function maxClockRate({ faults, raft }: SimulationPlan): number | null {
   if (faults.has("clockJump") && !raft.leaseReads) return null;
   if (!faults.has("clockDrift")) return 1;
-  return raft.leaseReads ? 1 + STEADY_DRIFT / 1000 : DRIFT_MAX;
+  return raft.leaseReads ? 1 + LEASE_DRIFT_MAX / 1000 : DRIFT_MAX;
 }

@@ -23,13 +23,13 @@ import type {
   TransferOutcome,
 } from "@quorate/node/internal/driver/driver-outcomes";
 import { StorageError } from "@quorate/node/internal/storage/failures/storage-error";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
-import type { SimDisk } from "@quorate/node/internal/sim/disk/sim-disk";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import type { SimDisk } from "@quorate/node/internal/model/disk/sim-disk";
 import { SuspendAwareClock } from "@quorate/node/internal/server/suspend-aware-clock";
-import { checkStamp } from "../checkers/cluster-time.ts";
+import { checkTimestamp } from "../checkers/cluster-time.ts";
 import { canRestore } from "../disk/forged-snapshot.ts";
 import { SimWatch } from "../clients/sim-watch.ts";
-import { SimLife } from "./sim-life.ts";
+import { RunningMember } from "./running-member.ts";
 import type { Tear } from "../disk/sim-snapshot-store.ts";
 import type { SimWorld, Boot, NodeSettings, ServingNode } from "./node-settings.ts";
 import { SimWrites } from "./sim-writes.ts";
@@ -45,21 +45,24 @@ export type ReadAnswer =
   | { readonly kind: "value"; readonly value: Uint8Array | null; readonly appliedIndex: number }
   | { readonly kind: "failed"; readonly leaderId: NodeId | null };
 
-/** The machine of every kind of run: a volume, and successive processes of the real node. */
+/**
+ * A simulated machine, used in every kind of run: a volume, and successive processes of the real
+ * node.
+ */
 export class SimNode {
   settings: NodeSettings;
   volume: SimVolume;
   /** If true, it stops when a leader contradicts its committed entries. Otherwise the run fails. */
   mayBeContradicted = false;
   readonly #world: SimWorld;
-  readonly #writes = new WeakMap<SimLife, SimWrites>();
+  readonly #writes = new WeakMap<RunningMember, SimWrites>();
   #boot: Boot | null = null;
   #autoJoin: AutoJoin | null = null;
   /** Null while it is down, or waits without data. */
-  #life: SimLife | null = null;
+  #running: RunningMember | null = null;
   #starts = 0;
   #isLost = false;
-  #isRotten = false;
+  #isCorrupted = false;
 
   /** The node is down until {@link SimNode.start}. Without `data`, its volume is blank. */
   constructor(world: SimWorld, settings: NodeSettings, data: MemberData | null = null) {
@@ -97,7 +100,7 @@ export class SimNode {
 
   /** Null unless it runs as a member, over streams. */
   get serving(): ServingNode | null {
-    return this.#life?.fabric.serving ?? null;
+    return this.#running?.fabric.serving ?? null;
   }
 
   get isRunning(): boolean {
@@ -109,12 +112,12 @@ export class SimNode {
   }
 
   get isLeader(): boolean {
-    return this.#life?.driver.live.role === "leader";
+    return this.#running?.driver.live.role === "leader";
   }
 
   /** What this process has last logged about its join. */
-  get joinObstacle(): string {
-    return this.#autoJoin?.obstacle ?? "";
+  get lastJoinLog(): string {
+    return this.#autoJoin?.lastJoinLog ?? "";
   }
 
   status(): NodeStatus | null {
@@ -131,68 +134,71 @@ export class SimNode {
     return this.#isLost;
   }
 
-  /** Whether it may be lost. Only its next start will show. */
-  get isDoubtful(): boolean {
-    return this.#isLost || this.#isRotten;
+  /**
+   * Whether its data is lost or corrupted. Only the next start shows whether corruption can be
+   * repaired.
+   */
+  get mayBeLost(): boolean {
+    return this.#isLost || this.#isCorrupted;
   }
 
   /** Whether it is paused with a membership change pending, which may need any server. */
   get isPausedOnChange(): boolean {
-    return this.isPaused && (this.#life?.changesAsked ?? 0) > 0;
+    return this.isPaused && (this.#running?.pendingChanges ?? 0) > 0;
   }
 
   /** Whether it still has everything that it acknowledged, and so counts in an election. */
   get isSound(): boolean {
-    return !this.#isLost && !this.#isRotten && this.disk.voteFloor === null;
+    return !this.#isLost && !this.#isCorrupted && this.disk.voteFloor === null;
   }
 
   /** Deletes the directory of this stopped node. Its peers would recognize a new one. */
   wipe(): void {
-    assert(this.#life === null, `${this.id} is still running`);
+    assert(this.#running === null, `${this.id} is still running`);
     this.#world.trace.record("wipe", this.id, 0);
     if (this.#world.parts.admitsWiped === true) {
       this.disk.wipe(this.data.plan.configuration);
       this.data.snapshots.keepOnly(0, 0);
     } else {
-      this.#lose();
+      this.#markLost();
     }
   }
 
   /** Corrupts one byte of the stopped node's snapshot. Returns whether it has a snapshot. */
-  rotSnapshot(offsetOf: (sizeBytes: number) => number): boolean {
+  corruptSnapshot(pickOffset: (sizeBytes: number) => number): boolean {
     const { lastIncludedIndex, lastIncludedTerm } = this.disk.snapshot;
-    const isRotten = this.data.snapshots.rot(lastIncludedIndex, lastIncludedTerm, offsetOf);
-    this.#isRotten ||= isRotten;
-    return isRotten;
+    const isCorrupted = this.data.snapshots.rot(lastIncludedIndex, lastIncludedTerm, pickOffset);
+    this.#isCorrupted ||= isCorrupted;
+    return isCorrupted;
   }
 
-  /** Like `rotSnapshot`, but the checksums remain valid. */
+  /** Like `corruptSnapshot`, but the checksums remain valid. */
   forgeSnapshot(): boolean {
     const { lastIncludedIndex, lastIncludedTerm } = this.disk.snapshot;
     const isForged = this.data.snapshots.forge(lastIncludedIndex, lastIncludedTerm);
-    this.#isRotten ||= isForged;
+    this.#isCorrupted ||= isForged;
     return isForged;
   }
 
   /** Corrupts one byte of the stopped node's real database. Returns whether it has one. */
-  rotDatabase(random: SeededRandom): boolean {
+  corruptDatabase(random: SeededRandom): boolean {
     const { directory } = this.settings;
     if (directory === null || this.#starts === 0) return false;
     this.#world.trace.record("rot", this.id, 0);
-    directory.rot(random);
-    this.#isRotten = true;
+    directory.corrupt(random);
+    this.#isCorrupted = true;
     return true;
   }
 
   /** The core's state, or null while the node is down. */
   view(): RaftView | null {
-    return this.#life?.driver.view() ?? null;
+    return this.#running?.driver.view() ?? null;
   }
 
   /** What the state machine has applied, and its hash; null while the node is down. */
   appliedState(): { readonly lastApplied: number; readonly stateHash: string } | null {
-    if (this.#life === null) return null;
-    const { driver, machine } = this.#life;
+    if (this.#running === null) return null;
+    const { driver, machine } = this.#running;
     return { lastApplied: driver.lastApplied, stateHash: machine.stateHash() };
   }
 
@@ -200,9 +206,9 @@ export class SimNode {
   start(): void {
     if (this.isRunning || this.#isLost || this.volume.isReplaced) return;
     const { trace, streams, promises } = this.#world;
-    if (this.volume.member !== null && !this.#hasSoundSnapshot()) {
+    if (this.volume.member !== null && !this.#hasValidSnapshot()) {
       trace.record("refused", this.host, "its snapshot is damaged");
-      this.#lose();
+      this.#markLost();
       return;
     }
     trace.record("start", this.host, ++this.#starts);
@@ -234,20 +240,20 @@ export class SimNode {
     survivors?: number,
     tear?: (unsyncedBytes: number) => Tear | null,
   ): number {
-    const [boot, life] = [this.#boot, this.#life];
+    const [boot, running] = [this.#boot, this.#running];
     if (boot === null) return 0;
-    const unsynced = life?.data.disk.unsyncedBatches ?? 0;
+    const unsynced = running?.data.disk.unsyncedBatches ?? 0;
     const kept = survivors ?? boot.random.below(unsynced + 1);
     const lost = unsynced - kept;
     this.#world.trace.record("crash", this.host, lost, `loses ${lost} unsynced batches`);
     boot.process.kill();
     this.#autoJoin?.waiting?.stop();
-    life?.storage.cut(kept);
+    running?.storage.cut(kept);
     this.#world.network?.attach(this.id, null);
     this.#world.streams?.down(this.host, hasPower);
-    [this.#boot, this.#autoJoin, this.#life] = [null, null, null];
-    if (life === null) return 0;
-    const { id, checker, disk, snapshots } = life.data;
+    [this.#boot, this.#autoJoin, this.#running] = [null, null, null];
+    if (running === null) return 0;
+    const { id, checker, disk, snapshots } = running.data;
     checker.nodeCrashed(id);
     const lostBatches = disk.crash(kept);
     snapshots.crash(tear);
@@ -285,7 +291,7 @@ export class SimNode {
   /** `stopsClock`: the whole machine is suspended. */
   pause(stopsClock = false): void {
     this.#world.trace.record("pause", this.id, stopsClock ? 1 : 0);
-    this.#life?.leases.paused();
+    this.#running?.leases.paused();
     this.process?.pause(stopsClock);
   }
 
@@ -296,26 +302,26 @@ export class SimNode {
 
   resume(): void {
     this.#world.trace.record("resume", this.id, 0);
-    this.#life?.leases.resumed();
+    this.#running?.leases.resumed();
     this.process?.resume();
   }
 
   /** Notifies the node that it lost its connection to `peer`. */
   peerDown(peer: NodeId, refused: boolean): void {
-    this.#life?.fabric.peerDown(peer, refused);
+    this.#running?.fabric.peerDown(peer, refused);
   }
 
   /**
    * A client's write. Returns false if the node is not listening. After a crash, no reply comes.
    */
   propose(command: Uint8Array, answer: (outcome: ProposalOutcome<KvResult>) => void): boolean {
-    const life = this.#listening;
-    if (life === null) return false;
-    life.process.deliver(() => {
-      if (life.refusesWrites()) {
+    const running = this.#listening;
+    if (running === null) return false;
+    running.process.deliver(() => {
+      if (running.refusesWrites()) {
         answer({ kind: "notApplied", code: "overloaded", leaderId: null });
       } else {
-        life.driver.propose(command, answer);
+        running.driver.propose(command, answer);
       }
     });
     return true;
@@ -327,20 +333,20 @@ export class SimNode {
     session: SessionOperation | null,
     answer: (outcome: ProposalOutcome<KvResult>) => void,
   ): boolean {
-    const life = this.#listening;
-    if (life === null) return false;
-    life.process.deliver(() => this.#writesOf(life).propose(command, session, answer));
+    const running = this.#listening;
+    if (running === null) return false;
+    running.process.deliver(() => this.#writesOf(running).propose(command, session, answer));
     return true;
   }
 
-  #writesOf(life: SimLife): SimWrites {
+  #writesOf(running: RunningMember): SimWrites {
     const writes =
-      this.#writes.get(life) ??
-      new SimWrites(life, (clusterTimeMs) => {
-        checkStamp(this.id, clusterTimeMs, life.machine.clusterTimeMs);
-        this.#world.leaseTimes?.stamped(clusterTimeMs, life.driver.view().currentTerm);
+      this.#writes.get(running) ??
+      new SimWrites(running, (clusterTimeMs) => {
+        checkTimestamp(this.id, clusterTimeMs, running.machine.clusterTimeMs);
+        this.#world.leaseTimes?.recordStamp(clusterTimeMs, running.driver.view().currentTerm);
       });
-    this.#writes.set(life, writes);
+    this.#writes.set(running, writes);
     return writes;
   }
 
@@ -350,20 +356,20 @@ export class SimNode {
     options: ChangeOptions,
     answer: (outcome: ChangeOutcome) => void,
   ): void {
-    const life = this.#listening;
-    if (life === null) return;
-    life.changesAsked++;
-    life.process.deliver(() => {
-      life.changesAsked--;
-      life.data.checker.changeAsked(this.id);
-      life.driver.changeMembers(target, options, answer);
+    const running = this.#listening;
+    if (running === null) return;
+    running.pendingChanges++;
+    running.process.deliver(() => {
+      running.pendingChanges--;
+      running.data.checker.changeRequested(this.id);
+      running.driver.changeMembers(target, options, answer);
     });
   }
 
   /** Bytes applied since the snapshot: the only part of the log that a new snapshot could cover. */
   appliedBytesAboveSnapshot(): number {
-    if (this.#life === null) return 0;
-    const { snapshotIndex, lastApplied } = this.#life.driver.view();
+    if (this.#running === null) return 0;
+    const { snapshotIndex, lastApplied } = this.#running.driver.view();
     const above = this.disk.entries.filter(
       ({ index }) => index > snapshotIndex && index <= lastApplied,
     );
@@ -372,12 +378,12 @@ export class SimNode {
 
   /** Size of its newest snapshot; 0: it has none, or is down. */
   snapshotBytes(): number {
-    return this.#life?.driver.snapshotStatus().bytes ?? 0;
+    return this.#running?.driver.snapshotStatus().bytes ?? 0;
   }
 
   /** A client's linearizable read; as {@link SimNode.propose}. */
   read(key: Uint8Array, answer: (answer: ReadAnswer) => void): boolean {
-    return this.#whenFresh(({ machine }, outcome) => {
+    return this.#afterReadBarrier(({ machine }, outcome) => {
       if (outcome.kind === "failed") {
         answer({ kind: "failed", leaderId: outcome.leaderId });
         return;
@@ -392,60 +398,60 @@ export class SimNode {
     selection: RangeSelection,
     answer: (answer: SelectedPart | StoreRefusal, appliedIndex: number) => void,
   ): void {
-    this.#whenFresh(({ machine }, outcome) => {
+    this.#afterReadBarrier(({ machine }, outcome) => {
       if (outcome.kind === "ready") answer(machine.readRange(selection), outcome.appliedIndex);
     });
   }
 
   /** Opens a watch, as a connection would. Null if the node is not listening. */
   watch(request: WatchRequest, readUs: () => number): SimWatch | null {
-    const life = this.#listening;
-    const hub = life?.fabric.watches ?? null;
-    if (life === null || hub === null) return null;
-    const { machine, process } = life;
+    const running = this.#listening;
+    const hub = running?.fabric.watches ?? null;
+    if (running === null || hub === null) return null;
+    const { machine, process } = running;
     const { scheduler } = this.#world;
     return new SimWatch({ hub, machine, process, scheduler }, request, readUs);
   }
 
-  #whenFresh(done: (life: SimLife, outcome: ReadOutcome) => void): boolean {
-    const life = this.#listening;
-    if (life === null) return false;
-    life.process.deliver(() => {
-      const readIndex = life.driver.leaseRead();
+  #afterReadBarrier(done: (running: RunningMember, outcome: ReadOutcome) => void): boolean {
+    const running = this.#listening;
+    if (running === null) return false;
+    running.process.deliver(() => {
+      const readIndex = running.driver.leaseRead();
       if (readIndex === null) {
-        life.driver.readIndex((outcome) => done(life, outcome));
+        running.driver.readIndex((outcome) => done(running, outcome));
         return;
       }
       this.#world.coverage.add("leaseReads");
-      done(life, { kind: "ready", readIndex, appliedIndex: life.driver.lastApplied });
+      done(running, { kind: "ready", readIndex, appliedIndex: running.driver.lastApplied });
     });
     return true;
   }
 
   /** Bytes stored so far of the snapshot that it is receiving. */
   receivedSnapshotBytes(): number {
-    return this.#life?.driver.snapshotStatus().receiving?.bytes ?? 0;
+    return this.#running?.driver.snapshotStatus().receiving?.bytes ?? 0;
   }
 
   /** Whether it is writing a snapshot. */
-  get takesSnapshot(): boolean {
-    return (this.#life?.driver.snapshotStatus().takingIndex ?? null) !== null;
+  get isTakingSnapshot(): boolean {
+    return (this.#running?.driver.snapshotStatus().takingIndex ?? null) !== null;
   }
 
   transferLeadership(target: NodeId | null, answer: (outcome: TransferOutcome) => void): void {
-    const life = this.#listening;
-    life?.process.deliver(() => life.driver.transferLeadership(target, answer));
+    const running = this.#listening;
+    running?.process.deliver(() => running.driver.transferLeadership(target, answer));
   }
 
   expireTimer(): void {
-    const life = this.#listening;
-    life?.process.deliver(() => {
-      if (life.driver.expireTimer() === "expired") this.#world.coverage.add("earlyTimeouts");
+    const running = this.#listening;
+    running?.process.deliver(() => {
+      if (running.driver.expireTimer() === "expired") this.#world.coverage.add("earlyTimeouts");
     });
   }
 
-  get #listening(): SimLife | null {
-    return this.#life?.isReady === true ? this.#life : null;
+  get #listening(): RunningMember | null {
+    return this.#running?.isReady === true ? this.#running : null;
   }
 
   #createBoot(): Boot {
@@ -454,7 +460,12 @@ export class SimNode {
     const random = world.random.fork(`node ${serial}`).fork(`life ${this.#starts}`);
     const turns = random.fork("turns");
     const turnUs = (): number => turns.exponential(turnMeanUs());
-    const process = new SimProcess(world.scheduler, clockRate, () => this.#life?.turned(), turnUs);
+    const process = new SimProcess(
+      world.scheduler,
+      clockRate,
+      () => this.#running?.checkAfterTurn(),
+      turnUs,
+    );
     const clock =
       world.parts.createClock?.(process) ??
       new SuspendAwareClock(process, () => process.uptimeMs());
@@ -466,33 +477,33 @@ export class SimNode {
   /** Runs the member, unless its directory is damaged beyond what a start can repair. */
   #serve(boot: Boot): void {
     try {
-      this.#life = new SimLife(boot, this.data, this.#autoJoin?.partsOf(this.data));
+      this.#running = new RunningMember(boot, this.data, this.#autoJoin?.partsOf(this.data));
     } catch (error) {
       this.#boot = null;
       const isRefused = error instanceof StorageError;
-      if (!isRefused || this.settings.directory?.isRotten !== true) throw error;
+      if (!isRefused || this.settings.directory?.isCorrupted !== true) throw error;
       this.#world.trace.record("refused", this.host, "its directory is damaged");
       this.#world.streams?.down(this.host, true);
-      this.#lose();
+      this.#markLost();
       return;
     }
-    this.#isRotten = false;
-    this.#life.begin();
+    this.#isCorrupted = false;
+    this.#running.begin();
   }
 
-  #lose(): void {
+  #markLost(): void {
     this.#isLost = true;
     this.data.checker.diskLost(this.id);
   }
 
   /** A start refuses a directory with a corrupt snapshot. */
-  #hasSoundSnapshot(): boolean {
+  #hasValidSnapshot(): boolean {
     const { lastIncludedIndex, lastIncludedTerm } = this.disk.snapshot;
     if (lastIncludedIndex === 0) return true;
     const forged = this.data.snapshots.forgedAt(lastIncludedIndex, lastIncludedTerm);
     if (forged === null) return this.data.snapshots.isSoundAt(lastIncludedIndex, lastIncludedTerm);
-    const isSound = canRestore(forged);
-    if (!isSound) this.#world.coverage.add("forgedSnapshotsRefused");
-    return isSound;
+    const isValid = canRestore(forged);
+    if (!isValid) this.#world.coverage.add("forgedSnapshotsRefused");
+    return isValid;
   }
 }

@@ -6,7 +6,7 @@ import type { SimScheduler } from "./sim-scheduler.ts";
  * A suspending machine stops its processes before its clock, and resumes them after it. The clock
  * runs for this long while its devices go to sleep and wake up.
  */
-const CLOCK_RUNS_ON_US = 4000;
+const SUSPEND_OVERHEAD_US = 4000;
 /** A shorter suspension ends before the machine is asleep, so its clock never stops. */
 const SUSPENSION_MIN_US = 50_000;
 /** The resolution of the reported uptime. */
@@ -26,7 +26,7 @@ export class SimProcess implements Clock {
   readonly #rate: number;
   readonly #afterTurn: () => void;
   readonly #turnUs: () => number;
-  readonly #held: Record<LoopPhase, (() => void)[]> = { timers: [], io: [], check: [] };
+  readonly #deferred: Record<LoopPhase, (() => void)[]> = { timers: [], io: [], check: [] };
   #state: "running" | "paused" | "dead" = "running";
   /** The clock's offset from the time that its rate alone implies. */
   #aheadMs = 0;
@@ -66,8 +66,8 @@ export class SimProcess implements Clock {
   /** Time since the machine booted, at the same clock rate, including time spent suspended. */
   bootMs(): number {
     const stoppedUs = this.#clockStoppedUs ?? this.#scheduler.nowUs;
-    const stoodMs = this.#spanMs(this.#scheduler.nowUs - stoppedUs);
-    return this.nowMs() + this.#suspendedMs + stoodMs;
+    const stoppedMs = this.#spanMs(this.#scheduler.nowUs - stoppedUs);
+    return this.nowMs() + this.#suspendedMs + stoppedMs;
   }
 
   /** {@link bootMs} at the resolution that the system reports. */
@@ -84,7 +84,7 @@ export class SimProcess implements Clock {
   after(delayMs: number, fn: () => void): Timer {
     let cancelled = false;
     const event = this.#scheduler.schedule(Math.ceil((delayMs * 1000) / this.#rate), () => {
-      this.#enter("timers", () => {
+      this.#dispatch("timers", () => {
         if (!cancelled) fn();
       });
     });
@@ -98,12 +98,12 @@ export class SimProcess implements Clock {
   soon(fn: () => void): void {
     const { nowUs } = this.#scheduler;
     if (this.#turnEndUs <= nowUs) this.#turnEndUs = nowUs + this.#turnUs();
-    this.#scheduler.schedule(this.#turnEndUs - nowUs, () => this.#enter("check", fn));
+    this.#scheduler.schedule(this.#turnEndUs - nowUs, () => this.#dispatch("check", fn));
   }
 
   /** Calls `fn` in this process, as an I/O event such as a message or a completed write. */
   deliver(fn: () => void): void {
-    this.#enter("io", fn);
+    this.#dispatch("io", fn);
   }
 
   /** `stopsClock`: the whole machine is suspended, and its clock does not count that time. */
@@ -119,14 +119,14 @@ export class SimProcess implements Clock {
     if (this.#clockStoppedUs !== null) {
       const pausedUs = this.#scheduler.nowUs - this.#clockStoppedUs;
       const slept = pausedUs >= SUSPENSION_MIN_US;
-      const stoodMs = slept ? this.#spanMs(pausedUs - CLOCK_RUNS_ON_US) : 0;
-      this.#aheadMs -= stoodMs;
-      this.#suspendedMs += stoodMs;
+      const stoppedMs = slept ? this.#spanMs(pausedUs - SUSPEND_OVERHEAD_US) : 0;
+      this.#aheadMs -= stoppedMs;
+      this.#suspendedMs += stoppedMs;
       this.#clockStoppedUs = null;
     }
     for (const phase of ["timers", "io", "check"] as const) {
-      for (const fn of this.#held[phase].splice(0)) {
-        this.#scheduler.schedule(0, () => this.#enter(phase, fn));
+      for (const fn of this.#deferred[phase].splice(0)) {
+        this.#scheduler.schedule(0, () => this.#dispatch(phase, fn));
       }
     }
   }
@@ -139,10 +139,10 @@ export class SimProcess implements Clock {
     return (durationUs * this.#rate) / 1000;
   }
 
-  #enter(phase: LoopPhase, fn: () => void): void {
+  #dispatch(phase: LoopPhase, fn: () => void): void {
     if (this.#state === "dead") return;
     if (this.#state === "paused") {
-      this.#held[phase].push(fn);
+      this.#deferred[phase].push(fn);
       return;
     }
     fn();

@@ -7,55 +7,55 @@ import { hasFeature } from "@quorate/node/internal/kv/primitives/features";
 import { assert } from "@quorate/node/internal/raft/index";
 import { Proposer } from "@quorate/node/internal/service/writes/proposer";
 import { fitsBatch, WriteBatcher } from "@quorate/node/internal/service/writes/write-batcher";
-import type { SimLife } from "./sim-life.ts";
+import type { RunningMember } from "./running-member.ts";
 
-type Answer = (outcome: ProposalOutcome<KvResult>) => void;
+type OutcomeCallback = (outcome: ProposalOutcome<KvResult>) => void;
 
 /**
  * Proposes the commands of clients that have no connection. Once the store allows it, their puts,
  * deletes and transactions share entries, as they do behind a server.
  */
 export class SimWrites {
-  readonly #life: SimLife;
+  readonly #life: RunningMember;
   readonly #proposer: Proposer;
-  readonly #batcher: WriteBatcher<Answer>;
+  readonly #batcher: WriteBatcher<OutcomeCallback>;
 
   /** `onStamped` is called with the cluster time of each entry. */
-  constructor(life: SimLife, onStamped: (clusterTimeMs: number) => void) {
+  constructor(life: RunningMember, onStamped: (clusterTimeMs: number) => void) {
     const { driver, fabric } = life;
-    const propose = (data: Uint8Array, done: Answer): void => {
+    const propose = (data: Uint8Array, done: OutcomeCallback): void => {
       const command = decodeCommand(data);
       if (command.kind !== "invalid") onStamped(command.clusterTimeMs);
       driver.propose(data, done);
     };
-    const observed = {
+    const observedDriver = {
       propose,
       get live() {
         return driver.live;
       },
     };
     this.#life = life;
-    this.#proposer = new Proposer(observed, fabric.clusterClock, life.machine, () =>
+    this.#proposer = new Proposer(observedDriver, fabric.clusterClock, life.machine, () =>
       life.process.nowMs(),
     );
     this.#batcher = new WriteBatcher(driver, this.#proposer, {
-      refuseByDisk: () => null,
+      checkDisk: () => null,
       refuse: () => assert(false, "a batch was refused by a disk that accepts everything"),
-      settle: (answer, outcome) => answer(outcome),
+      settle: (onOutcome, outcome) => onOutcome(outcome),
     });
   }
 
-  propose(command: KvCommand, session: SessionOperation | null, answer: Answer): void {
-    const change = this.#listed(command, session);
+  propose(command: KvCommand, session: SessionOperation | null, onOutcome: OutcomeCallback): void {
+    const change = this.#toBatchChange(command, session);
     if (change !== null) {
-      this.#batcher.add(change, answer);
+      this.#batcher.add(change, onOutcome);
       return;
     }
     this.#batcher.propose();
-    this.#proposer.propose(command, session, answer);
+    this.#proposer.propose(command, session, onOutcome);
   }
 
-  #listed(command: KvCommand, session: SessionOperation | null): ListedChange | null {
+  #toBatchChange(command: KvCommand, session: SessionOperation | null): ListedChange | null {
     const { machine, driver } = this.#life;
     if (!hasFeature(machine, "batchedTransactions") || driver.live.role !== "leader") return null;
     if (command.kind !== "put" && command.kind !== "delete" && command.kind !== "txn") return null;

@@ -12,10 +12,10 @@ export class ByteQueue {
     this.#length += chunk.length;
   }
 
-  /** Removes and returns up to `most` bytes. */
-  take(most: number): Uint8Array {
+  /** Removes and returns up to `maxBytes` bytes. */
+  take(maxBytes: number): Uint8Array {
     const taken: Uint8Array[] = [];
-    let missing = Math.min(most, this.#length);
+    let missing = Math.min(maxBytes, this.#length);
     this.#length -= missing;
     let used = 0;
     for (const chunk of this.#chunks) {

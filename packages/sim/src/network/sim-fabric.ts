@@ -21,9 +21,9 @@ import { OriginKeeper } from "@quorate/node/internal/membership/origin-keeper";
 import type { CreateCore } from "@quorate/node/internal/driver/raft-driver";
 import { RaftDriver } from "@quorate/node/internal/driver/raft-driver";
 import { PEER_LINK_DEFAULTS } from "@quorate/node/internal/transport/tcp-transport";
-import type { Coverage } from "@quorate/node/internal/sim/checkers/coverage";
+import type { Coverage } from "@quorate/node/internal/model/checkers/coverage";
 import { assert } from "@quorate/node/internal/raft/index";
-import { budgetWithin } from "@quorate/node/internal/config/memory-quota";
+import { clientBudgetFor } from "@quorate/node/internal/config/memory-quota";
 import type { WaitingOptions } from "@quorate/node/internal/founding/founding-assembly";
 import type { NodeAssemblyOptions } from "@quorate/node/internal/server/assembly-options";
 import { DeviceDirectory } from "../disk/sim-device.ts";
@@ -43,7 +43,7 @@ export const SIM_CONNECTIONS_MAX = 40;
 export const SIM_CLUSTER_ID = "simulated";
 
 /** The components of a node's process that do not depend on the fabric. */
-export interface NodeIngredients extends Boot {
+export interface NodeComponents extends Boot {
   readonly config: RaftConfig;
   readonly machine: KvStateMachine;
   readonly data: MemberData;
@@ -81,15 +81,15 @@ function originKeeper(
       incarnation: incarnationOf(id),
       capabilities: [ORIGIN_CAPABILITY],
     }),
-    mint: (origin) => driver().mintOrigin(origin),
+    propose: (origin) => driver().mintOrigin(origin),
     onKnown: () => undefined,
   });
 }
 
 /** Whole messages over a network that drops, duplicates and reorders them: harsher than TCP. */
-export function messageFabric(ingredients: NodeIngredients): NodeFabric {
-  const { config, process, random, directory, machine, clock, world } = ingredients;
-  const { snapshots, storeLimits, tickIntervalMs, servesEtcd } = ingredients.settings;
+export function messageFabric(components: NodeComponents): NodeFabric {
+  const { config, process, random, directory, machine, clock, world } = components;
+  const { snapshots, storeLimits, tickIntervalMs, servesEtcd } = components.settings;
   assert(world.network !== undefined, "the run has no network");
   const transport = new SimTransport(config.nodeId, world.network, process);
   const keeper = originKeeper(() => driver, config.nodeId, random.fork("origin"));
@@ -106,12 +106,12 @@ export function messageFabric(ingredients: NodeIngredients): NodeFabric {
     transport,
     clock,
     random: random.fork("core"),
-    stateMachine: ingredients.machine,
+    stateMachine: components.machine,
     snapshots: directory.snapshots,
     snapshotLogBytes: snapshots.logBytes,
     snapshotChunkMaxBytes: snapshots.pieceMaxBytes,
     snapshotSendBytesPerSecond: snapshots.sendBytesPerSecond,
-    createCore: ingredients.createCore,
+    createCore: components.createCore,
     observer: combineObservers<KvResult>([
       keeper,
       // The driver is constructed before the components that use it.
@@ -128,7 +128,7 @@ export function messageFabric(ingredients: NodeIngredients): NodeFabric {
           watches.applied();
         },
       },
-      ...ingredients.observers,
+      ...components.observers,
     ]),
   });
   const housekeeper =
@@ -141,7 +141,7 @@ export function messageFabric(ingredients: NodeIngredients): NodeFabric {
           clusterClock,
           config: { storeLimits },
           disk: { logState: () => (directory.isFull() ? "full" : "ok") },
-          random: ingredients.random,
+          random: components.random,
           roster: {
             supportedLevel: () => NEWEST_LEVEL,
             // This fabric has no hellos, so each leader records only what it does itself.
@@ -158,17 +158,17 @@ export function messageFabric(ingredients: NodeIngredients): NodeFabric {
   };
 }
 
-/** A socket that is closed for lack of room is told nothing, so only the node's log shows why. */
+/** A socket that is closed at the connection limit gets no reply, so only the node's log shows why. */
 function coverageLog(coverage: Coverage): Log {
-  const warn = (facts: unknown): void => {
-    const { code } = facts as { readonly code?: unknown };
+  const warn = (fields: unknown): void => {
+    const { code } = fields as { readonly code?: unknown };
     if (code === "tooManyUnauthenticated") coverage.add("connectionsOverLimit");
   };
   return { debug: () => undefined, info: () => undefined, warn };
 }
 
-/** What a process knows of its machine, with or without data. */
-export function surroundingsOf({
+/** The identity, network stack and clock of a process, whether or not it has data. */
+export function createProcessContext({
   world,
   settings,
   bootId,
@@ -191,18 +191,18 @@ export function surroundingsOf({
 }
 
 /** What `auto-join` adds to a member. */
-export interface JoiningParts {
+export interface AutoJoinHooks {
   readonly options: Partial<NodeAssemblyOptions>;
   readonly onBegun: (assembly: NodeAssembly) => void;
 }
 
 /** The daemon's real components, including its connections, over byte streams. */
-export function streamFabric(ingredients: NodeIngredients, joining?: JoiningParts): NodeFabric {
-  const { world, settings, config, process, clock, directory } = ingredients;
+export function streamFabric(components: NodeComponents, joining?: AutoJoinHooks): NodeFabric {
+  const { world, settings, config, process, clock, directory } = components;
   const { machine, snapshots, issuer, autoReplaceMs } = settings;
   const { nodeId } = config;
   const { incarnation, bootNumber } = directory.identity;
-  const { identity, stack } = surroundingsOf(ingredients);
+  const { identity, stack } = createProcessContext(components);
   const addresses = new Map(settings.initialCluster.map(({ id, address }) => [id, address]));
   if (joining !== undefined) addresses.set(settings.name, identity.address);
   if (issuer !== undefined) {
@@ -215,12 +215,12 @@ export function streamFabric(ingredients: NodeIngredients, joining?: JoiningPart
     world.streams?.certify(machine, simCertificate(holder));
   }
   const storeLimits = settings.storeLimits ?? STORE_LIMITS;
-  const totalBytes = settings.budgetBytes ?? budgetWithin(Infinity, storeLimits.maxBytes);
+  const totalBytes = settings.budgetBytes ?? clientBudgetFor(Infinity, storeLimits.maxBytes);
   const budget = new MemoryBudget({ totalBytes, clock });
   const assembly = new NodeAssembly({
     identity: { ...identity, nodeId, incarnation, pid: bootNumber },
-    directory: openDirectory(ingredients, addresses),
-    store: ingredients.machine,
+    directory: openDirectory(components, addresses),
+    store: components.machine,
     raft: config,
     config: withDefaults({
       tickIntervalMs: settings.tickIntervalMs,
@@ -239,13 +239,13 @@ export function streamFabric(ingredients: NodeIngredients, joining?: JoiningPart
     tls: issuer === undefined ? null : simTls(issuer),
     links: PEER_LINK_DEFAULTS,
     clock,
-    random: ingredients.random.fork("core"),
+    random: components.random.fork("core"),
     stack,
     log: coverageLog(world.coverage),
     wallMs: () => Math.round(clock.nowMs()),
     residentBytes: () => 0,
-    observers: ingredients.observers,
-    createCore: ingredients.createCore,
+    observers: components.observers,
+    createCore: components.createCore,
     ...joining?.options,
   });
   return {
@@ -265,7 +265,7 @@ export function streamFabric(ingredients: NodeIngredients, joining?: JoiningPart
 }
 
 function openDirectory(
-  { directory, settings: { device }, data, process }: NodeIngredients,
+  { directory, settings: { device }, data, process }: NodeComponents,
   addresses: ReadonlyMap<NodeId, string>,
 ): SimDirectory {
   const options = { ...directory, addresses };

@@ -1,6 +1,6 @@
 import type { NodeId } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
-import type { Coverage } from "@quorate/node/internal/sim/checkers/coverage";
+import type { Coverage } from "@quorate/node/internal/model/checkers/coverage";
 import type { SimScheduler } from "../machine/sim-scheduler.ts";
 import type { Trace } from "../machine/trace.ts";
 
@@ -107,14 +107,14 @@ export class SimNetwork {
       this.#trace.record("drop", from, to);
       return;
     }
-    this.#carry(link, frame);
+    this.#scheduleArrival(link, frame);
     if (this.#random.chance(faults.duplicateChance)) {
       this.#coverage.add("duplicates");
-      this.#carry(link, frame);
+      this.#scheduleArrival(link, frame);
     }
     if (this.#random.chance(faults.replayChance) && link.recorded.length > 0) {
       this.#coverage.add("replays");
-      this.#carry(link, this.#random.pick(link.recorded));
+      this.#scheduleArrival(link, this.#random.pick(link.recorded));
     }
     if (faults.replayChance > 0) {
       link.recorded[link.nextRecorded] = frame;
@@ -122,7 +122,7 @@ export class SimNetwork {
     }
   }
 
-  #carry(link: Link, frame: Uint8Array): void {
+  #scheduleArrival(link: Link, frame: Uint8Array): void {
     const { faults } = this;
     const { nowUs } = this.#scheduler;
     let arrivalUs = nowUs + this.#delayUs();

@@ -199,12 +199,12 @@ export class SimSocket implements ByteStream {
     if (this.#state !== "open" || this.#corks > 0) return;
     const { windowBytes, segmentMaxBytes } = this.#network;
     while (this.#pending.length > 0) {
-      const room = windowBytes - this.unreadByPeer;
-      if (room <= 0) {
+      const freeBytes = windowBytes - this.unreadByPeer;
+      if (freeBytes <= 0) {
         this.#network.backedUp();
         return;
       }
-      const bytes = this.#pending.take(Math.min(room, segmentMaxBytes));
+      const bytes = this.#pending.take(Math.min(freeBytes, segmentMaxBytes));
       this.unreadByPeer += bytes.length;
       this.#network.carry(this, bytes);
     }
@@ -238,8 +238,8 @@ export class SimSocket implements ByteStream {
 
   #read(): void {
     if (this.#received.length > 0) {
-      const most = this.#network.readMaxBytes(this);
-      this.#readChunks(Math.min(READ_MAX_BYTES, most, this.#received.length));
+      const maxBytes = this.#network.readMaxBytes(this);
+      this.#readChunks(Math.min(READ_MAX_BYTES, maxBytes, this.#received.length));
     } else {
       this.#isEndEmitted = true;
       this.#emit("end");

@@ -9,12 +9,12 @@ import type {
 } from "@quorate/wire/net";
 import { ConnectionError, parseAddress } from "@quorate/wire/net";
 import type { Clock } from "@quorate/node/internal/ports/clock";
-import { InvariantViolation } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { InvariantViolation } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { SimProcess } from "../machine/sim-process.ts";
 import type { SimStreams } from "./sim-streams.ts";
 
 /** The host of callers that deliberately violate the protocol. */
-export const STRANGER = "stranger";
+export const ROGUE_HOST = "stranger";
 
 /** The network stack of one simulated process. */
 export class SimStack implements NetworkStack {
@@ -36,19 +36,19 @@ export class SimStack implements NetworkStack {
   }
 
   createServer(options: ServerOptions, events: ServerEvents): StreamServer {
-    let taken: number | null = null;
+    let boundPort: number | null = null;
     return {
       listen: ({ port }: Address): Promise<number> => {
-        const taker = { process: this.#process, options, events };
-        if (this.#streams.listen(this.#host, port, taker)) {
-          taken = port;
+        const listener = { process: this.#process, options, events };
+        if (this.#streams.listen(this.#host, port, listener)) {
+          boundPort = port;
           return Promise.resolve(port);
         }
         const error = new Error("listen EADDRINUSE");
         return Promise.reject(Object.assign(error, { code: "EADDRINUSE" }));
       },
       close: (): Promise<void> => {
-        if (taken !== null) this.#streams.unlisten(this.#host, taken);
+        if (boundPort !== null) this.#streams.unlisten(this.#host, boundPort);
         return Promise.resolve();
       },
     };
@@ -59,9 +59,9 @@ export class SimStack implements NetworkStack {
   }
 
   onViolation(error: Error): void {
-    const isOfStranger =
-      error instanceof ConnectionError && parseAddress(error.address)?.host === STRANGER;
-    if (isOfStranger) return;
+    const isFromRogueHost =
+      error instanceof ConnectionError && parseAddress(error.address)?.host === ROGUE_HOST;
+    if (isFromRogueHost) return;
     throw new InvariantViolation("Wire Sanity", `at ${this.#host}: ${error.message}`);
   }
 

@@ -1,6 +1,6 @@
 import type { Address, ByteStream, ServerEvents, ServerOptions } from "@quorate/wire/net";
 import type { SeededRandom } from "@quorate/wire/random";
-import type { Coverage } from "@quorate/node/internal/sim/checkers/coverage";
+import type { Coverage } from "@quorate/node/internal/model/checkers/coverage";
 import type { SimProcess } from "../machine/sim-process.ts";
 import type { SimScheduler } from "../machine/sim-scheduler.ts";
 import { SimLinks } from "./sim-links.ts";
@@ -75,7 +75,7 @@ export class SimStreams implements SocketNetwork {
   readonly #hosts = new Map<string, Host>();
   readonly #pipes = new Map<SimSocket, Pipe>();
   readonly #blocked = new Set<string>();
-  /** Bandwidth limits are not faults, so {@link calm} leaves them in place. */
+  /** Bandwidth limits are not faults, so {@link endFaults} leaves them in place. */
   readonly links: SimLinks;
   faults: StreamFaults;
 
@@ -179,19 +179,19 @@ export class SimStreams implements SocketNetwork {
 
   unblock(from: string, to: string): void {
     if (!this.#blocked.delete(routeName(from, to))) return;
-    const ways = [...this.#pipes].filter(
+    const stalledPipes = [...this.#pipes].filter(
       ([, pipe]) =>
         (pipe.from.name === from && pipe.to.name === to && pipe.overdue > 0) ||
         (pipe.from.name === to && pipe.to.name === from && pipe.readUnacked > 0),
     );
-    for (const [socket, pipe] of ways) {
+    for (const [socket, pipe] of stalledPipes) {
       this.#scheduler.schedule(this.#random.below(RESEND_MAX_US), () => this.#resume(socket, pipe));
     }
   }
 
   unblockAll(): void {
-    for (const way of this.#blocked) {
-      const [from = "", to = ""] = way.split(">");
+    for (const route of this.#blocked) {
+      const [from = "", to = ""] = route.split(">");
       this.unblock(from, to);
     }
   }
@@ -220,13 +220,13 @@ export class SimStreams implements SocketNetwork {
   }
 
   /** Ends all faults. A half-open connection stays so until its owner notices. */
-  calm(): void {
+  endFaults(): void {
     this.faults = CALM_STREAMS;
     this.unblockAll();
   }
 
   /** Makes a random connection go silent. Returns false if there is none. */
-  deaden(): boolean {
+  blackholeOne(): boolean {
     const open = [...this.#pipes].filter(([socket, pipe]) => !socket.destroyed && !pipe.isDead);
     if (open.length === 0) return false;
     const [socket, pipe] = this.#random.pick(open);
@@ -254,8 +254,8 @@ export class SimStreams implements SocketNetwork {
     const breaksAt = this.#random.chance(this.faults.resetChance)
       ? this.#random.below(length + 1)
       : -1;
-    const travels = breaksAt === -1 || bytes === null ? bytes : bytes.subarray(0, breaksAt);
-    pipe.inFlight.push(travels);
+    const segment = breaksAt === -1 || bytes === null ? bytes : bytes.subarray(0, breaksAt);
+    pipe.inFlight.push(segment);
     const atUs = Math.max(pipe.lastArrivalUs, this.#scheduler.nowUs + this.#latencyUs());
     pipe.lastArrivalUs = atUs + Math.ceil((length * 1000) / this.faults.bytesPerMs);
     this.#scheduler.schedule(pipe.lastArrivalUs - this.#scheduler.nowUs, () => {

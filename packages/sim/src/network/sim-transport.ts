@@ -2,7 +2,7 @@ import type { NodeId, RaftMessage } from "@quorate/wire";
 import { decodeBody, encodeFrame, FRAME_BODY_MAX_BYTES, FrameDecoder } from "@quorate/wire";
 import type { Transport, TransportHandlers } from "@quorate/node/internal/ports/transport";
 import { assert } from "@quorate/node/internal/raft/index";
-import { ChangedEntries } from "./changed-entries.ts";
+import { EntryCorruptionChecker } from "./entry-corruption-checker.ts";
 import type { SimNetwork } from "./sim-network.ts";
 import type { SimProcess } from "../machine/sim-process.ts";
 
@@ -22,12 +22,12 @@ export class SimTransport implements Transport {
   start(handlers: TransportHandlers): void {
     this.#handlers = handlers;
     const decoder = new FrameDecoder(FRAME_BODY_MAX_BYTES);
-    const changedEntries = new ChangedEntries(this.#network.coverage);
+    const corruptionChecker = new EntryCorruptionChecker(this.#network.coverage);
     this.#network.attach(this.#nodeId, (from, frame) => {
       this.#process.deliver(() => {
         decoder.push(frame, (body) => {
           const message = decodeRaftMessage(body);
-          changedEntries.arrived(frame, message);
+          corruptionChecker.arrived(frame, message);
           handlers.onMessage(from, message);
         });
         handlers.onBatchEnd();

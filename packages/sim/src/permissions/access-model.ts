@@ -12,13 +12,13 @@ export interface Span {
 }
 
 /** What a request reads and writes. */
-export interface Demand {
+export interface RequiredAccess {
   readonly reads: readonly Span[];
   readonly writes: readonly Span[];
   readonly role?: string;
 }
 
-export function spanOf({ key, rangeEnd }: Partial<KeyRange> & Pick<KeyRange, "key">): Span {
+export function toSpan({ key, rangeEnd }: Partial<KeyRange> & Pick<KeyRange, "key">): Span {
   return { from: Buffer.from(key).toString(), to: Buffer.from(rangeEnd ?? []).toString() };
 }
 
@@ -26,10 +26,10 @@ function contains({ from, to }: Span, key: string): boolean {
   return to === "" ? key === from : key >= from && (to === "\0" || key < to);
 }
 
-interface Facts {
+interface AccessState {
   isEnabled: boolean;
   /** The number of users that have ever had each name. */
-  lives: Record<string, number>;
+  generations: Record<string, number>;
   users: string[];
   grants: { user: string; role: string }[];
   permissions: (Span & { role: string; type: PermissionType })[];
@@ -39,12 +39,12 @@ interface Facts {
 
 /** Users and roles as flat lists, searched in full. It shares no code with the store. */
 export class AccessModel {
-  readonly #facts: Facts;
+  readonly #state: AccessState;
 
   constructor(
-    facts: Facts = {
+    state: AccessState = {
       isEnabled: false,
-      lives: {},
+      generations: {},
       users: [],
       grants: [],
       permissions: [],
@@ -52,101 +52,104 @@ export class AccessModel {
       revoked: [],
     },
   ) {
-    this.#facts = facts;
+    this.#state = state;
   }
 
   get isEnabled(): boolean {
-    return this.#facts.isEnabled;
+    return this.#state.isEnabled;
   }
 
   /** The model after a list of changes that the store has accepted. */
   after(changes: readonly AccessChange[]): AccessModel {
-    const facts = structuredClone(this.#facts);
-    for (const one of changes) change(facts, one);
-    return new AccessModel(facts);
+    const state = structuredClone(this.#state);
+    for (const one of changes) applyChange(state, one);
+    return new AccessModel(state);
   }
 
-  /** Differs between two users of the same name. Null if the principal is not valid. */
-  whoIs(principal: Principal | null): string | null {
+  /**
+   * An id for the principal, which differs between successive users of the same name. Null if the
+   * principal is not valid.
+   */
+  identify(principal: Principal | null): string | null {
     if (principal?.kind !== "user") return principal?.kind ?? null;
-    const { users, lives, certificates, revoked } = this.#facts;
+    const { users, generations, certificates, revoked } = this.#state;
     const { name, credential } = principal;
     if (!users.includes(name) || credential.kind === "password") return null;
-    const isOwn = (one: Facts["revoked"][number]): boolean =>
+    const isOwn = (one: AccessState["revoked"][number]): boolean =>
       one.user === name && one.serial === credential.serial;
     const isValid =
       credential.kind === "certificate" ? certificates.some(isOwn) : !revoked.some(isOwn);
-    return isValid ? `${name} ${lives[name]}` : null;
+    return isValid ? `${name} ${generations[name]}` : null;
   }
 
-  allows(principal: Principal | null, { reads, writes, role }: Demand): boolean {
+  allows(principal: Principal | null, { reads, writes, role }: RequiredAccess): boolean {
     if (!this.isEnabled) return true;
-    if (this.whoIs(principal) === null) return false;
+    if (this.identify(principal) === null) return false;
     if (principal?.kind !== "user") return true;
-    const { grants, permissions } = this.#facts;
+    const { grants, permissions } = this.#state;
     const roles = grants.filter(({ user }) => user === principal.name).map((one) => one.role);
     if (roles.includes("root")) return true;
-    const may = (type: PermissionType, wanted: Span): boolean =>
-      PROBES.filter((key) => contains(wanted, key)).every((key) =>
+    const hasPermission = (type: PermissionType, requested: Span): boolean =>
+      PROBES.filter((key) => contains(requested, key)).every((key) =>
         permissions.some(
           (one) => roles.includes(one.role) && one.type.includes(type) && contains(one, key),
         ),
       );
     return (
       (role === undefined || roles.includes(role)) &&
-      (roles.includes("backup") || reads.every((span) => may("read", span))) &&
-      writes.every((span) => may("write", span))
+      (roles.includes("backup") || reads.every((span) => hasPermission("read", span))) &&
+      writes.every((span) => hasPermission("write", span))
     );
   }
 }
 
-function without<Row extends object>(rows: readonly Row[], like: Partial<Row>): Row[] {
-  const fields = Object.entries(like) as [keyof Row, unknown][];
+function without<Row extends object>(rows: readonly Row[], pattern: Partial<Row>): Row[] {
+  const fields = Object.entries(pattern) as [keyof Row, unknown][];
   return rows.filter((row) => fields.some(([name, value]) => row[name] !== value));
 }
 
-function change(facts: Facts, one: AccessChange): void {
+function applyChange(state: AccessState, one: AccessChange): void {
   switch (one.kind) {
     case "addUser":
-      facts.users.push(one.user);
-      facts.lives[one.user] = (facts.lives[one.user] ?? 0) + 1;
+      state.users.push(one.user);
+      state.generations[one.user] = (state.generations[one.user] ?? 0) + 1;
       break;
     case "deleteUser":
-      facts.users = facts.users.filter((name) => name !== one.user);
-      facts.grants = without(facts.grants, { user: one.user });
-      facts.certificates = without(facts.certificates, { user: one.user });
+      state.users = state.users.filter((name) => name !== one.user);
+      state.grants = without(state.grants, { user: one.user });
+      state.certificates = without(state.certificates, { user: one.user });
       break;
     case "grantRole":
-      facts.grants.push({ user: one.user, role: one.role });
+      state.grants.push({ user: one.user, role: one.role });
       break;
     case "revokeRole":
-      facts.grants = without(facts.grants, { user: one.user, role: one.role });
+      state.grants = without(state.grants, { user: one.user, role: one.role });
       break;
     case "deleteRole":
-      facts.grants = without(facts.grants, { role: one.role });
-      facts.permissions = without(facts.permissions, { role: one.role });
+      state.grants = without(state.grants, { role: one.role });
+      state.permissions = without(state.permissions, { role: one.role });
       break;
     case "grantPermission": {
-      const place = { role: one.role, ...spanOf(one.permission) };
-      facts.permissions = without(facts.permissions, place);
-      facts.permissions.push({ ...place, type: one.permission.type });
+      const scope = { role: one.role, ...toSpan(one.permission) };
+      state.permissions = without(state.permissions, scope);
+      state.permissions.push({ ...scope, type: one.permission.type });
       break;
     }
     case "revokePermission":
-      facts.permissions = without(facts.permissions, { role: one.role, ...spanOf(one.range) });
+      state.permissions = without(state.permissions, { role: one.role, ...toSpan(one.range) });
       break;
     case "addCertificate":
-      facts.certificates.push({ user: one.user, serial: one.certificate.serial });
+      state.certificates.push({ user: one.user, serial: one.certificate.serial });
       break;
     case "revokeCertificate": {
       const certificate = { user: one.user, serial: one.serial };
-      facts.certificates = without(facts.certificates, certificate);
-      facts.revoked.push(certificate);
+      state.certificates = without(state.certificates, certificate);
+      state.revoked.push(certificate);
       break;
     }
     case "enableAuth":
     case "disableAuth":
-      facts.isEnabled = one.kind === "enableAuth";
+      state.isEnabled = one.kind === "enableAuth";
       break;
     case "addRole":
     case "setPassword":

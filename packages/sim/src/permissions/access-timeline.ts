@@ -1,13 +1,13 @@
 import type { AccessChange, Principal } from "@quorate/wire";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
-import type { Demand } from "./access-model.ts";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import type { RequiredAccess } from "./access-model.ts";
 import { AccessModel } from "./access-model.ts";
 
 /** A request as its sender knows it. */
 export interface Attempt {
   readonly sender: string;
   readonly principal: Principal;
-  readonly demand: Demand;
+  readonly access: RequiredAccess;
   /** {@link AccessTimeline.now} when it was sent. */
   readonly sentAt: number;
 }
@@ -19,7 +19,10 @@ interface Period {
   toRevision: number;
 }
 
-/** Every access state of the log so far. Checks what programs are told against them. */
+/**
+ * Every access state of the log so far. Checks the replies that programs receive against these
+ * states.
+ */
 export class AccessTimeline {
   #current: Period = { model: new AccessModel(), fromRevision: 0, toRevision: Infinity };
   readonly #periods: Period[] = [this.#current];
@@ -40,7 +43,10 @@ export class AccessTimeline {
     this.#periods.push(this.#current);
   }
 
-  /** A linearizable read needs its permission in the state that it read, which is not an older one. */
+  /**
+   * A linearizable read must be permitted in the state that it read, which must be no older than
+   * the state when it was sent.
+   */
   readServed(attempt: Attempt, revision: number): void {
     const periods = this.#periods
       .slice(attempt.sentAt)
@@ -48,27 +54,30 @@ export class AccessTimeline {
     this.#requireAllowed(attempt, periods, `read at revision ${revision}`);
   }
 
-  /** A watcher may get a change from before its permission, but none from after it. */
+  /**
+   * A watcher may receive a change from before its permission was granted, but none from after it
+   * was revoked.
+   */
   eventDelivered(attempt: Attempt, revision: number): void {
     const periods = this.#periods.filter(({ toRevision }) => revision <= toRevision);
     this.#requireAllowed(attempt, periods, `got the change of revision ${revision}`);
   }
 
   /** A request may be denied only if it lacked its permission at some time since it was sent. */
-  denied({ sender, principal, demand, sentAt }: Attempt, why: string): void {
+  denied({ sender, principal, access, sentAt }: Attempt, why: string): void {
     requireInvariant(
-      this.#periods.slice(sentAt).some(({ model }) => !model.allows(principal, demand)),
+      this.#periods.slice(sentAt).some(({ model }) => !model.allows(principal, access)),
       "Permitted Is Served",
-      () => `${sender} was denied ${JSON.stringify(demand)} although it was allowed: ${why}`,
+      () => `${sender} was denied ${JSON.stringify(access)} although it was allowed: ${why}`,
     );
   }
 
   #requireAllowed(attempt: Attempt, periods: readonly Period[], what: string): void {
-    const { sender, principal, demand } = attempt;
+    const { sender, principal, access } = attempt;
     requireInvariant(
-      periods.some(({ model }) => model.allows(principal, demand)),
+      periods.some(({ model }) => model.allows(principal, access)),
       "Permissions Hold",
-      () => `${sender} ${what} without the permission for ${JSON.stringify(demand)}`,
+      () => `${sender} ${what} without the permission for ${JSON.stringify(access)}`,
     );
   }
 }

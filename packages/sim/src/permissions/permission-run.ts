@@ -1,15 +1,15 @@
 import type { Identity, Principal } from "@quorate/wire";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import { ApplicationFaults } from "../applications/application-faults.ts";
 import { Deployment } from "../applications/deployment.ts";
-import type { Stage } from "../machine/stage.ts";
+import type { Testbed } from "../machine/testbed.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 import { SimProgram } from "../clients/sim-program.ts";
 import type { Issuer } from "../network/sim-tls.ts";
 import { simCertificate } from "../network/sim-tls.ts";
 import { CALM_STREAMS } from "../network/stream-faults.ts";
 import { SimAccessAdmin, USERS } from "./sim-access-admin.ts";
-import type { UserWorld } from "./sim-access-user.ts";
+import type { UserContext } from "./sim-access-user.ts";
 import { SimAccessUser } from "./sim-access-user.ts";
 import { VerdictChecker } from "./verdict-checker.ts";
 
@@ -23,11 +23,11 @@ const RENEWAL_MEAN_MS = 400;
  * Users write, read and watch while their permissions and certificates change, and while nodes and
  * connections fail. Then the faults end, every user is allowed everything, and must be served.
  */
-export async function runPermissions(stage: Stage, plan: SimulationPlan): Promise<void> {
-  stage.coverage.add("permissionRuns");
-  const checker = new VerdictChecker(stage.coverage);
-  const issuer = stage.random.fork("issuer").pick<Issuer>(["clusterKey", "clusterKey", "ownCa"]);
-  const cluster = new Deployment(stage, {
+export async function runPermissions(testbed: Testbed, plan: SimulationPlan): Promise<void> {
+  testbed.coverage.add("permissionRuns");
+  const checker = new VerdictChecker(testbed.coverage);
+  const issuer = testbed.random.fork("issuer").pick<Issuer>(["clusterKey", "clusterKey", "ownCa"]);
+  const cluster = new Deployment(testbed, {
     name: CLUSTER_ID,
     hosts: ["n1", "n2", "n3"],
     issuer,
@@ -35,55 +35,63 @@ export async function runPermissions(stage: Stage, plan: SimulationPlan): Promis
   });
   cluster.onChange = (event) => checker.changed(event);
   cluster.start();
-  const world = { checker, leases: [], notApplied: new Set<string>() };
-  const people = new People(stage, cluster, issuer, world);
-  await requireSoon(stage, () => checker.history.model.isEnabled, "authentication is not enabled");
+  const context = { checker, leases: [], notApplied: new Set<string>() };
+  const clients = new AccessClients(testbed, cluster, issuer, context);
+  await requireEventually(
+    testbed,
+    () => checker.history.model.isEnabled,
+    "authentication is not enabled",
+  );
 
-  stage.streams.faults = { ...(plan.streams ?? CALM_STREAMS), slowReaderChance: 0 };
-  const { programs, admin } = people;
-  const faults = new ApplicationFaults(stage, plan, { cluster, deployments: [], programs });
-  await stage.runFor(FAULT_TIME_MS);
+  testbed.streams.faults = { ...(plan.streams ?? CALM_STREAMS), slowReaderChance: 0 };
+  const { programs, admin } = clients;
+  const faults = new ApplicationFaults(testbed, plan, { cluster, deployments: [], programs });
+  await testbed.runFor(FAULT_TIME_MS);
   faults.stop();
   admin.grantAll();
-  await requireSoon(stage, () => admin.hasGrantedAll, "the admin cannot grant permissions");
-  const users = people.restartAll();
+  await requireEventually(testbed, () => admin.hasGrantedAll, "the admin cannot grant permissions");
+  const users = clients.restartAll();
   const areServed = (): boolean =>
     users.every(({ served }) => Object.values(served).every((count) => count > 0));
-  await requireSoon(stage, areServed, "a user with every permission is not served");
-  const lie = [...world.notApplied].find((value) => checker.written.has(value));
+  await requireEventually(testbed, areServed, "a user with every permission is not served");
+  const misreported = [...context.notApplied].find((value) => checker.written.has(value));
   requireInvariant(
-    lie === undefined,
+    misreported === undefined,
     "Honest Outcomes",
-    () => `the put of "${lie}" was reported as not applied, but took effect`,
+    () => `the put of "${misreported}" was reported as not applied, but took effect`,
   );
 }
 
-async function requireSoon(stage: Stage, isDone: () => boolean, what: string): Promise<void> {
-  requireInvariant(await stage.runUntil(isDone, LIVENESS_LIMIT_MS), "Liveness", () => what);
+async function requireEventually(
+  testbed: Testbed,
+  isDone: () => boolean,
+  what: string,
+): Promise<void> {
+  requireInvariant(await testbed.runUntil(isDone, LIVENESS_LIMIT_MS), "Liveness", () => what);
 }
 
 /** The admin, and a program for each user that is restarted some time after its certificate is replaced. */
-class People {
+class AccessClients {
   readonly admin: SimAccessAdmin;
   /** Those that are running. */
   readonly programs: SimProgram[] = [];
-  readonly #stage: Stage;
+  readonly #testbed: Testbed;
   readonly #cluster: Deployment;
   readonly #issuer: Issuer;
-  readonly #world: UserWorld;
+  readonly #context: UserContext;
   readonly #users = new Map<string, { readonly user: SimAccessUser; readonly serial: string }>();
   #starts = 0;
 
-  constructor(stage: Stage, cluster: Deployment, issuer: Issuer, world: UserWorld) {
-    this.#stage = stage;
+  constructor(testbed: Testbed, cluster: Deployment, issuer: Issuer, context: UserContext) {
+    this.#testbed = testbed;
     this.#cluster = cluster;
     this.#issuer = issuer;
-    this.#world = world;
+    this.#context = context;
     this.admin = new SimAccessAdmin(this.#launch({ kind: "admin", name: "", serial: "1" }), issuer);
-    const random = stage.random.fork("renewals");
+    const random = testbed.random.fork("renewals");
     const renew = (name: string): void => {
       if (this.#users.get(name)?.serial !== this.admin.serialOf(name)) this.#restart(name);
-      stage.after(random.exponential(RENEWAL_MEAN_MS), () => renew(name));
+      testbed.after(random.exponential(RENEWAL_MEAN_MS), () => renew(name));
     };
     for (const name of USERS) renew(name);
   }
@@ -100,22 +108,22 @@ class People {
     const kind = this.#issuer === "ownCa" ? "externalCertificate" : "certificate";
     const principal: Principal = { kind: "user", name, credential: { kind, serial } };
     const program = this.#launch({ kind: "user", name, serial });
-    const user = new SimAccessUser(program, principal, this.#world);
+    const user = new SimAccessUser(program, principal, this.#context);
     this.#users.set(name, { user, serial });
     return user;
   }
 
   #launch(holder: Pick<Identity, "kind" | "name" | "serial">): SimProgram {
-    const stage = this.#stage;
+    const testbed = this.#testbed;
     const host = `${holder.kind === "user" ? holder.name : holder.kind}${++this.#starts}`;
-    const random = stage.random.fork(host);
-    stage.streams.certify(host, simCertificate({ ...holder, clusterId: CLUSTER_ID }));
+    const random = testbed.random.fork(host);
+    testbed.streams.certify(host, simCertificate({ ...holder, clusterId: CLUSTER_ID }));
     // A program that reaches only one node has its writes forwarded.
     const [first, ...others] = random.shuffle(this.#cluster.hosts);
     const isConfined = holder.kind === "user" && random.chance(0.3);
-    if (isConfined) stage.cut(host, others);
+    if (isConfined) testbed.cut(host, others);
     const endpoints = this.#cluster.endpoints.filter((one) => one.startsWith(`${first}:`));
-    const program = new SimProgram(host, stage, random, {
+    const program = new SimProgram(host, testbed, random, {
       endpoints,
       sessions: random.chance(0.7),
     });

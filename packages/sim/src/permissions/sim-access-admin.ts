@@ -1,10 +1,10 @@
 import type { AuthChange } from "@quorate/client/lib";
 import { RequestError } from "@quorate/client/lib";
 import type { SimProgram } from "../clients/sim-program.ts";
-import { settled } from "../clients/sim-program.ts";
+import { resultOrError } from "../clients/sim-program.ts";
 import type { Issuer } from "../network/sim-tls.ts";
 import type { Span } from "./access-model.ts";
-import { drawSpan, keysOf } from "./spans.ts";
+import { drawSpan, toKeys } from "./spans.ts";
 
 export const USERS: readonly string[] = ["ann", "bob", "cy"];
 const ROLES = ["r1", "r2", "r3"];
@@ -40,10 +40,10 @@ export class SimAccessAdmin {
 
   async #work(): Promise<void> {
     const { random } = this.program;
-    await this.#insist([{ kind: "requireTls" }]);
-    await this.#insist(ROLES.flatMap((role) => this.#newRole(role)));
-    await this.#insist(USERS.flatMap((user) => this.#newUser(user)));
-    await this.#insist([{ kind: "enableAuth" }]);
+    await this.#sendUntilApplied([{ kind: "requireTls" }]);
+    await this.#sendUntilApplied(ROLES.flatMap((role) => this.#newRole(role)));
+    await this.#sendUntilApplied(USERS.flatMap((user) => this.#newUser(user)));
+    await this.#sendUntilApplied([{ kind: "enableAuth" }]);
     while (this.#isChanging) {
       await this.program.sleep(random.exponential(PAUSE_MEAN_MS));
       for (const changes of this.#draw()) {
@@ -52,10 +52,10 @@ export class SimAccessAdmin {
       }
     }
     // A change that timed out is decided before a later one is.
-    await this.#insist([{ kind: "enableAuth" }]);
+    await this.#sendUntilApplied([{ kind: "enableAuth" }]);
     for (const user of USERS) {
-      await this.#insist([{ kind: "addUser", user, password: null }]);
-      await this.#insist([
+      await this.#sendUntilApplied([{ kind: "addUser", user, password: null }]);
+      await this.#sendUntilApplied([
         ...this.#newCertificate(user),
         { kind: "grantRole", user, role: "root" },
       ]);
@@ -65,13 +65,13 @@ export class SimAccessAdmin {
 
   async #send(changes: readonly AuthChange[]): Promise<string> {
     const { client, name, world } = this.program;
-    const result = await settled(client.auth.change(changes, { force: true }));
+    const result = await resultOrError(client.auth.change(changes, { force: true }));
     const code = result instanceof RequestError ? result.code : "done";
     world.trace.record("access", name, `${changes.map(({ kind }) => kind).join(" ")}: ${code}`);
     return code;
   }
 
-  async #insist(changes: readonly AuthChange[]): Promise<void> {
+  async #sendUntilApplied(changes: readonly AuthChange[]): Promise<void> {
     while (!["done", "userExists", "roleExists"].includes(await this.#send(changes))) {
       await this.program.sleep(PAUSE_MEAN_MS);
     }
@@ -129,7 +129,7 @@ export class SimAccessAdmin {
     const { random } = this.program;
     const span = drawSpan(random);
     this.#granted.push({ role, span });
-    return { kind: "grantPermission", role, type: random.pick(TYPES), keys: keysOf(span) };
+    return { kind: "grantPermission", role, type: random.pick(TYPES), keys: toKeys(span) };
   }
 
   #revoke(): AuthChange[] {
@@ -137,6 +137,6 @@ export class SimAccessAdmin {
     const [one] = this.#granted.splice(random.below(this.#granted.length + 1), 1);
     return one === undefined
       ? [{ kind: "requireTls" }]
-      : [{ kind: "revokePermission", role: one.role, keys: keysOf(one.span) }];
+      : [{ kind: "revokePermission", role: one.role, keys: toKeys(one.span) }];
   }
 }

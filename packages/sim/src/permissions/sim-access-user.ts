@@ -1,18 +1,18 @@
 import type { LeaseId, Principal } from "@quorate/wire";
 import { compare, op, RequestError } from "@quorate/client/lib";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { SimProgram } from "../clients/sim-program.ts";
-import { settled } from "../clients/sim-program.ts";
+import { resultOrError } from "../clients/sim-program.ts";
 import type { Attempt } from "./access-timeline.ts";
-import type { Demand } from "./access-model.ts";
-import { drawKey, drawSpan, keysOf } from "./spans.ts";
+import type { RequiredAccess } from "./access-model.ts";
+import { drawKey, drawSpan, toKeys } from "./spans.ts";
 import type { VerdictChecker } from "./verdict-checker.ts";
 
 const PAUSE_MEAN_MS = 40;
 const WATCH_MEAN_MS = 800;
 
 /** What the programs of all users share. */
-export interface UserWorld {
+export interface UserContext {
   readonly checker: VerdictChecker;
   /** Recently granted leases, which everybody tries to use. */
   readonly leases: LeaseId[];
@@ -30,16 +30,16 @@ export class SimAccessUser {
     reads: 0,
     events: 0,
   };
-  readonly #world: UserWorld;
+  readonly #context: UserContext;
   readonly #startedAt: number;
   #count = 0;
   #isActive = true;
 
-  constructor(program: SimProgram, principal: Principal, world: UserWorld) {
+  constructor(program: SimProgram, principal: Principal, context: UserContext) {
     this.program = program;
     this.principal = principal;
-    this.#world = world;
-    this.#startedAt = world.checker.history.now;
+    this.#context = context;
+    this.#startedAt = context.checker.history.now;
     program.run(() => this.#repeat(() => this.#write()));
     program.run(() => this.#repeat(() => this.#read()));
     program.run(() => this.#repeat(() => this.#watch()));
@@ -51,21 +51,21 @@ export class SimAccessUser {
     this.program.run(() => this.program.client.close());
   }
 
-  async #repeat(act: () => Promise<void>): Promise<void> {
+  async #repeat(action: () => Promise<void>): Promise<void> {
     while (this.#isActive) {
-      await act();
+      await action();
       await this.program.sleep(this.program.random.exponential(PAUSE_MEAN_MS));
     }
   }
 
-  #attempt(demand: Demand): Attempt {
-    const { now: sentAt } = this.#world.checker.history;
-    return { sender: this.program.name, principal: this.principal, demand, sentAt };
+  #attempt(access: RequiredAccess): Attempt {
+    const { now: sentAt } = this.#context.checker.history;
+    return { sender: this.program.name, principal: this.principal, access, sentAt };
   }
 
   /** Returns null if the request failed. */
   async #send<Result>(attempt: Attempt, request: Promise<Result>): Promise<Result | null> {
-    const result = await settled(request);
+    const result = await resultOrError(request);
     if (!(result instanceof RequestError)) return result;
     this.#failed(attempt, result);
     return null;
@@ -74,7 +74,7 @@ export class SimAccessUser {
   #failed(attempt: Attempt, { code, message }: RequestError): void {
     const { coverage, trace } = this.program.world;
     trace.record("failed", this.program.name, code);
-    const { history } = this.#world.checker;
+    const { history } = this.#context.checker;
     if (code === "permissionDenied") {
       coverage.add("permissionsDenied");
       history.denied(attempt, message);
@@ -82,7 +82,7 @@ export class SimAccessUser {
       coverage.add("credentialsDenied");
       // A request may share an earlier one's search for a node, or its opening of a session.
       history.denied(
-        { ...attempt, demand: { reads: [], writes: [] }, sentAt: this.#startedAt },
+        { ...attempt, access: { reads: [], writes: [] }, sentAt: this.#startedAt },
         message,
       );
     }
@@ -90,7 +90,7 @@ export class SimAccessUser {
 
   #newValue(): string {
     const value = `${this.program.name} ${++this.#count}`;
-    this.#world.checker.senders.set(value, this.principal);
+    this.#context.checker.senders.set(value, this.principal);
     return value;
   }
 
@@ -98,31 +98,31 @@ export class SimAccessUser {
     const { client, random } = this.program;
     const [key, span, value] = [drawKey(random), drawSpan(random), this.#newValue()];
     const put = op.put(key.from, value);
-    const never = compare(key.from, "version", ">", 1e9);
-    const writes: readonly (readonly [Partial<Demand>, () => Promise<unknown>])[] = [
+    const alwaysFalse = compare(key.from, "version", ">", 1e9);
+    const writes: readonly (readonly [Partial<RequiredAccess>, () => Promise<unknown>])[] = [
       [{}, () => client.put(key.from, value)],
       [{}, () => client.put(key.from, value)],
       [{ reads: [key] }, () => client.put(key.from, value, { prevKv: true })],
-      [{ reads: [key] }, () => client.txn({ compare: [never], failure: [put] })],
+      [{ reads: [key] }, () => client.txn({ compare: [alwaysFalse], failure: [put] })],
       [
         { reads: [span] },
-        () => client.txn({ success: [put, op.txn({ failure: [op.list(keysOf(span))] })] }),
+        () => client.txn({ success: [put, op.txn({ failure: [op.list(toKeys(span))] })] }),
       ],
       [
         { writes: [key, span] },
-        () => client.txn({ success: [put], failure: [op.deleteRange(keysOf(span))] }),
+        () => client.txn({ success: [put], failure: [op.deleteRange(toKeys(span))] }),
       ],
     ];
-    const [demand, send] = random.pick(writes);
-    const attempt = this.#attempt({ reads: [], writes: [key], ...demand });
-    const result = await settled(send());
+    const [access, send] = random.pick(writes);
+    const attempt = this.#attempt({ reads: [], writes: [key], ...access });
+    const result = await resultOrError(send());
     if (result instanceof RequestError) {
-      if (result.outcome === "notApplied") this.#world.notApplied.add(value);
+      if (result.outcome === "notApplied") this.#context.notApplied.add(value);
       this.#failed(attempt, result);
       return;
     }
     requireInvariant(
-      this.#world.checker.written.has(value),
+      this.#context.checker.written.has(value),
       "Acknowledged Writes Survive",
       () => `the put of "${value}" was acknowledged, but never applied`,
     );
@@ -134,10 +134,10 @@ export class SimAccessUser {
     const span = random.chance(0.5) ? drawKey(random) : drawSpan(random);
     const attempt = this.#attempt({ reads: [span], writes: [] });
     const request: Promise<{ readonly revision: number }> =
-      span.to === "" ? client.get(span.from) : client.list(keysOf(span));
+      span.to === "" ? client.get(span.from) : client.list(toKeys(span));
     const result = await this.#send(attempt, request);
     if (result === null) return;
-    this.#world.checker.history.readServed(attempt, result.revision);
+    this.#context.checker.history.readServed(attempt, result.revision);
     this.served.reads += 1;
   }
 
@@ -145,34 +145,38 @@ export class SimAccessUser {
     const { client, random, process, world } = this.program;
     const span = drawSpan(random);
     const attempt = this.#attempt({ reads: [span], writes: [] });
-    // Not checked: a node that lags may accept a watch, and then apply a revocation that is long undone.
+    // Not checked: a lagging node may accept a watch, and then apply an old revocation that a later
+    // grant has already undone.
     const onDisconnect = ({ code }: RequestError): void => {
       if (code === "permissionDenied") world.coverage.add("watchesRevoked");
     };
-    const watch = client.watch(keysOf(span), { onDisconnect });
+    const watch = client.watch(toKeys(span), { onDisconnect });
     const timer = process.after(random.exponential(WATCH_MEAN_MS), () => void watch.return?.());
     const follow = async (): Promise<void> => {
       for await (const { revision } of watch) {
-        this.#world.checker.history.eventDelivered(attempt, revision);
+        this.#context.checker.history.eventDelivered(attempt, revision);
         this.served.events += 1;
       }
     };
-    const ended = await settled(follow());
+    const ended = await resultOrError(follow());
     timer.cancel();
     if (!(ended instanceof RequestError)) return;
-    const wasOpen = !((await settled(watch.opened)) instanceof RequestError);
+    const wasOpen = !((await resultOrError(watch.opened)) instanceof RequestError);
     if (!wasOpen) this.#failed(attempt, ended);
   }
 
-  /** Only the log shows what these need, so the {@link VerdictChecker} alone judges them. */
+  /**
+   * The permissions that these requests need depend on the log, so only the {@link VerdictChecker}
+   * checks them.
+   */
   async #useLease(): Promise<void> {
     const { client, random } = this.program;
-    const { leases } = this.#world;
+    const { leases } = this.#context;
     const lease = leases.length === 0 ? "1" : random.pick(leases.slice(-4));
     const grant = async (): Promise<void> => {
       leases.push((await client.grantLease(2000, { keepAlive: false })).id);
     };
-    const acts: readonly (() => Promise<unknown>)[] = [
+    const actions: readonly (() => Promise<unknown>)[] = [
       grant,
       () => client.put(drawKey(random).from, this.#newValue(), { lease }),
       () => client.put(drawKey(random).from, this.#newValue(), { lease }),
@@ -181,7 +185,7 @@ export class SimAccessUser {
       () => client.revokeLease(lease),
       () => client.auth.revokeRole("ann", "r1"),
     ];
-    await settled(random.pick(acts)());
+    await resultOrError(random.pick(actions)());
     await this.program.sleep(random.exponential(2 * PAUSE_MEAN_MS));
   }
 }

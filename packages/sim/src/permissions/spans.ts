@@ -13,7 +13,7 @@ export function drawSpan(random: SeededRandom): Span {
 }
 
 /** The span as the client library takes it. */
-export function keysOf({ from, to }: Span): Keys {
+export function toKeys({ from, to }: Span): Keys {
   if (to === "") return from;
   return to === "\0" ? { from } : { from, to };
 }

@@ -4,13 +4,13 @@ import { decodeCommand } from "@quorate/node/internal/kv/commands/command-codec"
 import type { ClientCommand, CommandEnvelope } from "@quorate/node/internal/kv/commands/kv-command";
 import type { KvResult } from "@quorate/node/internal/kv/commands/kv-result";
 import type { KvStateMachine } from "@quorate/node/internal/kv/kv-state-machine";
-import type { Coverage } from "@quorate/node/internal/sim/checkers/coverage";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
-import type { Demand, Span } from "./access-model.ts";
-import { spanOf } from "./access-model.ts";
+import type { Coverage } from "@quorate/node/internal/model/checkers/coverage";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import type { RequiredAccess, Span } from "./access-model.ts";
+import { toSpan } from "./access-model.ts";
 import { AccessTimeline } from "./access-timeline.ts";
 
-type Sent = ClientCommand & CommandEnvelope;
+type LoggedCommand = ClientCommand & CommandEnvelope;
 
 const DENIALS: ReadonlySet<string> = new Set(["permissionDenied", "unauthenticated"]);
 
@@ -27,7 +27,7 @@ export class VerdictChecker {
   readonly #seenSerials = new Set<string>();
   readonly #leaseOwners = new Map<LeaseId, string | null>();
   readonly #leaseOfKey = new Map<string, LeaseId | null>();
-  /** The changes that the model has not followed yet. */
+  /** The changes that the model has not applied yet. */
   #events: WatchEvent[] = [];
   #revision = 0;
 
@@ -63,51 +63,52 @@ export class VerdictChecker {
       default:
         this.#check(index, command, result);
     }
-    this.#followKeys(machine.revision);
+    this.#applyEvents(machine.revision);
     for (const id of this.#leaseOwners.keys()) {
       if (machine.leaseOf(id) === null) this.#leaseOwners.delete(id);
     }
   }
 
-  #check(index: LogIndex, command: Sent, result: KvResult): void {
+  #check(index: LogIndex, command: LoggedCommand, result: KvResult): void {
     const { principal = null } = command;
-    const what = (): string => `${command.kind} of ${JSON.stringify(principal)} in entry ${index}`;
+    const describe = (): string =>
+      `${command.kind} of ${JSON.stringify(principal)} in entry ${index}`;
     const isAllowed = this.#allows(command);
     const isDenied = result.kind === "refusal" && DENIALS.has(result.refusal.code);
     const isServed = result.revision > this.#revision || result.kind === "txnAnswer";
-    const isFresh = this.#isJudgedAnew(command, result);
+    const isFresh = this.#needsNewVerdict(command, result);
     requireInvariant(
       isAllowed || !(isServed || (isFresh && !isDenied)),
       "Permissions Hold",
-      () => `the ${what()} is not allowed, but its result is ${result.kind}`,
+      () => `the ${describe()} is not allowed, but its result is ${result.kind}`,
     );
     requireInvariant(
       !(isAllowed && isFresh && isDenied),
       "Permitted Is Served",
-      () => `the ${what()} is allowed, but was denied`,
+      () => `the ${describe()} is allowed, but was denied`,
     );
     if (isDenied) this.#coverage.add("deniedWhenApplied");
-    this.#checkSender(command, what);
-    if (!isDenied) this.#checkSession(command, result, what);
-    if (command.kind === "leaseKeepAlive") this.#checkRenewals(command, result, what);
-    if (isFresh) this.#follow(command, result);
-    this.#followKeys(result.revision);
+    this.#checkSender(command, describe);
+    if (!isDenied) this.#checkSession(command, result, describe);
+    if (command.kind === "leaseKeepAlive") this.#checkRenewals(command, result, describe);
+    if (isFresh) this.#updateModel(command, result);
+    this.#applyEvents(result.revision);
   }
 
   /** A repeat gets the verdict of its first copy, and a session that has ended gets none. */
-  #isJudgedAnew({ session }: Sent, { kind }: KvResult): boolean {
+  #needsNewVerdict({ session }: LoggedCommand, { kind }: KvResult): boolean {
     const serial = session === null ? null : `${session.sessionId}/${session.serial}`;
     const isRepeat = serial !== null && this.#seenSerials.has(serial);
     if (serial !== null) this.#seenSerials.add(serial);
     return !isRepeat && kind !== "sessionExpired" && kind !== "serialDropped";
   }
 
-  #allows(command: Sent): boolean {
+  #allows(command: LoggedCommand): boolean {
     const { principal = null } = command;
-    const demand = demandOf(command);
+    const access = requiredAccess(command);
     return (
-      this.history.model.allows(principal, demand) &&
-      demand.leases.every((id) => this.#mayUseLease(principal, id))
+      this.history.model.allows(principal, access) &&
+      access.leases.every((id) => this.#mayUseLease(principal, id))
     );
   }
 
@@ -116,57 +117,65 @@ export class VerdictChecker {
     const keys = [...this.#leaseOfKey].filter(([, lease]) => lease === id);
     const writes = keys.map(([from]) => ({ from, to: "" }));
     const owner = this.#leaseOwners.get(id) ?? null;
-    const isForeign = keys.length === 0 && owner !== null && owner !== model.whoIs(principal);
+    const isForeign = keys.length === 0 && owner !== null && owner !== model.identify(principal);
     return model.allows(principal, { reads: [], writes, ...(isForeign ? { role: "root" } : {}) });
   }
 
   /** A follower that forwards must name its caller, and a shared entry must not mix its senders up. */
-  #checkSender(command: Sent, what: () => string): void {
+  #checkSender(command: LoggedCommand, describe: () => string): void {
     const { principal = null } = command;
-    for (const value of demandOf(command).values) {
+    for (const value of requiredAccess(command).values) {
       requireInvariant(
         principal === null || isDeepStrictEqual(principal, this.senders.get(value)),
         "Permissions Hold",
-        () => `the ${what()} was sent by ${JSON.stringify(this.senders.get(value))}`,
+        () => `the ${describe()} was sent by ${JSON.stringify(this.senders.get(value))}`,
       );
     }
   }
 
   /** No run lasts as long as a session's TTL. */
-  #checkSession({ session, principal = null }: Sent, result: KvResult, what: () => string): void {
+  #checkSession(
+    { session, principal = null }: LoggedCommand,
+    result: KvResult,
+    describe: () => string,
+  ): void {
     if (session === null) return;
     const { model } = this.history;
     const owner = this.#sessionOwners.get(session.sessionId);
-    const isOwn = owner !== undefined && (!model.isEnabled || owner === model.whoIs(principal));
+    const isOwn = owner !== undefined && (!model.isEnabled || owner === model.identify(principal));
     requireInvariant(
       isOwn === (result.kind !== "sessionExpired"),
       isOwn ? "Permitted Is Served" : "Permissions Hold",
-      () => `the ${what()} uses a session of ${owner}, and its result is ${result.kind}`,
+      () => `the ${describe()} uses a session of ${owner}, and its result is ${result.kind}`,
     );
   }
 
-  #checkRenewals({ principal = null }: Sent, result: KvResult, what: () => string): void {
+  #checkRenewals(
+    { principal = null }: LoggedCommand,
+    result: KvResult,
+    describe: () => string,
+  ): void {
     if (result.kind !== "leasesKept") return;
-    const who = this.history.model.whoIs(principal);
+    const senderId = this.history.model.identify(principal);
     for (const id of [...result.ttls.keys(), ...(result.refusals?.keys() ?? [])]) {
-      const isOwn = who !== null && this.#leaseOwners.get(id) === who;
+      const isOwn = senderId !== null && this.#leaseOwners.get(id) === senderId;
       const isAllowed = isOwn || this.#mayUseLease(principal, id);
       requireInvariant(
         isAllowed === result.ttls.has(id),
         isAllowed ? "Permitted Is Served" : "Permissions Hold",
-        () => `the ${what()} has ${isAllowed ? "not " : ""}renewed lease ${id}`,
+        () => `the ${describe()} has ${isAllowed ? "not " : ""}renewed lease ${id}`,
       );
     }
   }
 
-  #follow(command: Sent, result: KvResult): void {
-    const who = this.history.model.whoIs(command.principal ?? null);
-    if (result.kind === "sessionOpened") this.#sessionOwners.set(result.sessionId, who);
+  #updateModel(command: LoggedCommand, result: KvResult): void {
+    const senderId = this.history.model.identify(command.principal ?? null);
+    if (result.kind === "sessionOpened") this.#sessionOwners.set(result.sessionId, senderId);
     if (result.kind === "sessionClosed" && result.existed) {
       this.#sessionOwners.delete(result.sessionId);
     }
     if (command.kind === "leaseGrant" && result.kind === "leaseGranted") {
-      this.#leaseOwners.set(command.leaseId, who);
+      this.#leaseOwners.set(command.leaseId, senderId);
     }
     if (command.kind === "changeAccess" && result.kind === "accessChanged") {
       this.#coverage.add("accessChanges");
@@ -174,7 +183,7 @@ export class VerdictChecker {
     }
   }
 
-  #followKeys(revision: number): void {
+  #applyEvents(revision: number): void {
     this.#revision = Math.max(this.#revision, revision);
     for (const { kv } of this.#events.filter((event) => event.kv.modRevision <= revision)) {
       this.#leaseOfKey.set(Buffer.from(kv.key).toString(), kv.lease);
@@ -184,8 +193,8 @@ export class VerdictChecker {
   }
 }
 
-/** A command's demand, the leases that it changes, and the values that it puts. */
-interface CommandDemand extends Demand {
+/** The access that a command requires, the leases that it changes, and the values that it puts. */
+interface CommandAccess extends RequiredAccess {
   readonly reads: Span[];
   readonly writes: Span[];
   readonly leases: LeaseId[];
@@ -198,29 +207,29 @@ const ROLES: Partial<Record<ClientCommand["kind"], string>> = {
 };
 
 /** The model's reading of the table in docs/reference/store.md#permissions. */
-function demandOf(command: ClientCommand): CommandDemand {
+function requiredAccess(command: ClientCommand): CommandAccess {
   const role = ROLES[command.kind];
   const lists = { reads: [], writes: [], leases: [], values: [] };
-  const demand: CommandDemand = role === undefined ? lists : { ...lists, role };
-  if (command.kind === "txn") addStep(demand, { kind: "txn", ...command.transaction });
-  if (command.kind === "leaseRevoke") demand.leases.push(command.leaseId);
-  if (command.kind === "put") demand.values.push(Buffer.from(command.value).toString());
+  const access: CommandAccess = role === undefined ? lists : { ...lists, role };
+  if (command.kind === "txn") addStep(access, { kind: "txn", ...command.transaction });
+  if (command.kind === "leaseRevoke") access.leases.push(command.leaseId);
+  if (command.kind === "put") access.values.push(Buffer.from(command.value).toString());
   if (command.kind === "put" || command.kind === "delete") {
-    demand.writes.push(spanOf(command));
-    if (typeof command.ifRevision === "number") demand.reads.push(spanOf(command));
+    access.writes.push(toSpan(command));
+    if (typeof command.ifRevision === "number") access.reads.push(toSpan(command));
   }
-  return demand;
+  return access;
 }
 
-function addStep(demand: CommandDemand, step: Operation): void {
+function addStep(access: CommandAccess, step: Operation): void {
   if (step.kind === "txn") {
-    demand.reads.push(...step.compare.map(spanOf));
-    for (const inner of [...step.success, ...step.failure]) addStep(demand, inner);
+    access.reads.push(...step.compare.map(toSpan));
+    for (const inner of [...step.success, ...step.failure]) addStep(access, inner);
     return;
   }
-  if (step.kind !== "range") demand.writes.push(spanOf(step));
-  if (step.kind === "range" || step.prevKv) demand.reads.push(spanOf(step));
+  if (step.kind !== "range") access.writes.push(toSpan(step));
+  if (step.kind === "range" || step.prevKv) access.reads.push(toSpan(step));
   if (step.kind !== "put") return;
-  demand.values.push(Buffer.from(step.value).toString());
-  if (step.lease !== null) demand.leases.push(step.lease);
+  access.values.push(Buffer.from(step.value).toString());
+  if (step.lease !== null) access.leases.push(step.lease);
 }

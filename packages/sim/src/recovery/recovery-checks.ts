@@ -1,5 +1,5 @@
 import type { Incarnation, Origin, OriginId } from "@quorate/wire";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import { snapshotPieces } from "../disk/sim-kept-data.ts";
 import type { MemberData, SimVolume } from "../disk/sim-volume.ts";
 
@@ -12,19 +12,22 @@ function keysOn(data: MemberData): Set<string> {
   return new Set(Buffer.concat(bytes).toString("latin1").match(KEY));
 }
 
-/** Judges every lineage that a recovery founds by the disks that its survivors had. */
+/** Checks every lineage that a recovery creates against the disks that its survivors had. */
 export class RecoveryChecks {
-  /** How often a first state had writes that its source did not know to be committed. */
+  /**
+   * How often the initial state of a recovered lineage had writes that its source did not know to
+   * be committed.
+   */
   keptTails = 0;
   /** How often the survivors' logs differed. */
   unequalLogs = 0;
   readonly #acknowledged = new Set<string>();
-  /** The old data of each survivor, by the incarnation with which it would found. */
+  /** The old data of each survivor, by the incarnation that it would have in the new lineage. */
   readonly #survivors = new Map<Incarnation, MemberData>();
   readonly #firstStates = new Map<OriginId, ReadonlySet<string>>();
-  /** The lineage, with a leader, that each survivor has founded. */
+  /** For each survivor, the new lineage that it helped create, once that lineage has had a leader. */
   readonly #founded = new Map<MemberData, OriginId>();
-  readonly #judged = new WeakSet<MemberData>();
+  readonly #checked = new WeakSet<MemberData>();
 
   acknowledged(key: string): void {
     this.#acknowledged.add(key);
@@ -35,22 +38,22 @@ export class RecoveryChecks {
   }
 
   /** The keys that a recovered lineage began with. The old one must have every acknowledged write. */
-  keysOf(origin: OriginId): ReadonlySet<string> {
+  expectedKeys(origin: OriginId): ReadonlySet<string> {
     return this.#firstStates.get(origin) ?? this.#acknowledged;
   }
 
   /** Call after each durable step of a node without data. */
-  written({ kept, record, member }: SimVolume): void {
+  onWritten({ kept, record, member }: SimVolume): void {
     if (kept !== null && record !== null) this.#survivors.set(record.incarnation, kept.data);
     const origin = member?.plan.configuration.origin;
     if (member?.plan.restored === undefined || origin === undefined) return;
-    if (this.#judged.has(member)) return;
-    this.#judged.add(member);
+    if (this.#checked.has(member)) return;
+    this.#checked.add(member);
     this.#checkFirstState(origin, keysOn(member));
   }
 
   /** Call whenever a node leads. */
-  leads({ id, founders }: Origin): void {
+  onLeader({ id, founders }: Origin): void {
     for (const { incarnation } of founders) {
       const survivor = this.#survivors.get(incarnation);
       if (survivor === undefined) continue;
@@ -64,7 +67,7 @@ export class RecoveryChecks {
     }
   }
 
-  #checkFirstState({ id, founders }: Origin, first: ReadonlySet<string>): void {
+  #checkFirstState({ id, founders }: Origin, initialKeys: ReadonlySet<string>): void {
     const survivors = founders.flatMap(({ incarnation }) => this.#survivors.get(incarnation) ?? []);
     const lastTerm = Math.max(...survivors.map(({ disk }) => disk.lastTerm));
     const best = survivors
@@ -73,14 +76,14 @@ export class RecoveryChecks {
     const acknowledged = survivors.flatMap((data) =>
       [...keysOn(data)].filter((key) => this.#acknowledged.has(key)),
     );
-    const lost = [...keysOn(best), ...acknowledged].filter((key) => !first.has(key));
+    const lost = [...keysOn(best), ...acknowledged].filter((key) => !initialKeys.has(key));
     requireInvariant(
       survivors.length === founders.length && lost.length === 0,
       "Acknowledged Writes Survive",
       () => `lineage ${id} began without ${lost.join(" ")}, which a survivor had`,
     );
     if (this.#firstStates.has(id)) return;
-    this.#firstStates.set(id, first);
+    this.#firstStates.set(id, initialKeys);
     if (best.disk.lastIndex > best.disk.hardState.commitIndex) this.keptTails += 1;
     if (survivors.some(({ disk }) => disk.lastIndex !== best.disk.lastIndex)) this.unequalLogs += 1;
   }

@@ -1,13 +1,13 @@
 import type { SeededRandom } from "@quorate/wire/random";
 import { cancelRecovery } from "@quorate/wire/recovery";
 import { majorityOf } from "@quorate/node/internal/raft/index";
-import { requireInvariant } from "@quorate/node/internal/sim/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { SimNode } from "../machine/sim-node.ts";
 import { CALM_STREAMS } from "../network/stream-faults.ts";
 import { RecoverySite } from "./recovery-site.ts";
-import { alone } from "../campaign/guarded-run.ts";
+import { runExclusively } from "../campaign/guarded-run.ts";
 import type { NodeParts } from "../machine/node-settings.ts";
-import { FaultPhase } from "../machine/stage.ts";
+import { FaultPhase } from "../machine/testbed.ts";
 
 const FAULTS_MS = 20_000;
 
@@ -38,28 +38,28 @@ export async function simulateRecovery(
   parts: NodeParts = {},
 ): Promise<RecoveryReport> {
   const site = new RecoverySite(seed, [3, 5, 5, 7][seed % 4] ?? 3, onEvent, parts);
-  const { stage, checks } = site;
-  const random = stage.random.fork("faults");
-  return await alone(stage.promises, async () => {
-    await site.found();
+  const { testbed, checks } = site;
+  const random = testbed.random.fork("faults");
+  return await runExclusively(testbed.promises, async () => {
+    await site.initialize();
     const latencyMeanUs = random.pick([150, 3000, 15_000]);
-    stage.streams.faults = { ...CALM_STREAMS, latencyMeanUs };
+    testbed.streams.faults = { ...CALM_STREAMS, latencyMeanUs };
     for (const intervalMs of [40, 90]) site.addWriter(intervalMs);
     const survivors = await loseMajority(site, random);
     const faults = new RecoveryFaults(site, survivors, random, seed % 3 === 0);
-    await stage.runFor(1000);
-    await stage.runUntil(() => site.leaders().length > 0, FAULTS_MS);
-    await stage.runFor(random.pick([500, 3000]));
+    await testbed.runFor(1000);
+    await testbed.runUntil(() => site.leaders().length > 0, FAULTS_MS);
+    await testbed.runFor(random.pick([500, 3000]));
     faults.stop();
     site.isWriting = false;
     const leader = await finishRecovery(site);
-    const keys = [...checks.keysOf(originOf(leader))];
+    const keys = [...checks.expectedKeys(originOf(leader))];
     await site.requireKeys(site.program([leader]), keys);
     const isOldLineage = !checks.isRecovered(originOf(leader));
     await replaceOthers(site, leader);
     const { keptTails, unequalLogs } = checks;
     return {
-      digest: stage.trace.digest(),
+      digest: testbed.trace.digest(),
       keptTails,
       unequalLogs,
       ...faults.counts,
@@ -71,23 +71,24 @@ export async function simulateRecovery(
 
 /** Leaves a minority whose logs differ: some lag, and a deposed leader has a tail of its own. */
 async function loseMajority(site: RecoverySite, random: SeededRandom): Promise<SimNode[]> {
-  const { stage, hosts } = site;
-  const spare = [...hosts];
+  const { testbed, hosts } = site;
+  const lost = [...hosts];
   const count = hosts.length - majorityOf(hosts.length);
   const survivors = Array.from({ length: count }, () =>
-    spare.splice(random.below(spare.length), 1),
+    lost.splice(random.below(lost.length), 1),
   ).flat();
-  await stage.runFor(random.between(300, 1500));
+  await testbed.runFor(random.between(300, 1500));
   const heals: (() => void)[] = [];
   for (const host of survivors.filter(() => random.chance(0.4))) {
     heals.push(site.cut(host));
-    await stage.runFor(random.pick([20, 300, 2000]));
+    await testbed.runFor(random.pick([20, 300, 2000]));
   }
-  // Every survey waits for a machine without power, which leaves less time for other faults.
+  // Each poll of the members waits for a machine without power to time out, which leaves less time
+  // for other faults.
   const hasPower = random.chance(0.8);
-  for (const host of spare) host.crash(hasPower);
+  for (const host of lost) host.crash(hasPower);
   for (const heal of heals) heal();
-  if (!hasPower) await stage.runFor(8000);
+  if (!hasPower) await testbed.runFor(8000);
   return survivors;
 }
 
@@ -104,23 +105,23 @@ class RecoveryFaults {
     site: RecoverySite,
     survivors: readonly SimNode[],
     random: SeededRandom,
-    lostReturn: boolean,
+    restartsLostMembers: boolean,
   ) {
     this.#site = site;
     this.#survivors = survivors;
     this.#random = random;
-    this.#phase = new FaultPhase(site.stage, this.#random);
-    const aimChance = random.pick([0.2, 0.4, 0.6]);
-    let stepsUntilReturn = lostReturn ? random.between(1, 4 * survivors.length) : Infinity;
+    this.#phase = new FaultPhase(site.testbed, this.#random);
+    const crashChance = random.pick([0.2, 0.4, 0.6]);
+    let stepsUntilReturn = restartsLostMembers ? random.between(1, 4 * survivors.length) : Infinity;
     site.onWritten = (host) => {
       stepsUntilReturn -= 1;
       if (stepsUntilReturn === 0) this.#phase.after(0, () => site.startAll());
-      if (!this.#phase.isOn || !random.chance(aimChance)) return;
+      if (!this.#phase.isActive || !random.chance(crashChance)) return;
       this.counts.aimedCrashes += 1;
       const target = random.chance(0.7) ? host : random.pick(survivors);
       this.#phase.after(random.pick([0, 0, random.below(30)]), () => this.#crash(target));
     };
-    this.#phase.repeat([random.pick([500, 1500]), () => this.#operate()]);
+    this.#phase.repeat([random.pick([500, 1500]), () => this.#runCommand()]);
   }
 
   stop(): void {
@@ -132,10 +133,10 @@ class RecoveryFaults {
   #crash(host: SimNode): void {
     host.crash(this.#random.chance(0.7));
     const downMs = this.#random.pick([1, 200, 4000]) * this.#random.unit();
-    this.#site.stage.after(downMs, () => host.start());
+    this.#site.testbed.after(downMs, () => host.start());
   }
 
-  #operate(): void {
+  #runCommand(): void {
     const [site, random] = [this.#site, this.#random];
     if (random.chance(0.25)) {
       const cancel = site.command(async (target) => {
@@ -145,12 +146,12 @@ class RecoveryFaults {
       return;
     }
     const command = site.recover(random.below(500), () => {
-      const stepMs = 1 + site.stage.streams.faults.latencyMeanUs / 1000;
+      const stepMs = 1 + site.testbed.streams.faults.latencyMeanUs / 1000;
       const delayMs = random.unit() * random.pick([1200, 60 * stepMs]);
-      if (random.chance(0.7)) site.stage.after(delayMs, disturb);
+      if (random.chance(0.7)) site.testbed.after(delayMs, disruptCommand);
     });
-    const disturb = (): void => {
-      if (!this.#phase.isOn || command.outcome !== null) return;
+    const disruptCommand = (): void => {
+      if (!this.#phase.isActive || command.outcome !== null) return;
       if (random.chance(0.6)) {
         this.counts.killedCommands += 1;
         command.kill();
@@ -158,7 +159,7 @@ class RecoveryFaults {
       }
       // Its messages arrive seconds late, when other commands have moved on.
       const { machine } = random.pick(this.#survivors).settings;
-      site.stage.after(random.below(3000), site.stage.cut(command.machine, [machine]));
+      site.testbed.after(random.below(3000), site.testbed.cut(command.machine, [machine]));
     };
     this.#kills.push(command.kill);
   }
@@ -166,10 +167,10 @@ class RecoveryFaults {
 
 /** With every survivor up, an operator who follows the advice must end up with a leader. */
 async function finishRecovery(site: RecoverySite): Promise<SimNode> {
-  await site.stage.runFor(3000);
-  const outcome = site.leaders().length > 0 ? "ok" : await site.finished(site.recover());
+  await site.testbed.runFor(3000);
+  const outcome = site.leaders().length > 0 ? "ok" : await site.waitForOutcome(site.recover());
   if (outcome !== "ok" && outcome.code === "sealedQuorum") {
-    await site.finished(site.command(cancelRecovery));
+    await site.waitForOutcome(site.command(cancelRecovery));
   } else if (outcome !== "ok") {
     requireInvariant(outcome.code === "quorum", "Liveness", () =>
       [`recover fails: ${outcome.message}`, ...outcome.why].join("\n"),

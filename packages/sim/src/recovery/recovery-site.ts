@@ -5,13 +5,13 @@ import type { RecoveryTarget } from "@quorate/wire/recovery";
 import { applyRecovery, planRecovery, RecoveryError } from "@quorate/wire/recovery";
 import { SeededRandom } from "@quorate/wire/random";
 import type { RaftView } from "@quorate/node/internal/raft/index";
-import { settled, SimProgram } from "../clients/sim-program.ts";
+import { resultOrError, SimProgram } from "../clients/sim-program.ts";
 import type { SimNode } from "../machine/sim-node.ts";
 import { RecoveryChecks } from "./recovery-checks.ts";
 import type { SimCommand } from "../founding/host-group.ts";
 import { HostGroup } from "../founding/host-group.ts";
 import type { NodeParts } from "../machine/node-settings.ts";
-import { Stage } from "../machine/stage.ts";
+import { Testbed } from "../machine/testbed.ts";
 
 const COMMAND_TIMEOUT_MS = 6000;
 
@@ -29,12 +29,14 @@ export class RecoverySite extends HostGroup {
     onEvent: ((line: string) => void) | null = null,
     parts: NodeParts = {},
   ) {
-    super(new Stage(new SeededRandom(`recovery ${seed}`), onEvent, parts), size);
+    super(new Testbed(new SeededRandom(`recovery ${seed}`), onEvent, parts), size);
   }
 
-  async found(): Promise<void> {
+  async initialize(): Promise<void> {
     this.startAll();
-    await this.finished(this.command((target) => initCluster({ ...target, timeoutMs: 30_000 })));
+    await this.waitForOutcome(
+      this.command((target) => initCluster({ ...target, timeoutMs: 30_000 })),
+    );
   }
 
   /** Starts a client that writes a new key every `intervalMs`. */
@@ -44,7 +46,7 @@ export class RecoverySite extends HostGroup {
     program.run(async () => {
       for (let count = 0; this.isWriting; count++) {
         const key = `key/${writer}/${count};`;
-        const result = await settled(program.client.put(key, "x".repeat(100)));
+        const result = await resultOrError(program.client.put(key, "x".repeat(100)));
         if (!(result instanceof RequestError)) this.checks.acknowledged(key);
         await program.sleep(intervalMs);
       }
@@ -54,7 +56,7 @@ export class RecoverySite extends HostGroup {
   program(hosts: readonly SimNode[]): SimProgram {
     const name = `client${(this.#machines += 1)}`;
     const options = { endpoints: hosts.map(({ address }) => address), timeoutMs: 2000 };
-    return new SimProgram(name, this.stage, this.stage.random.fork(name), options);
+    return new SimProgram(name, this.testbed, this.testbed.random.fork(name), options);
   }
 
   command(run: (target: RecoveryTarget) => Promise<unknown>): RecoveryCommand {
@@ -88,12 +90,12 @@ export class RecoverySite extends HostGroup {
     });
   }
 
-  protected override written(host: SimNode): void {
-    this.checks.written(host.volume);
-    super.written(host);
+  protected override handleWrite(host: SimNode): void {
+    this.checks.onWritten(host.volume);
+    super.handleWrite(host);
   }
 
-  protected stepped(_host: SimNode, _before: RaftView, { role, origin }: RaftView): void {
-    if (role === "leader" && origin !== null) this.checks.leads(origin);
+  protected handleStep(_host: SimNode, _before: RaftView, { role, origin }: RaftView): void {
+    if (role === "leader" && origin !== null) this.checks.onLeader(origin);
   }
 }

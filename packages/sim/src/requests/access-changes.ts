@@ -1,8 +1,8 @@
 import type { AccessChange, Credential, PermissionType, Principal } from "@quorate/wire";
 import { BUILT_IN_ROLES, PASSWORD_MAX_BYTES } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
-import { some, weighted } from "./complete.ts";
-import type { RequestParts } from "./request-parts.ts";
+import { drawList, pickWeighted } from "./complete.ts";
+import type { FieldGenerator } from "./request-parts.ts";
 
 const USERS = ["ann", "ann", "ann", "bob", "root", "u".repeat(64)];
 const ROLES = ["app", "app", "app", "r".repeat(64)];
@@ -26,17 +26,17 @@ const CHANGE_WEIGHTS: Readonly<Record<AccessChange["kind"], number>> = {
 };
 
 /** A list fails as a whole, so some lists begin with what their other changes depend on. */
-export function drawAccessChanges(parts: RequestParts): AccessChange[] {
-  const { random } = parts;
+export function drawAccessChanges(fields: FieldGenerator): AccessChange[] {
+  const { random } = fields;
   const names = { user: drawUser(random), role: drawRole(random) };
   const setUp = ["addUser", "addRole", "grantPermission", "grantRole", "requireTls"] as const;
   const first = random.chance(0.3) ? setUp : [];
-  const rest = some(random, 2, () => weighted(random, CHANGE_WEIGHTS));
-  return [...first, ...rest].map((kind) => drawChange(parts, kind, names));
+  const rest = drawList(random, 2, () => pickWeighted(random, CHANGE_WEIGHTS));
+  return [...first, ...rest].map((kind) => drawChange(fields, kind, names));
 }
 
 export function drawPrincipal(random: SeededRandom): Principal | null {
-  switch (weighted<Principal["kind"] | "none">(random, { admin: 5, user: 4, none: 1 })) {
+  switch (pickWeighted<Principal["kind"] | "none">(random, { admin: 5, user: 4, none: 1 })) {
     case "admin":
       return { kind: "admin" };
     case "user":
@@ -61,18 +61,18 @@ function drawRole(random: SeededRandom): string {
 
 function drawCredential(random: SeededRandom): Credential {
   const weights = { certificate: 1, externalCertificate: 4, password: 1 };
-  const kind = weighted<Credential["kind"]>(random, weights);
+  const kind = pickWeighted<Credential["kind"]>(random, weights);
   return kind === "password"
     ? { kind, version: random.between(1, 6) }
     : { kind, serial: random.pick(SERIALS) };
 }
 
 function drawChange(
-  parts: RequestParts,
+  fields: FieldGenerator,
   kind: AccessChange["kind"],
   { user, role }: { readonly user: string; readonly role: string },
 ): AccessChange {
-  const { random } = parts;
+  const { random } = fields;
   switch (kind) {
     case "addUser":
     case "setPassword":
@@ -86,11 +86,11 @@ function drawChange(
     case "deleteRole":
       return { kind, role };
     case "grantPermission": {
-      const type = weighted<PermissionType>(random, { read: 1, write: 1, readwrite: 3 });
-      return { kind, role, permission: { type, ...parts.range() } };
+      const type = pickWeighted<PermissionType>(random, { read: 1, write: 1, readwrite: 3 });
+      return { kind, role, permission: { type, ...fields.range() } };
     }
     case "revokePermission":
-      return { kind, role, range: parts.range() };
+      return { kind, role, range: fields.range() };
     case "addCertificate": {
       const expiresAtMs = random.pick([0, 4_000_000_000_000, Number.MAX_SAFE_INTEGER]);
       const issuer = random.pick(["ca", "~".repeat(64)]);

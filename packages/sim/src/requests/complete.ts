@@ -18,16 +18,16 @@ export type Complete<T> = T extends Uint8Array
 export type FieldsOf<T extends RequestType> = Complete<Omit<RequestOf<T>, "type" | "requestId">>;
 
 /** Draws a member of a union. The type requires a weight for each member. */
-export function weighted<Word extends string>(
+export function pickWeighted<Word extends string>(
   random: SeededRandom,
   weights: Readonly<Record<Word, number>>,
 ): Word {
-  const words = Object.keys(weights) as Word[];
-  let left = random.unit() * words.reduce((sum, word) => sum + weights[word], 0);
-  return words.find((word) => (left -= weights[word]) < 0) ?? random.pick(words);
+  const variants = Object.keys(weights) as Word[];
+  let left = random.unit() * variants.reduce((sum, variant) => sum + weights[variant], 0);
+  return variants.find((variant) => (left -= weights[variant]) < 0) ?? random.pick(variants);
 }
 
 /** Up to `max` items. */
-export function some<Item>(random: SeededRandom, max: number, draw: () => Item): Item[] {
+export function drawList<Item>(random: SeededRandom, max: number, draw: () => Item): Item[] {
   return Array.from({ length: random.below(max + 1) }, draw);
 }

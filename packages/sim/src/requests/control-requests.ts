@@ -10,7 +10,7 @@ import { GATED_CLIENT_MESSAGES, GATED_PEER_MESSAGES } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
 import { drawPassword, drawPrincipal, drawUser } from "./access-changes.ts";
 import type { FieldsOf, RequestType } from "./complete.ts";
-import { some, weighted } from "./complete.ts";
+import { drawList, pickWeighted } from "./complete.ts";
 import type { StoreRequestType } from "./store-requests.ts";
 
 /** A request that is added to the registry lands here, and needs an entry in one of the tables. */
@@ -75,11 +75,11 @@ export const CONTROL_REQUESTS: {
     mayReplace: random.chance(0.5),
     staysLearner: random.chance(0.5),
   }),
-  SetFaults: (random) => ({ rules: some(random, 2, () => link(random)), ttlMs: count(random) }),
+  SetFaults: (random) => ({ rules: drawList(random, 2, () => link(random)), ttlMs: count(random) }),
   ExpireTimer: () => ({}),
   AimFault: (random) => ({ fault: orNull(random, aimedFault(random)), ttlMs: count(random) }),
   Found: (random) => ({
-    step: weighted<FoundRequest["step"]>(random, { reserve: 1, create: 1 }),
+    step: pickWeighted<FoundRequest["step"]>(random, { reserve: 1, create: 1 }),
     ballot: 1 + count(random),
     founders: [{ id: node(random), incarnation: token(random) }],
     restore: random.pick([undefined, restorePlan(random)]),
@@ -90,7 +90,7 @@ export const CONTROL_REQUESTS: {
     bytes: new Uint8Array(count(random)),
   }),
   Recover: (random) => ({
-    step: weighted<RecoverRequest["step"]>(random, { inspect: 1, seal: 1, unseal: 1 }),
+    step: pickWeighted<RecoverRequest["step"]>(random, { inspect: 1, seal: 1, unseal: 1 }),
     plan: orNull(random, recoveryPlan(random)),
   }),
   ReadCopy: (random) => ({ offset: count(random) }),
@@ -107,7 +107,7 @@ function orNull<Value>(random: SeededRandom, value: Value): Value | null {
 
 function membersChange(random: SeededRandom): MembersChange {
   const weights = { add: 1, promote: 1, remove: 1, replace: 1, updateAddress: 1 };
-  const kind = weighted<MembersChange["kind"]>(random, weights);
+  const kind = pickWeighted<MembersChange["kind"]>(random, weights);
   const id = node(random);
   switch (kind) {
     case "add":
@@ -125,26 +125,26 @@ function membersChange(random: SeededRandom): MembersChange {
 function link(random: SeededRandom): LinkFault {
   return {
     peer: node(random),
-    direction: weighted<LinkFault["direction"]>(random, { to: 1, from: 1 }),
+    direction: pickWeighted<LinkFault["direction"]>(random, { to: 1, from: 1 }),
     dropRate: random.pick([0, 0.5, 1]),
     delayMs: count(random),
   };
 }
 
 function aimedFault(random: SeededRandom): AimedFault {
-  const kind = weighted<AimedFault["kind"]>(random, { link: 1, disk: 1, gate: 1 });
+  const kind = pickWeighted<AimedFault["kind"]>(random, { link: 1, disk: 1, gate: 1 });
   switch (kind) {
     case "link":
       return { kind, ...link(random), jitterMs: count(random) };
     case "disk": {
-      const trouble = weighted<DiskFault["trouble"]>(random, { slow: 1, full: 1, failing: 1 });
+      const trouble = pickWeighted<DiskFault["trouble"]>(random, { slow: 1, full: 1, failing: 1 });
       return { kind, trouble, delayMs: count(random) };
     }
     case "gate":
       return {
         kind,
-        action: weighted<Gate["action"]>(random, { hold: 1, drop: 1, crash: 1 }),
-        direction: weighted<Gate["direction"]>(random, { to: 1, from: 1 }),
+        action: pickWeighted<Gate["action"]>(random, { hold: 1, drop: 1, crash: 1 }),
+        direction: pickWeighted<Gate["direction"]>(random, { to: 1, from: 1 }),
         message: random.pick([...GATED_CLIENT_MESSAGES, ...GATED_PEER_MESSAGES]),
         peer: orNull(random, node(random)),
         index: orNull(random, count(random)),
@@ -159,8 +159,8 @@ function restorePlan(random: SeededRandom): Required<RestorePlan> {
     backupId: token(random),
     sizeBytes: count(random),
     revision: count(random),
-    replaces: some(random, 2, () => token(random)),
-    addresses: some(random, 2, () => ({ id: node(random), address: address(random) })),
+    replaces: drawList(random, 2, () => token(random)),
+    addresses: drawList(random, 2, () => ({ id: node(random), address: address(random) })),
     unrecordedSinceMs: count(random),
   };
 }
@@ -174,5 +174,9 @@ function recoveryPlan(random: SeededRandom): RecoveryPlan {
     lastLogIndex: count(random),
     lastLogTerm: count(random),
   };
-  return { id: token(random), survivors: [survivor], lost: some(random, 2, () => node(random)) };
+  return {
+    id: token(random),
+    survivors: [survivor],
+    lost: drawList(random, 2, () => node(random)),
+  };
 }

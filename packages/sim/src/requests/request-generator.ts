@@ -2,12 +2,12 @@ import type { ClientReply, Principal } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
 import { drawPrincipal } from "./access-changes.ts";
 import type { RequestOf, RequestType } from "./complete.ts";
-import { weighted } from "./complete.ts";
+import { pickWeighted } from "./complete.ts";
 import type { ControlRequestType } from "./control-requests.ts";
 import { CONTROL_REQUESTS } from "./control-requests.ts";
 import { KnownSessions } from "./known-sessions.ts";
 import type { RequestLimits, StoreView } from "./request-parts.ts";
-import { NODE_LIMITS, RequestParts } from "./request-parts.ts";
+import { NODE_LIMITS, FieldGenerator } from "./request-parts.ts";
 import type { StoreRequestType } from "./store-requests.ts";
 import { STORE_REQUESTS, STORE_WEIGHTS } from "./store-requests.ts";
 import { drawConditionalWrite } from "./transactions.ts";
@@ -16,7 +16,7 @@ export type StoreRequest = RequestOf<StoreRequestType>;
 
 export interface GeneratorOptions {
   readonly store: StoreView;
-  /** The number of ordinary keys. With few, requests meet more often. */
+  /** The number of ordinary keys. With fewer keys, requests conflict more often. */
   readonly keyCount: number;
   /** Default: the limits of a node. */
   readonly limits?: Partial<RequestLimits>;
@@ -35,7 +35,7 @@ const RETRIED_MAX = 16;
  */
 export class RequestGenerator {
   readonly #random: SeededRandom;
-  readonly #parts: RequestParts;
+  readonly #fields: FieldGenerator;
   readonly #sessions: KnownSessions;
   readonly #weights = { ...STORE_WEIGHTS };
   readonly #favorsConditionalWrites: boolean;
@@ -47,7 +47,7 @@ export class RequestGenerator {
     const { store, keyCount, limits, favorsConditionalWrites = false } = options;
     this.#favorsConditionalWrites = favorsConditionalWrites;
     this.#random = random;
-    this.#parts = new RequestParts(random, store, keyCount, { ...NODE_LIMITS, ...limits });
+    this.#fields = new FieldGenerator(random, store, keyCount, { ...NODE_LIMITS, ...limits });
     this.#sessions = new KnownSessions(random);
     // One fixed mix would keep every store near the same state, for example always just compacted.
     for (const type of STORE_TYPES) this.#weights[type] *= random.pick([0.2, 1, 1, 3]);
@@ -60,7 +60,7 @@ export class RequestGenerator {
     }
     const isConditional = this.#favorsConditionalWrites && this.#random.chance(0.6);
     const request = isConditional
-      ? { ...this.oneOf(["Txn"]), transaction: drawConditionalWrite(this.#parts) }
+      ? { ...this.oneOf(["Txn"]), transaction: drawConditionalWrite(this.#fields) }
       : this.oneOf(STORE_TYPES);
     if ("session" in request && request.session !== null) {
       this.#retriable = [...this.#retriable.slice(1 - RETRIED_MAX), request];
@@ -71,8 +71,8 @@ export class RequestGenerator {
   /** A new store request of one of these types. */
   oneOf<T extends StoreRequestType>(types: readonly T[]): RequestOf<T> {
     const weights = Object.fromEntries(types.map((type) => [type, this.#weights[type]]));
-    const type = weighted(this.#random, weights as Record<T, number>);
-    return this.#request(type, STORE_REQUESTS[type](this.#parts, this.#sessions));
+    const type = pickWeighted(this.#random, weights as Record<T, number>);
+    return this.#request(type, STORE_REQUESTS[type](this.#fields, this.#sessions));
   }
 
   /** A request that is not about the store. It may disrupt the cluster. */

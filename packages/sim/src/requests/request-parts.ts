@@ -2,7 +2,7 @@ import type { KeyRange, KeyRecord, LeaseId, RangeSelection } from "@quorate/wire
 import type { SortOrder, SortTarget } from "@quorate/wire";
 import { KEY_MAX_BYTES, LIMITS, VALUE_MAX_BYTES } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
-import { weighted } from "./complete.ts";
+import { pickWeighted } from "./complete.ts";
 
 /** What the generator knows about the store. It may be out of date; more requests then fail. */
 export interface StoreView {
@@ -33,15 +33,18 @@ export const NO_BYTES: Uint8Array = new Uint8Array(0);
 const ZERO = Uint8Array.of(0);
 /** etcd's front end translates negative revisions and operands to this number. */
 const NEVER = Number.MAX_SAFE_INTEGER;
-/** Few, so that clients meet each other's leases. etcd's clients can choose negative ids. */
+/** Few, so that clients use each other's leases. etcd's clients can choose negative ids. */
 const LEASES: readonly LeaseId[] = ["1", "2", "a0", "7fffffffffffffff", "ffffffffffffffff"];
-/** Sizes at which the store or the log treats a value differently, or that ended an earlier level. */
+/**
+ * Sizes at which the store or the log treats a value differently, or that were the limit at an
+ * earlier store level.
+ */
 const VALUE_STEPS_BYTES = [300, 1024, 16 * 1024, 64 * 1024, 1024 * 1024];
 
-const bytesOf = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, "latin1"));
+const toBytes = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, "latin1"));
 
 /** Draws the keys, values, ranges, revisions and leases that requests are made of. */
-export class RequestParts {
+export class FieldGenerator {
   readonly random: SeededRandom;
   readonly store: StoreView;
   readonly limits: RequestLimits;
@@ -61,15 +64,15 @@ export class RequestParts {
   key(): Uint8Array {
     const { random, limits } = this;
     const usual = `key-${random.below(this.#keyCount)}`;
-    if (!random.chance(this.#edgeShare)) return bytesOf(usual);
-    if (random.chance(0.1)) return bytesOf("k".repeat(random.pick([0, limits.keyBytes + 1])));
+    if (!random.chance(this.#edgeShare)) return toBytes(usual);
+    if (random.chance(0.1)) return toBytes("k".repeat(random.pick([0, limits.keyBytes + 1])));
     const longest = [usual.padEnd(limits.keyBytes, "\0"), "\u00FF".repeat(limits.keyBytes)];
-    return bytesOf(random.pick(["\0", "\u00FF", "key-", `${usual}\0`, ...longest]));
+    return toBytes(random.pick(["\0", "\u00FF", "key-", `${usual}\0`, ...longest]));
   }
 
   value(): Uint8Array {
     const { random, limits } = this;
-    if (!random.chance(this.#edgeShare)) return bytesOf(`v${random.below(1_000_000)}`);
+    if (!random.chance(this.#edgeShare)) return toBytes(`v${random.below(1_000_000)}`);
     if (random.chance(0.5)) return NO_BYTES;
     const steps = VALUE_STEPS_BYTES.filter((step) => step < limits.valueBytes);
     const sizeBytes = random.pick([...steps, limits.valueBytes]) + random.below(2);
@@ -78,11 +81,11 @@ export class RequestParts {
 
   range(): KeyRange {
     const key = this.key();
-    switch (weighted(this.random, { one: 6, prefix: 3, between: 2, open: 3, all: 3 })) {
+    switch (pickWeighted(this.random, { one: 6, prefix: 3, between: 2, open: 3, all: 3 })) {
       case "one":
         return { key, rangeEnd: NO_BYTES };
       case "prefix":
-        return { key: bytesOf("key-"), rangeEnd: bytesOf("key.") };
+        return { key: toBytes("key-"), rangeEnd: toBytes("key.") };
       case "between":
         return { key, rangeEnd: this.key() };
       case "open":
@@ -114,8 +117,14 @@ export class RequestParts {
       ...this.range(),
       revision: this.revisionOrZero(0.4),
       limit: random.chance(0.3) ? random.between(1, 4) : 0,
-      sortOrder: weighted<SortOrder>(random, { none: 4, ascend: 1, descend: 1 }),
-      sortTarget: weighted<SortTarget>(random, { key: 8, version: 1, create: 1, mod: 1, value: 1 }),
+      sortOrder: pickWeighted<SortOrder>(random, { none: 4, ascend: 1, descend: 1 }),
+      sortTarget: pickWeighted<SortTarget>(random, {
+        key: 8,
+        version: 1,
+        create: 1,
+        mod: 1,
+        value: 1,
+      }),
       keysOnly: random.chance(0.1),
       countOnly: random.chance(0.1),
       minModRevision: this.revisionOrZero(0.08),

@@ -2,9 +2,9 @@
 import type { ReadConsistency } from "@quorate/wire";
 import { drawAccessChanges } from "./access-changes.ts";
 import type { FieldsOf, RequestType } from "./complete.ts";
-import { weighted } from "./complete.ts";
+import { pickWeighted } from "./complete.ts";
 import type { KnownSessions } from "./known-sessions.ts";
-import type { RequestParts } from "./request-parts.ts";
+import type { FieldGenerator } from "./request-parts.ts";
 import { NO_BYTES } from "./request-parts.ts";
 import { drawTransaction } from "./transactions.ts";
 
@@ -41,72 +41,75 @@ export const STORE_WEIGHTS: Readonly<Record<StoreRequestType, number>> = {
 };
 
 export const STORE_REQUESTS: {
-  readonly [T in StoreRequestType]: (parts: RequestParts, sessions: KnownSessions) => FieldsOf<T>;
+  readonly [T in StoreRequestType]: (
+    fields: FieldGenerator,
+    sessions: KnownSessions,
+  ) => FieldsOf<T>;
 } = {
-  Get: (parts) => ({ key: parts.key(), ...freshness(parts) }),
-  Range: (parts) => ({
-    ...parts.selection(),
-    ...freshness(parts),
-    wantsPacked: flag(parts),
-    countsRest: flag(parts),
+  Get: (fields) => ({ key: fields.key(), ...freshness(fields) }),
+  Range: (fields) => ({
+    ...fields.selection(),
+    ...freshness(fields),
+    wantsPacked: flag(fields),
+    countsRest: flag(fields),
   }),
-  Watch: (parts) => ({
-    ...parts.range(),
-    startRevision: parts.revisionOrZero(0.8),
-    prevKv: parts.random.chance(0.5),
-    noPut: parts.random.chance(0.12),
-    noDelete: parts.random.chance(0.12),
-    minRevision: parts.revisionOrZero(0.2),
-    wantsProgress: flag(parts),
+  Watch: (fields) => ({
+    ...fields.range(),
+    startRevision: fields.revisionOrZero(0.8),
+    prevKv: fields.random.chance(0.5),
+    noPut: fields.random.chance(0.12),
+    noDelete: fields.random.chance(0.12),
+    minRevision: fields.revisionOrZero(0.2),
+    wantsProgress: flag(fields),
   }),
-  Put: (parts, sessions) => ({
-    ...conditionalKey(parts),
-    value: parts.value(),
+  Put: (fields, sessions) => ({
+    ...conditionalKey(fields),
+    value: fields.value(),
     session: sessions.operation(),
   }),
-  Delete: (parts, sessions) => ({ ...conditionalKey(parts), session: sessions.operation() }),
-  Txn: (parts, sessions) => ({
-    transaction: drawTransaction(parts),
+  Delete: (fields, sessions) => ({ ...conditionalKey(fields), session: sessions.operation() }),
+  Txn: (fields, sessions) => ({
+    transaction: drawTransaction(fields),
     session: sessions.operation(),
   }),
-  Compact: (parts, sessions) => ({
-    compactRevision: parts.revision(),
+  Compact: (fields, sessions) => ({
+    compactRevision: fields.revision(),
     session: sessions.operation(),
   }),
-  Apply: (parts, sessions) => ({
-    command: parts.value(),
+  Apply: (fields, sessions) => ({
+    command: fields.value(),
     session: sessions.operation() ?? undefined,
   }),
-  LeaseGrant: (parts, sessions) => ({
-    leaseId: parts.lease(),
-    ttlMs: parts.leaseTtlMs(),
+  LeaseGrant: (fields, sessions) => ({
+    leaseId: fields.lease(),
+    ttlMs: fields.leaseTtlMs(),
     session: sessions.operation(),
   }),
-  LeaseRevoke: (parts, sessions) => ({ leaseId: parts.lease(), session: sessions.operation() }),
-  LeaseKeepAlive: (parts) => ({ leaseId: parts.lease() }),
-  LeaseTimeToLive: (parts) => ({
-    leaseId: parts.lease(),
-    keys: parts.random.chance(0.7),
-    keysAfter: parts.random.pick([undefined, NO_BYTES, parts.key()]),
+  LeaseRevoke: (fields, sessions) => ({ leaseId: fields.lease(), session: sessions.operation() }),
+  LeaseKeepAlive: (fields) => ({ leaseId: fields.lease() }),
+  LeaseTimeToLive: (fields) => ({
+    leaseId: fields.lease(),
+    keys: fields.random.chance(0.7),
+    keysAfter: fields.random.pick([undefined, NO_BYTES, fields.key()]),
   }),
-  Leases: (parts) => ({ acceptsJoined: flag(parts) }),
+  Leases: (fields) => ({ acceptsJoined: flag(fields) }),
   OpenSession: () => ({}),
-  KeepSession: (_parts, sessions) => ({ sessionId: sessions.id() }),
-  CloseSession: (_parts, sessions) => ({ sessionId: sessions.id() }),
-  ChangeAccess: (parts) => ({ changes: drawAccessChanges(parts) }),
+  KeepSession: (_fields, sessions) => ({ sessionId: sessions.id() }),
+  CloseSession: (_fields, sessions) => ({ sessionId: sessions.id() }),
+  ChangeAccess: (fields) => ({ changes: drawAccessChanges(fields) }),
   ReadAccess: () => ({}),
-  History: (parts) => ({
-    ...parts.range(),
-    fromRevision: parts.revisionOrZero(0.3),
-    toRevision: parts.revisionOrZero(0.3),
-    limit: parts.random.pick([0, 0, 1, 3]),
-    isOldestFirst: parts.random.chance(0.5),
-    cursor: parts.random.chance(0.8)
+  History: (fields) => ({
+    ...fields.range(),
+    fromRevision: fields.revisionOrZero(0.3),
+    toRevision: fields.revisionOrZero(0.3),
+    limit: fields.random.pick([0, 0, 1, 3]),
+    isOldestFirst: fields.random.chance(0.5),
+    cursor: fields.random.chance(0.8)
       ? null
       : {
-          revision: parts.revision(),
-          sub: parts.random.pick([0, 1, 1000]),
-          key: parts.random.chance(0.5) ? parts.key() : null,
+          revision: fields.revision(),
+          sub: fields.random.pick([0, 1, 1000]),
+          key: fields.random.chance(0.5) ? fields.key() : null,
         },
   }),
   RevisionAt: ({ random }) => ({
@@ -114,21 +117,21 @@ export const STORE_REQUESTS: {
   }),
 };
 
-function flag({ random }: RequestParts): true | undefined {
+function flag({ random }: FieldGenerator): true | undefined {
   return random.chance(0.5) ? true : undefined;
 }
 
-function freshness(parts: RequestParts): Omit<FieldsOf<"Get">, "key"> {
+function freshness(fields: FieldGenerator): Omit<FieldsOf<"Get">, "key"> {
   return {
-    consistency: weighted<ReadConsistency>(parts.random, { linearizable: 2, stale: 1 }),
-    maxStalenessMs: parts.random.pick([null, null, 0, 1000]),
-    minRevision: parts.revisionOrZero(0.1),
+    consistency: pickWeighted<ReadConsistency>(fields.random, { linearizable: 2, stale: 1 }),
+    maxStalenessMs: fields.random.pick([null, null, 0, 1000]),
+    minRevision: fields.revisionOrZero(0.1),
   };
 }
 
-function conditionalKey(parts: RequestParts): Omit<FieldsOf<"Delete">, "session"> {
-  const key = parts.key();
-  if (parts.random.chance(0.7)) return { key, ifRevision: null };
-  const current = parts.store.recordOf(key)?.modRevision ?? 0;
-  return { key, ifRevision: parts.random.chance(0.7) ? current : parts.revisionOrZero(0.5) };
+function conditionalKey(fields: FieldGenerator): Omit<FieldsOf<"Delete">, "session"> {
+  const key = fields.key();
+  if (fields.random.chance(0.7)) return { key, ifRevision: null };
+  const current = fields.store.recordOf(key)?.modRevision ?? 0;
+  return { key, ifRevision: fields.random.chance(0.7) ? current : fields.revisionOrZero(0.5) };
 }

@@ -1,7 +1,7 @@
 import { test } from "node:test";
 import type { EntryKind, LogEntry } from "@quorate/wire";
 import type { RaftView } from "@quorate/node/internal/raft/index";
-import { FullDisk } from "../../src/checkers/full-disk.ts";
+import { FullDiskChecker } from "../../src/checkers/full-disk.ts";
 import { assertViolates } from "../../../node/test/sim/checkers/violates.ts";
 import { viewOf } from "../../../node/test/sim/checkers/view-of.ts";
 
@@ -19,20 +19,20 @@ function coreWith(parts: Partial<RaftView>, ...kinds: readonly EntryKind[]) {
 }
 
 test("full disk checker: catches a leader that accepts a command on a full disk (rule 54)", () => {
-  const disk = new FullDisk("n1");
-  disk.turned(true, coreWith({}, "noop"));
-  disk.turned(true, coreWith({}, "noop", "configuration"));
+  const disk = new FullDiskChecker("n1");
+  disk.checkAfterTurn(true, coreWith({}, "noop"));
+  disk.checkAfterTurn(true, coreWith({}, "noop", "configuration"));
   assertViolates("Bounded Windows", () => {
-    disk.turned(true, coreWith({}, "noop", "configuration", "command"));
+    disk.checkAfterTurn(true, coreWith({}, "noop", "configuration", "command"));
   });
 });
 
 test("full disk checker: allows commands appended with free space, as a follower or in an earlier term (rule 54)", () => {
-  const disk = new FullDisk("n1");
-  disk.turned(false, coreWith({}, "noop"));
-  disk.turned(true, coreWith({}, "noop", "command"));
-  disk.turned(false, coreWith({}, "noop", "command", "command"));
-  disk.turned(true, coreWith({ role: "follower" }, "noop"));
-  disk.turned(true, coreWith({ role: "follower" }, "noop", "command"));
-  disk.turned(true, coreWith({ currentTerm: 2 }, "noop", "command", "command"));
+  const disk = new FullDiskChecker("n1");
+  disk.checkAfterTurn(false, coreWith({}, "noop"));
+  disk.checkAfterTurn(true, coreWith({}, "noop", "command"));
+  disk.checkAfterTurn(false, coreWith({}, "noop", "command", "command"));
+  disk.checkAfterTurn(true, coreWith({ role: "follower" }, "noop"));
+  disk.checkAfterTurn(true, coreWith({ role: "follower" }, "noop", "command"));
+  disk.checkAfterTurn(true, coreWith({ currentTerm: 2 }, "noop", "command", "command"));
 });

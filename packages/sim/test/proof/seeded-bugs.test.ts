@@ -17,9 +17,9 @@ import type {
 } from "@quorate/node/internal/raft/index";
 import { RaftCore } from "@quorate/node/internal/raft/index";
 import type { SimulationPlan } from "../../src/campaign/simulation-plan.ts";
-import { assertCaughtAs, assertIs, firstFailure } from "../first-failure.ts";
+import { assertCaughtAs, assertInvariantIn, firstFailure } from "../first-failure.ts";
 
-/** A core that is right but for what `change` makes of its messages. */
+/** A correct core, except that `change` alters its outgoing messages. */
 function coreWithMessages(
   change: (message: RaftMessage) => RaftMessage,
 ): NonNullable<NodeParts["createCore"]> {
@@ -149,7 +149,7 @@ test("seeded bug: a leader that reads without asking a majority is caught (Diss.
 });
 
 test("seeded bug: applying an altered copy of a committed entry is caught (§5.4.3)", async () => {
-  class BentCore extends RaftCore {
+  class CorruptingCore extends RaftCore {
     override takeOutput(): Output {
       const output = super.takeOutput();
       return { ...output, committedEntries: output.committedEntries.map(bend) };
@@ -160,30 +160,30 @@ test("seeded bug: applying an altered copy of a committed entry is caught (§5.4
       ? { ...entry, data: entry.data.slice(0, -1) }
       : entry;
   await assertCaughtAs(
-    { createCore: (...given) => new BentCore(...given) },
+    { createCore: (...given) => new CorruptingCore(...given) },
     "State Machine Safety",
   );
 });
 
 test("seeded bug: a cluster that never starts an election is caught as a liveness failure (§5.2)", async () => {
-  class PatientCore extends RaftCore {
+  class NoTimeoutCore extends RaftCore {
     override tick(): void {}
   }
-  await assertCaughtAs({ createCore: (...given) => new PatientCore(...given) }, "Liveness");
+  await assertCaughtAs({ createCore: (...given) => new NoTimeoutCore(...given) }, "Liveness");
 });
 
 test("seeded bug: an exception in the Raft core is reported with its message", async () => {
-  class FallingCore extends RaftCore {
+  class ThrowingCore extends RaftCore {
     override propose(): never {
       throw new TypeError("fell over");
     }
   }
-  const failure = await firstFailure({ createCore: (...given) => new FallingCore(...given) });
+  const failure = await firstFailure({ createCore: (...given) => new ThrowingCore(...given) });
   assert.equal(failure.invariant, "No Exception");
   assert.match(failure.message, /fell over/u);
 });
 
-/** A core that is right but for how it reads and writes configurations. */
+/** A correct core, except for how it encodes and decodes configurations. */
 function coreWithCodec(
   change: (codec: ConfigurationCodec) => ConfigurationCodec,
 ): NonNullable<NodeParts["createCore"]> {
@@ -217,7 +217,7 @@ test("seeded bug: a change of members without a joint configuration is caught (�
   const changesOften = ({ changeGapMeanUs }: SimulationPlan): boolean => changeGapMeanUs === 60_000;
   const says = /their quorums do not overlap$/u;
   const failure = await firstFailure({ createCore }, changesOften, undefined, says);
-  assertIs(failure, ["Configuration Safety"]);
+  assertInvariantIn(failure, ["Configuration Safety"]);
 });
 
 test("seeded bug: learners that count as voters are caught (Diss. §4.2.1)", async () => {
@@ -238,9 +238,9 @@ test("seeded bug: servers that start an election against a live leader are caugh
     if (message.type === "RequestVote") return { ...message, leadershipTransfer: true };
     return message;
   });
-  // They keep a cluster from getting level as well.
+  // This bug also keeps the cluster from converging, so look for the disruption's message.
   const disruption = await firstFailure({ createCore }, undefined, undefined, /came back, and/u);
-  assertIs(disruption, ["No Disruption"]);
+  assertInvariantIn(disruption, ["No Disruption"]);
 });
 
 test("seeded bug: a log that is compacted before the snapshot is durable is caught (§7)", async () => {
@@ -302,7 +302,7 @@ test("seeded bug: a snapshot with the wrong configuration for its index is caugh
   );
 });
 
-/** A store that is right but for the entries of which `change` makes others. */
+/** A store that ignores the sessions of puts and deletes while `forgetsSessions` returns true. */
 class ChangedMachine extends KvStateMachine {
   protected isRestored = false;
 
@@ -394,7 +394,7 @@ test("seeded bug: read leases timed by a clock that stops during pauses are caug
     undefined,
     /but it stalled after round \d+$/u,
   );
-  assertIs(failure, ["Fresh Reads"]);
+  assertInvariantIn(failure, ["Fresh Reads"]);
 });
 
 test("seeded bug: a read lease based on an unconfirmed heartbeat round is caught (Diss. §6.4.1)", async () => {
@@ -410,7 +410,7 @@ test("seeded bug: a read lease based on an unconfirmed heartbeat round is caught
     "messages",
     /no quorum withholds its votes any more$/u,
   );
-  assertIs(failure, ["Fresh Reads"]);
+  assertInvariantIn(failure, ["Fresh Reads"]);
 });
 
 test("seeded bug: a node with a damaged log that votes as if the log were intact is caught (§5.4.1)", async () => {
@@ -421,7 +421,7 @@ test("seeded bug: a node with a damaged log that votes as if the log were intact
     ({ faults, configuration }) =>
       faults.has("damage") && faults.has("powerCut") && configuration.voters.length === 3,
   );
-  assertIs(failure, [
+  assertInvariantIn(failure, [
     // The log also names the members: a server that forgot it counts the wrong quorum.
     "Election Safety",
     "Leader Completeness",

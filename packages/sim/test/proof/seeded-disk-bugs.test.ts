@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Coverage, simulate, SimSnapshotStore, SimStorage } from "@quorate/sim";
 import type { PersistBatch } from "@quorate/node/internal/raft/index";
-import { assertIs, firstFailure } from "../first-failure.ts";
+import { assertInvariantIn, firstFailure } from "../first-failure.ts";
 
-/** Writes get lost in each of them, nearly, where disks forget. */
+/** With a disk that can lose writes, nearly each of these seeds loses some. */
 const CANARY_SEEDS = 30;
 
 /** Gives a storage with a seeded bug access to its disk and process. */
@@ -28,7 +28,7 @@ test("seeded bug: storage that silently drops writes on a full disk is caught (F
     { createStorage: (context) => new ForgetfulStorage(context) },
     ({ faults }) => faults.has("diskFull"),
   );
-  assertIs(failure, ["Durability Before Promise", "Committed On Quorum", "No Exception"]);
+  assertInvariantIn(failure, ["Durability Before Promise", "Committed On Quorum", "No Exception"]);
 });
 
 test("seeded bug: a storage that swallows a failed sync is caught (Figure 2)", async () => {
@@ -47,7 +47,7 @@ test("seeded bug: a storage that swallows a failed sync is caught (Figure 2)", a
     { createStorage: (context) => new SwallowingStorage(context) },
     ({ faults }) => faults.has("syncFailure"),
   );
-  assertIs(failure, ["Durability Before Promise", "Committed On Quorum", "No Exception"]);
+  assertInvariantIn(failure, ["Durability Before Promise", "Committed On Quorum", "No Exception"]);
 });
 
 test("seeded bug: installing a torn snapshot without verifying it is caught (§7)", async () => {
@@ -61,7 +61,7 @@ test("seeded bug: installing a torn snapshot without verifying it is caught (§7
       snapshots.logBytes <= 2000 &&
       changeGapMeanUs !== null,
   );
-  assertIs(failure, ["Snapshot Equals Replay", "No Exception"]);
+  assertInvariantIn(failure, ["Snapshot Equals Replay", "No Exception"]);
 });
 
 test("seeded bug: a simulated disk that never loses writes is reported as a coverage gap", async () => {
@@ -93,7 +93,7 @@ test("seeded bug: a server that comes back under its old name with an empty disk
     { admitsWiped: true },
     ({ faults, configuration }) => faults.has("wipe") && configuration.voters.length === 3,
   );
-  assertIs(failure, [
+  assertInvariantIn(failure, [
     "Committed Immutable",
     "Committed On Quorum",
     "Leader Completeness",

@@ -15,14 +15,14 @@ import { Subscription } from "@quorate/node/internal/reports/subscription";
 import { Admission } from "@quorate/node/internal/transport/peer-admission";
 import { PEER_LINK_DEFAULTS } from "@quorate/node/internal/transport/tcp-transport";
 import type { SimulationPlan } from "../../src/campaign/simulation-plan.ts";
-import { assertIs, firstFailure } from "../first-failure.ts";
+import { assertInvariantIn, firstFailure } from "../first-failure.ts";
 
 const hasOddReads = ({ faults }: SimulationPlan): boolean => faults.has("oddRead");
 
 test("seeded bug: a decoder that drops frames split across reads is caught", async (t) => {
   t.mock.method(FrameDecoder.prototype, "push", pushWithoutMemory);
   const failure = await firstFailure({}, hasOddReads, "streams");
-  assertIs(failure, ["Wire Sanity", "Liveness", "Admission"]);
+  assertInvariantIn(failure, ["Wire Sanity", "Liveness", "Admission"]);
 });
 
 /** Only the frames that lie whole in one chunk. */
@@ -54,13 +54,13 @@ test("seeded bug: a client that retries a write with a new serial number is caug
   }
   const createClient: NodeParts["createClient"] = (...given) => new StubbornClient(...given);
   const failure = await firstFailure({ createClient }, () => true, "streams");
-  assertIs(failure, ["Exactly Once", "Honest Outcomes"]);
+  assertInvariantIn(failure, ["Exactly Once", "Honest Outcomes"]);
 });
 
 test("seeded bug: a leader that acknowledges a write before committing it is caught (§5.3)", async (t) => {
   answerAtAppend(t);
   const failure = await firstFailure({}, () => true, "streams");
-  assertIs(failure, ["Acknowledged Writes Survive", "Exactly Once", "Fresh Reads"]);
+  assertInvariantIn(failure, ["Acknowledged Writes Survive", "Exactly Once", "Fresh Reads"]);
 });
 
 function answerAtAppend(t: TestContext): void {
@@ -99,7 +99,7 @@ test("seeded bug: a node that serves an older revision than the client has seen 
       read.call(this, { ...request, minRevision: 0 }, done);
     },
   );
-  assertIs(await firstFailure({}, () => true, "streams"), ["Fresh Reads"]);
+  assertInvariantIn(await firstFailure({}, () => true, "streams"), ["Fresh Reads"]);
 });
 
 test("seeded bug: an event stream that silently drops events is caught", async (t) => {
@@ -113,17 +113,17 @@ test("seeded bug: an event stream that silently drops events is caught", async (
       return { events: events.filter(({ sequence }) => sequence % 5 !== 0), lost };
     },
   );
-  assertIs(await firstFailure({}, () => true, "streams"), ["Wire Sanity"]);
+  assertInvariantIn(await firstFailure({}, () => true, "streams"), ["Wire Sanity"]);
 });
 
 test("seeded bug: a subscription that sends no state changes is caught", async (t) => {
   t.mock.method(Subscription.prototype, "onStateChanged", () => undefined);
-  assertIs(await firstFailure({}, () => true, "streams"), ["Liveness"]);
+  assertInvariantIn(await firstFailure({}, () => true, "streams"), ["Liveness"]);
 });
 
 test("seeded bug: a node that admits every peer without checks is caught (rules 35 to 38)", async (t) => {
   t.mock.method(Admission.prototype, "check", () => null);
-  assertIs(await firstFailure({}, () => true, "streams"), ["Admission", "Wire Sanity"]);
+  assertInvariantIn(await firstFailure({}, () => true, "streams"), ["Admission", "Wire Sanity"]);
 });
 
 test("seeded bug: never timing out half-open connections is caught (L1)", async (t) => {
@@ -133,7 +133,7 @@ test("seeded bug: never timing out half-open connections is caught (L1)", async 
   t.mock.property(port, "silenceMs", Infinity);
   const hasHalfOpen = ({ faults }: SimulationPlan): boolean => faults.has("halfOpen");
   const failure = await firstFailure({}, hasHalfOpen, "streams");
-  assertIs(failure, ["Liveness", "No Disruption"]);
+  assertInvariantIn(failure, ["Liveness", "No Disruption"]);
 });
 
 test("a simulation over byte streams uses no real clock, randomness or timers", async (t) => {

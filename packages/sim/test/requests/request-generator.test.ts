@@ -4,7 +4,7 @@ import type { ClientRequest, Operation, Transaction } from "@quorate/wire";
 import { CLIENT_REQUESTS, decodeBody, encodeFrame, FRAME_PREFIX_BYTES } from "@quorate/wire";
 import { KEY_MAX_BYTES, VALUE_MAX_BYTES } from "@quorate/wire";
 import { RequestGenerator, SeededRandom } from "@quorate/sim";
-import { refuseTransaction } from "@quorate/node/internal/kv/transaction/transaction-check";
+import { checkTransaction } from "@quorate/node/internal/kv/transaction/transaction-check";
 import { comparable } from "../../../node/test/kv/generated/comparable.ts";
 
 function generate(seed: number): ClientRequest[] {
@@ -79,10 +79,10 @@ test("RequestGenerator: produces the widest and the deepest transactions that a 
   const depthOf = ({ success }: Transaction): number =>
     1 + Math.max(0, ...success.map((step: Operation) => (step.kind === "txn" ? depthOf(step) : 0)));
   const all = REQUESTS.flatMap((request) => (request.type === "Txn" ? [request.transaction] : []));
-  const valid = all.filter((transaction) => refuseTransaction(transaction) === null);
+  const valid = all.filter((transaction) => checkTransaction(transaction) === null);
   assert.equal(Math.max(...valid.map(depthOf)), 128);
   assert.equal(Math.max(...valid.map(({ success }) => success.length)), 128);
-  const refusals = new Set(all.map((transaction) => refuseTransaction(transaction)?.code));
+  const refusals = new Set(all.map((transaction) => checkTransaction(transaction)?.code));
   for (const code of ["tooManyOperations", "duplicateKey", "tooLarge", "invalid"] as const) {
     assert.ok(refusals.has(code), code);
   }

@@ -4,7 +4,7 @@
  */
 import type { LogIndex, OriginId } from "../protocol/ids.ts";
 
-/** At most one field is set. With neither, it is the newest state. */
+/** The point to restore. At most one field is set. With neither, the newest state is restored. */
 export interface ArchiveGoal {
   readonly revision?: number | undefined;
   readonly timeMs?: number | undefined;
@@ -55,7 +55,10 @@ export interface ArchiveProblem {
   readonly isGap?: boolean;
 }
 
-/** What is known of the time after a backup. A restore must stay above it, and replace it. */
+/**
+ * What the archive knows of the time after a backup. A restore must start above this revision, and
+ * replace these lineages.
+ */
 export interface LaterLineage extends ArchivePoint {
   /** The lineages that succeeded the backup's, newest first. */
   readonly origins: readonly OriginId[];
@@ -68,7 +71,7 @@ export interface RestoredArchive {
   readonly untilMs: number | null;
   /** No leader had recorded a time there, so the clock of the node that was archived decided. */
   readonly isApproximate: boolean;
-  /** The parts that it had to do without. Each also says what that means for the state. */
+  /** The parts that the restore had to skip. Each also describes the effect on the restored state. */
   readonly bypassed: readonly ArchiveProblem[];
   readonly later: LaterLineage;
 }

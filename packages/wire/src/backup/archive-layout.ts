@@ -58,7 +58,7 @@ export function headName(folder: string): string {
 }
 
 export function fullName(folder: string, { index, revision, timeMs }: ArchivePosition): string {
-  return inFolder(folder, `full/${numbered(index, revision, timeMs)}.snap`);
+  return inFolder(folder, `full/${formatNumbers(index, revision, timeMs)}.snap`);
 }
 
 export function segmentName(
@@ -66,7 +66,7 @@ export function segmentName(
   group: LogIndex,
   { firstIndex, index, revision, timeMs }: Omit<ListedSegment, "name" | "sizeBytes">,
 ): string {
-  return `${groupName(folder, group)}/${numbered(firstIndex, index, revision, timeMs)}.seg`;
+  return `${groupName(folder, group)}/${formatNumbers(firstIndex, index, revision, timeMs)}.seg`;
 }
 
 export function inFolder(folder: string, name: string): string {
@@ -75,14 +75,14 @@ export function inFolder(folder: string, name: string): string {
 
 /** Oldest first, as in the other listings. All of them ignore objects with other names. */
 export async function listFulls(target: ArchiveLister, folder: string): Promise<ArchivePart[]> {
-  const fulls: ArchivePart[] = [];
+  const backups: ArchivePart[] = [];
   const parent = inFolder(folder, "full");
   for await (const { name, sizeBytes } of target.list(parent)) {
     if (!/^\d{16}(?:-\d{16}){2}\.snap$/u.test(name)) continue;
-    const [index = 0, revision = 0, timeMs = 0] = numbersIn(name);
-    fulls.push({ name: `${parent}/${name}`, sizeBytes, index, revision, timeMs });
+    const [index = 0, revision = 0, timeMs = 0] = parseNumbers(name);
+    backups.push({ name: `${parent}/${name}`, sizeBytes, index, revision, timeMs });
   }
-  return fulls;
+  return backups;
 }
 
 export async function listGroups(target: ArchiveLister, folder: string): Promise<LogIndex[]> {
@@ -103,20 +103,20 @@ export async function listSegments(
   const parent = groupName(folder, group);
   for await (const { name, sizeBytes } of target.list(parent)) {
     if (!/^\d{16}(?:-\d{16}){3}\.seg$/u.test(name)) continue;
-    const [firstIndex = 0, index = 0, revision = 0, timeMs = 0] = numbersIn(name);
+    const [firstIndex = 0, index = 0, revision = 0, timeMs = 0] = parseNumbers(name);
     segments.push({ name: `${parent}/${name}`, sizeBytes, firstIndex, index, revision, timeMs });
   }
   return segments;
 }
 
 function groupName(folder: string, group: LogIndex): string {
-  return inFolder(folder, `log/${numbered(group)}`);
+  return inFolder(folder, `log/${formatNumbers(group)}`);
 }
 
-function numbered(...numbers: number[]): string {
+function formatNumbers(...numbers: number[]): string {
   return numbers.map((number) => String(number).padStart(16, "0")).join("-");
 }
 
-function numbersIn(name: string): number[] {
+function parseNumbers(name: string): number[] {
   return (name.match(/\d+/gu) ?? []).map(Number);
 }

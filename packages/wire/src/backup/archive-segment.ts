@@ -35,7 +35,10 @@ const HEADER = t.map("segment header", {
   term: t.integer,
   revision: t.integer,
   timeMs: t.integer,
-  /** Where the segments that were stored before this object end, or 0. It tells a gap from a loss. */
+  /**
+   * The last index of the segments that were stored before this object, or 0. It distinguishes
+   * entries that were never archived from segments that were lost.
+   */
   previousIndex: t.integer,
   // These two are absent if the archiver or the nodes ran 0.3.0.
   /** In a segment: covers its group, from the first entry up to `index`. */

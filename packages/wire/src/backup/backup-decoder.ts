@@ -25,7 +25,7 @@ export class BackupDecoder {
   readonly #onContent: (chunk: Uint8Array) => void;
   readonly #hash = createHash("sha256");
   /** An incomplete start, or the last bytes so far, which may turn out to be padding or the trailer. */
-  #held: Buffer = Buffer.alloc(0);
+  #buffered: Buffer = Buffer.alloc(0);
   #header: BackupHeader | null = null;
   #contentBytes = 0;
   #sizeBytes = 0;
@@ -52,30 +52,36 @@ export class BackupDecoder {
     this.#sizeBytes += chunk.length;
     const rest = this.#header === null ? this.#readStart(chunk) : chunk;
     if (rest === null) return;
-    const held = this.#held;
-    const contentBytes = Math.max(0, held.length + rest.length - PADDING_MAX_BYTES - TRAILER_BYTES);
-    const ofHeld = Math.min(held.length, contentBytes);
-    this.#pass(held.subarray(0, ofHeld));
-    this.#pass(rest.subarray(0, contentBytes - ofHeld));
-    this.#held = Buffer.concat([held.subarray(ofHeld), rest.subarray(contentBytes - ofHeld)]);
+    const buffered = this.#buffered;
+    const contentBytes = Math.max(
+      0,
+      buffered.length + rest.length - PADDING_MAX_BYTES - TRAILER_BYTES,
+    );
+    const fromBuffer = Math.min(buffered.length, contentBytes);
+    this.#emitContent(buffered.subarray(0, fromBuffer));
+    this.#emitContent(rest.subarray(0, contentBytes - fromBuffer));
+    this.#buffered = Buffer.concat([
+      buffered.subarray(fromBuffer),
+      rest.subarray(contentBytes - fromBuffer),
+    ]);
   }
 
   /** @throws {BackupError} unless the chunks are exactly one intact backup. */
   finish(): BackupSummary {
-    const [header, trailer] = [this.#header, this.#held.subarray(-TRAILER_BYTES)];
+    const [header, trailer] = [this.#header, this.#buffered.subarray(-TRAILER_BYTES)];
     if (this.#sizeBytes === 0) throw new BackupError("incomplete", "it is empty");
-    if (header === null || trailer.length < TRAILER_BYTES || !startsLike(trailer, END_MAGIC)) {
+    if (header === null || trailer.length < TRAILER_BYTES || !matchesMagic(trailer, END_MAGIC)) {
       throw new BackupError("incomplete", "it does not end with a trailer, so it is incomplete");
     }
     const contentBytes = Number(trailer.readBigUInt64BE(END_MAGIC.length));
-    const tail = this.#held.subarray(0, -TRAILER_BYTES);
+    const tail = this.#buffered.subarray(0, -TRAILER_BYTES);
     const restBytes = contentBytes - this.#contentBytes;
     const padding = tail.subarray(restBytes);
     const isPadding = paddingFor(this.#sizeBytes) === 0 && padding.every((byte) => byte === 0);
     if (restBytes < 0 || restBytes > tail.length || (padding.length > 0 && !isPadding)) {
       throw damaged("its size differs from the size in its trailer");
     }
-    this.#pass(tail.subarray(0, restBytes));
+    this.#emitContent(tail.subarray(0, restBytes));
     const hash = this.#hash.update(padding).update(trailer.subarray(0, HASH_AT)).digest();
     if (!hash.equals(trailer.subarray(HASH_AT))) throw damaged("its SHA-256 does not match");
     return { id: hash.toString("hex"), header, contentBytes, sizeBytes: this.#sizeBytes };
@@ -83,9 +89,9 @@ export class BackupDecoder {
 
   /** Returns the bytes after the header, or null if it is still incomplete. */
   #readStart(chunk: Uint8Array): Uint8Array | null {
-    const bytes = Buffer.concat([this.#held, chunk]);
-    this.#held = bytes;
-    if (!startsLike(bytes, MAGIC)) throw new BackupError("foreign", describeForeign(bytes));
+    const bytes = Buffer.concat([this.#buffered, chunk]);
+    this.#buffered = bytes;
+    if (!matchesMagic(bytes, MAGIC)) throw new BackupError("foreign", describeForeign(bytes));
     if (bytes.length < PREAMBLE_BYTES) return null;
     const version = bytes.readUInt32BE(8);
     if (version !== FORMAT_VERSION) {
@@ -100,11 +106,11 @@ export class BackupDecoder {
     if (bytes.length < end) return null;
     this.#header = parseHeader(bytes.toString("utf8", PREAMBLE_BYTES, end));
     this.#hash.update(bytes.subarray(0, end));
-    this.#held = Buffer.alloc(0);
+    this.#buffered = Buffer.alloc(0);
     return bytes.subarray(end);
   }
 
-  #pass(content: Uint8Array): void {
+  #emitContent(content: Uint8Array): void {
     if (content.length === 0) return;
     this.#hash.update(content);
     this.#contentBytes += content.length;
@@ -112,8 +118,8 @@ export class BackupDecoder {
   }
 }
 
-/** Whether the two agree for as long as both last. */
-function startsLike(bytes: Buffer, magic: Buffer): boolean {
+/** Whether the shorter of the two is a prefix of the other. */
+function matchesMagic(bytes: Buffer, magic: Buffer): boolean {
   return bytes.subarray(0, magic.length).equals(magic.subarray(0, bytes.length));
 }
 

@@ -33,14 +33,14 @@ export async function readBackupFile(
   path: string,
   { onContent, onProgress, signal }: ReadBackupOptions = {},
 ): Promise<BackupSummary> {
-  const handle = await onFile(fs.open(path, "r"));
+  const handle = await wrapFileError(fs.open(path, "r"));
   try {
-    const { size } = await onFile(handle.stat());
+    const { size } = await wrapFileError(handle.stat());
     const decoder = new BackupDecoder(onContent);
     const buffer = Buffer.allocUnsafe(READ_BYTES);
     for (let bytes = 0; ;) {
       signal?.throwIfAborted();
-      const { bytesRead } = await onFile(handle.read(buffer, 0, READ_BYTES, null));
+      const { bytesRead } = await wrapFileError(handle.read(buffer, 0, READ_BYTES, null));
       if (bytesRead === 0) return decoder.finish();
       decoder.write(buffer.subarray(0, bytesRead));
       bytes += bytesRead;
@@ -62,12 +62,12 @@ export interface BackupSource {
 export function writeBackupFile(
   path: string,
   source: BackupSource,
-  verifying: Omit<ReadBackupOptions, "onContent"> = {},
+  verifyOptions: Omit<ReadBackupOptions, "onContent"> = {},
 ): Promise<BackupSummary> {
-  return storeBackupFile(path, framed(source), verifying);
+  return storeBackupFile(path, frameBackup(source), verifyOptions);
 }
 
-async function* framed({ header, content }: BackupSource): AsyncGenerator<Uint8Array> {
+async function* frameBackup({ header, content }: BackupSource): AsyncGenerator<Uint8Array> {
   const encoder = new BackupEncoder(header);
   yield encoder.start;
   for await (const chunk of content) {
@@ -87,44 +87,44 @@ async function* framed({ header, content }: BackupSource): AsyncGenerator<Uint8A
 export async function storeBackupFile(
   path: string,
   chunks: AsyncIterable<Uint8Array>,
-  verifying: Omit<ReadBackupOptions, "onContent"> = {},
+  verifyOptions: Omit<ReadBackupOptions, "onContent"> = {},
 ): Promise<BackupSummary> {
-  const target = await targetOf(path);
+  const target = await resolveTarget(path);
   const temporary = `${target}.${randomBytes(4).toString("hex")}.partial`;
-  const handle = await onFile(fs.open(temporary, "wx", 0o600));
+  const handle = await wrapFileError(fs.open(temporary, "wx", 0o600));
   try {
     await writeAll(handle, chunks);
-    const summary = await readBackupFile(temporary, verifying);
-    await onFile(fs.rename(temporary, target));
-    await onFile(syncFolderAsync(dirname(target)));
+    const summary = await readBackupFile(temporary, verifyOptions);
+    await wrapFileError(fs.rename(temporary, target));
+    await wrapFileError(syncFolderAsync(dirname(target)));
     return summary;
   } finally {
     await fs.rm(temporary, { force: true });
-    await onFile(handle.close());
+    await wrapFileError(handle.close());
   }
 }
 
 /** Follows a symbolic link. Renaming would replace the link itself, or a device. */
-async function targetOf(path: string): Promise<string> {
+async function resolveTarget(path: string): Promise<string> {
   const old = await fs.stat(path).catch(() => null);
   if (old === null) return path;
   if (!old.isFile()) throw new BackupError("file", "it exists and is not a regular file");
-  return onFile(fs.realpath(path));
+  return wrapFileError(fs.realpath(path));
 }
 
 async function writeAll(handle: FileHandle, chunks: AsyncIterable<Uint8Array>): Promise<void> {
   let unsyncedBytes = 0;
   for await (const chunk of chunks) {
-    await onFile(handle.writeFile(chunk));
+    await wrapFileError(handle.writeFile(chunk));
     unsyncedBytes += chunk.length;
     if (unsyncedBytes < SYNC_EVERY_BYTES) continue;
-    await onFile(handle.datasync());
+    await wrapFileError(handle.datasync());
     unsyncedBytes = 0;
   }
-  await onFile(handle.sync());
+  await wrapFileError(handle.sync());
 }
 
-async function onFile<T>(operation: Promise<T>): Promise<T> {
+async function wrapFileError<T>(operation: Promise<T>): Promise<T> {
   try {
     return await operation;
   } catch (cause) {

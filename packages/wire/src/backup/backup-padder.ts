@@ -5,14 +5,14 @@ import { HASH_AT, paddingFor, TRAILER_BYTES } from "./backup-format.ts";
 export class BackupPadder {
   readonly #hash = createHash("sha256");
   /** The last bytes so far, which may turn out to be the trailer. */
-  #held: Buffer = Buffer.alloc(0);
+  #buffered: Buffer = Buffer.alloc(0);
   #sizeBytes = 0;
 
   /** Takes the next chunk, and returns the bytes to send on. They may be none. */
   pass(chunk: Uint8Array): Uint8Array {
-    const bytes = Buffer.concat([this.#held, chunk]);
+    const bytes = Buffer.concat([this.#buffered, chunk]);
     const passed = bytes.subarray(0, Math.max(0, bytes.length - TRAILER_BYTES));
-    this.#held = bytes.subarray(passed.length);
+    this.#buffered = bytes.subarray(passed.length);
     this.#sizeBytes += chunk.length;
     this.#hash.update(passed);
     return passed;
@@ -21,7 +21,7 @@ export class BackupPadder {
   /** Returns the last bytes: the padding, and the trailer with a hash that covers it. */
   finish(): Uint8Array {
     const padding = Buffer.alloc(paddingFor(this.#sizeBytes));
-    const hashed = Buffer.concat([padding, this.#held.subarray(0, HASH_AT)]);
+    const hashed = Buffer.concat([padding, this.#buffered.subarray(0, HASH_AT)]);
     return Buffer.concat([hashed, this.#hash.update(hashed).digest()]);
   }
 }

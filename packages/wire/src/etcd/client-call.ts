@@ -5,7 +5,7 @@ import type { Method, MethodKind } from "./methods.ts";
 import { Code, EtcdError } from "./status.ts";
 
 export interface CallOptions {
-  /** For the whole call, including the time to connect. The server is told too. */
+  /** For the whole call, including the time to connect. It is also sent to the server as a deadline. */
   readonly timeoutMs?: number;
   /** The timeout restarts whenever part of a response is read, and the server gets no deadline. */
   readonly isIdleTimeout?: boolean;
@@ -89,7 +89,7 @@ export class ClientCall<Request, Response> {
     this.#fail(Code.canceled, "context canceled");
   }
 
-  /** The next response, or null once the call has ended well. For one reader at a time. */
+  /** The next response, or null once the call has ended successfully. For one reader at a time. */
   async next(): Promise<Response | null> {
     const prefix = await this.#read(GRPC_PREFIX_BYTES);
     if (prefix === null && this.#unread.length === 0) return null;
@@ -116,16 +116,16 @@ export class ClientCall<Request, Response> {
     }
   }
 
-  /** Null if the call ends well before that many bytes. */
+  /** Null if the call ends successfully before that many bytes have arrived. */
   async #read(byteCount: number): Promise<Buffer | null> {
     const parts = [this.#unread];
     for (let size = this.#unread.length; size < byteCount;) {
       const { value } = await this.#input.next().catch((cause: unknown) => {
         if (this.#status === "ok") return { value: undefined };
-        throw this.#lost(cause);
+        throw this.#connectionError(cause);
       });
       if (value === undefined) {
-        if (this.#status !== "ok") throw this.#lost();
+        if (this.#status !== "ok") throw this.#connectionError();
         this.#unread = Buffer.concat(parts);
         return null;
       }
@@ -148,7 +148,7 @@ export class ClientCall<Request, Response> {
     }
   }
 
-  #lost(cause?: unknown): EtcdError {
+  #connectionError(cause?: unknown): EtcdError {
     if (this.#status instanceof EtcdError) return this.#status;
     // A stream that never opened wraps the connection's error.
     const root = cause instanceof Error && cause.cause instanceof Error ? cause.cause : cause;

@@ -138,7 +138,7 @@ export class Message<T> {
 
   get fields(): readonly Field[] {
     return (this.#fields ??= Object.entries(this.#declarations).map(([name, declaration]) =>
-      fieldOf(name, declaration, this.#oneOf.includes(name)),
+      resolveField(name, declaration, this.#oneOf.includes(name)),
     ));
   }
 
@@ -151,7 +151,7 @@ export class Message<T> {
 
   /** The message whose fields all have their zero value. */
   get zero(): T {
-    const zeros = (): unknown => Object.fromEntries(this.fields.map((f) => [f.name, zeroOf(f)]));
+    const zeros = (): unknown => Object.fromEntries(this.fields.map((f) => [f.name, zeroValue(f)]));
     return (this.#zero ??= zeros() as T);
   }
 
@@ -193,7 +193,7 @@ export class Message<T> {
         Message.#readItems(reader, field, message[field.name] as unknown[], depth);
       } else {
         if (field.isInOneOf) {
-          if (member !== null) message[member.name] = zeroOf(member);
+          if (member !== null) message[member.name] = zeroValue(member);
           member = field;
         }
         const { name, type } = field;
@@ -262,7 +262,11 @@ function readScalar(reader: FieldReader, type: ScalarType): unknown {
   }
 }
 
-function fieldOf(name: string, [id, declared, ownName]: Declaration, isInOneOf: boolean): Field {
+function resolveField(
+  name: string,
+  [id, declared, ownName]: Declaration,
+  isInOneOf: boolean,
+): Field {
   const jsonName = ownName ?? name.replaceAll(/[A-Z]/gu, (letter) => `_${letter.toLowerCase()}`);
   const resolved = typeof declared === "function" ? declared() : declared;
   const isRepeated = typeof resolved === "object" && "repeated" in resolved;
@@ -272,7 +276,7 @@ function fieldOf(name: string, [id, declared, ownName]: Declaration, isInOneOf: 
   return { name, id, jsonName, type, isRepeated, isInOneOf, wireType };
 }
 
-function zeroOf({ type, isRepeated }: Field): unknown {
+function zeroValue({ type, isRepeated }: Field): unknown {
   if (isRepeated) return NO_ITEMS;
   if (typeof type === "string") return ZERO[type];
   return type instanceof Message ? null : 0;

@@ -27,7 +27,7 @@ export type MethodName = keyof Methods;
 export type RequestOf<Name extends MethodName> = ReturnType<Methods[Name]["request"]["decode"]>;
 export type ResponseOf<Name extends MethodName> = ReturnType<Methods[Name]["response"]["decode"]>;
 
-function methodOf<Kind extends MethodKind>(kind: Kind) {
+function methodFactory<Kind extends MethodKind>(kind: Kind) {
   return <Request, Response>(
     request: Message<Request>,
     response: Message<Response>,
@@ -43,9 +43,9 @@ function service<const Table extends Record<string, object>>(name: string, metho
   ) as Table;
 }
 
-const unary = methodOf("unary");
-const serverStream = methodOf("serverStream");
-const bidirectional = methodOf("bidirectional");
+const unary = methodFactory("unary");
+const serverStream = methodFactory("serverStream");
+const bidirectional = methodFactory("bidirectional");
 
 export const METHODS = {
   ...service("etcdserverpb.KV", {

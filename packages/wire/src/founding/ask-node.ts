@@ -20,7 +20,7 @@ import type { ReplyTo } from "../protocol/requests/index.ts";
 import { knowsRequest } from "../protocol/requests/definition.ts";
 import { CLIENT_REQUESTS } from "../protocol/requests/index.ts";
 
-type Question =
+type NodeRequest =
   | StatusRequest
   | ReadAccessRequest
   | FoundRequest
@@ -29,7 +29,7 @@ type Question =
   | RecoverRequest
   | ReadCopyRequest;
 
-/** Who asks, and how it connects. */
+/** The sender of a request, and how it connects. */
 export interface NodeCaller {
   readonly dialer: Pick<Dialer, "dial">;
   readonly stack: Pick<NetworkStack, "after" | "nowMs">;
@@ -45,11 +45,12 @@ export interface NodeReply<Reply> {
 }
 
 /**
- * Sends one request to one node, on a connection of its own. Unlike the client library it neither
- * retries nor follows the leader: founding must know exactly which node said what. Never rejects.
+ * Sends one request to one node, on a connection of its own. Unlike the client library, it neither
+ * retries nor follows the leader, because cluster initialization must know exactly which node sent
+ * each reply. Never rejects.
  */
-export async function askNode<Q extends Question>(
-  { dialer, stack, hello: own, timeoutMs }: NodeCaller,
+export async function askNode<Q extends NodeRequest>(
+  { dialer, stack, hello: localHello, timeoutMs }: NodeCaller,
   address: string,
   request: Q,
 ): Promise<NodeReply<ReplyTo<Q["type"]>> | ConnectionError> {
@@ -59,7 +60,7 @@ export async function askNode<Q extends Question>(
   const outcome = deferred<ClientReply | ConnectionError>();
   const dialing = dialer.dial({
     address,
-    hello: own,
+    hello: localHello,
     connectTimeoutMs: timeoutMs,
     handlers: {
       onMessage: (message) => {

@@ -6,7 +6,7 @@ import type { MemberAddress } from "../protocol/log-entry.ts";
 import type { NodeCaller } from "./ask-node.ts";
 import { askNode } from "./ask-node.ts";
 import { InitError } from "./init-error.ts";
-import type { Obstacle } from "./init-plan.ts";
+import type { InitFailure } from "./init-plan.ts";
 import { describeFailure, pause } from "./init-steps.ts";
 
 /** Large enough that its connection costs little, and small enough not to block the node's loop. */
@@ -25,7 +25,10 @@ export interface UploadSource extends Pick<BackupSummary, "id" | "header" | "siz
   read(offset: number, length: number): Promise<Uint8Array>;
 }
 
-/** How far one founder is. It has written its first state once `stateHash` is not null. */
+/**
+ * The upload progress of one founding node. It has written its initial state once `stateHash` is
+ * not null.
+ */
 export interface UploadProgress extends Omit<UploadReply, "type" | "requestId"> {
   readonly node: NodeId;
 }
@@ -47,7 +50,7 @@ export interface UploadOptions {
 export async function uploadToAll(
   founders: readonly MemberAddress[],
   options: UploadOptions,
-): Promise<string | Obstacle> {
+): Promise<string | InitFailure> {
   let hasFailed = false;
   const onReply = (progress: UploadProgress): boolean => options.onReply(progress) && !hasFailed;
   const settled = await Promise.allSettled(
@@ -81,10 +84,10 @@ async function uploadTo(
   { id: node, address }: MemberAddress,
   { caller, backup, ballot, onReply }: UploadOptions,
 ): Promise<UploadProgress | string> {
-  const patient = { ...caller, timeoutMs: CHUNK_TIMEOUT_MS };
+  const chunkCaller = { ...caller, timeoutMs: CHUNK_TIMEOUT_MS };
   for (let offset = 0, bytes = NO_BYTES; ;) {
     const request = { type: "Upload", requestId: 1, ballot, offset, bytes } as const;
-    const answer = await askNode(bytes.length > 0 ? patient : caller, address, request);
+    const answer = await askNode(bytes.length > 0 ? chunkCaller : caller, address, request);
     if (answer instanceof ConnectionError) return describeFailure(address, answer);
     const { reply } = answer;
     if (reply.type === "ErrorReply") {

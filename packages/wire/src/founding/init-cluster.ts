@@ -2,22 +2,22 @@ import type { NodeId } from "../protocol/ids.ts";
 import type { NodeStatus } from "../protocol/node-status.ts";
 import type { NodeCaller } from "./ask-node.ts";
 import { InitError } from "./init-error.ts";
-import type { Obstacle } from "./init-plan.ts";
-import { nextStep, waitingOf } from "./init-plan.ts";
-import type { Whereabouts } from "./init-steps.ts";
+import type { InitFailure } from "./init-plan.ts";
+import { nextStep, waitingStatus } from "./init-plan.ts";
+import type { NodeAddresses } from "./init-steps.ts";
 import {
-  callerWithin,
+  withRequestTimeout,
   checkAuthentication,
-  failureOf,
+  timeoutFailure,
   pause,
-  send,
+  sendStep,
   surveyAll,
 } from "./init-steps.ts";
 
-export interface InitOptions extends Omit<NodeCaller, "timeoutMs">, Whereabouts {
+export interface InitOptions extends Omit<NodeCaller, "timeoutMs">, NodeAddresses {
   /** For the whole call. */
   readonly timeoutMs: number;
-  /** By how much the timeout has grown, now that the nodes have turned out to be slow. */
+  /** Extra time to add to the timeout, once the nodes have turned out to be slow. */
   readonly extraMs?: (() => number) | undefined;
 }
 
@@ -30,7 +30,7 @@ export interface InitResult {
 }
 
 /**
- * Founds a cluster of blank nodes unless one exists, and waits until it can serve
+ * Creates a cluster from blank nodes unless one exists, and waits until it can serve
  * (docs/internals/decisions/0029-founding-is-an-act.md). The caller keeps no state, so it may be
  * interrupted at any point, and several may run at once.
  *
@@ -39,27 +39,27 @@ export interface InitResult {
 export async function initCluster(options: InitOptions): Promise<InitResult> {
   const { stack, timeoutMs } = options;
   const deadlineMs = stack.nowMs() + timeoutMs;
-  const caller = callerWithin(options);
+  const caller = withRequestTimeout(options);
   let isNew = false;
   for (;;) {
     const survey = await surveyAll(caller, options);
     const step = nextStep(survey);
     if (step.kind === "fail") throw new InitError(step);
-    let obstacle: Obstacle | null;
+    let failure: InitFailure | null;
     if (step.kind === "done") {
-      obstacle = await checkAuthentication(caller, step.leader);
-      const waiting = survey.nodes.flatMap((node) => waitingOf(node)?.name ?? []);
-      if (obstacle === null) return { isNew, leader: step.leader.status, waiting };
+      failure = await checkAuthentication(caller, step.leader);
+      const waiting = survey.nodes.flatMap((node) => waitingStatus(node)?.name ?? []);
+      if (failure === null) return { isNew, leader: step.leader.status, waiting };
     } else if (step.kind === "found") {
-      obstacle = await send(caller, survey, "reserve", step.reservation);
+      failure = await sendStep(caller, survey, "reserve", step.reservation);
       // One node is enough: the others create their directories when they see its origin.
-      if (obstacle === null) await send(caller, survey, "create", step.reservation);
+      if (failure === null) await sendStep(caller, survey, "create", step.reservation);
       isNew = true;
     } else {
-      obstacle = step;
+      failure = step;
     }
     if (stack.nowMs() >= deadlineMs + (options.extraMs?.() ?? 0)) {
-      throw new InitError(failureOf(obstacle, isNew));
+      throw new InitError(timeoutFailure(failure, isNew));
     }
     await pause(caller);
   }

@@ -1,16 +1,16 @@
 import type { ConnectionError } from "../net/connection-error.ts";
 import type { ErrorReply } from "../protocol/requests/error-reply.ts";
 import { QuorateError } from "../protocol/errors.ts";
-import type { Obstacle } from "./init-plan.ts";
+import type { InitFailure } from "./init-plan.ts";
 
 /** `init` did not finish. It is always safe to repeat. */
 export class InitError extends QuorateError {
   override readonly name = "InitError";
-  override readonly code: Obstacle["code"];
+  override readonly code: InitFailure["code"];
   readonly why: readonly string[];
 
   /** `cause` is the node's refusal of the caller's credentials, if that ended the call. */
-  constructor({ code, what, why }: Obstacle, cause?: ErrorReply | ConnectionError) {
+  constructor({ code, what, why }: InitFailure, cause?: ErrorReply | ConnectionError) {
     super(what, cause === undefined ? {} : { cause });
     this.code = code;
     this.why = why;

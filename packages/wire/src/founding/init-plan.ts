@@ -3,13 +3,16 @@ import type { Founder, MemberAddress } from "../protocol/log-entry.ts";
 import type { SurveyedNode } from "./ask-node.ts";
 import { originOf } from "./planned-origin.ts";
 
-/** What the nodes said in one round of `init`. */
+/** The statuses that the nodes reported in one round of `init`. */
 export interface Survey {
-  /** The nodes that must found the cluster. Null until a blank node has shown its list. */
+  /**
+   * The founders: the initial members of the new cluster. Null until a blank node has reported its
+   * list.
+   */
   readonly members: readonly MemberAddress[] | null;
   readonly nodes: readonly SurveyedNode[];
   /** Why the others did not reply, by address. */
-  readonly silent: ReadonlyMap<string, string>;
+  readonly unreachable: ReadonlyMap<string, string>;
 }
 
 /**
@@ -22,7 +25,7 @@ export interface Survey {
  * - `hasData`: a backup cannot be restored, because the cluster has data.
  * - `unusable`: a node cannot restore this backup.
  */
-export interface Obstacle {
+export interface InitFailure {
   readonly code:
     | "unreachable"
     | "noLeader"
@@ -40,14 +43,17 @@ export interface Obstacle {
 export type InitStep =
   | { readonly kind: "done"; readonly leader: SurveyedNode }
   | { readonly kind: "found"; readonly reservation: Reservation }
-  /** `wait`: the obstacle may pass. `fail`: only the operator can remove it. */
-  | ({ readonly kind: "wait" | "fail" } & Obstacle);
+  /** `wait`: the failure may be transient. `fail`: only the operator can fix it. */
+  | ({ readonly kind: "wait" | "fail" } & InitFailure);
 
-/** Decides what `init` does next. It founds only if every listed node is reachable and blank. */
+/**
+ * Decides what `init` does next. It creates the cluster only if every listed node is reachable and
+ * blank.
+ */
 export function nextStep(survey: Survey): InitStep {
   const { nodes } = survey;
   const restoring = nodes.flatMap(describeRestore);
-  if (restoring.length > 0 && nodes.every((node) => waitingOf(node)?.reason === "init")) {
+  if (restoring.length > 0 && nodes.every((node) => waitingStatus(node)?.reason === "init")) {
     const what = "a restore has begun on these nodes, so no empty cluster was created";
     return { kind: "fail", code: "restoring", what, why: restoring };
   }
@@ -56,93 +62,100 @@ export function nextStep(survey: Survey): InitStep {
 }
 
 /** The blank nodes that can be reserved now, sorted by id. */
-interface Ready {
+interface ReadyFounders {
   readonly kind: "ready";
   readonly nodes: readonly SurveyedNode[];
 }
 
-/** `isListed`: whether `members` must be the `initial-cluster` of each of them. */
+/**
+ * Finds the nodes that can create the cluster. With `mustMatchConfig`, `members` must equal each
+ * node's `initial-cluster`.
+ */
 export function findFounders(
   survey: Survey,
-  isListed = true,
-): Ready | Exclude<InitStep, { kind: "found" }> {
-  const { members, nodes, silent } = survey;
-  const mixed = mixedClusters(nodes);
+  mustMatchConfig = true,
+): ReadyFounders | Exclude<InitStep, { kind: "found" }> {
+  const { members, nodes, unreachable } = survey;
+  const mixed = checkSameCluster(nodes);
   if (mixed !== null) return { kind: "fail", code: "mismatch", ...mixed };
-  const owners = nodes.filter((node) => waitingOf(node) === null);
-  if (owners.length > 0) return withLineage(owners, survey);
+  const nodesWithData = nodes.filter((node) => waitingStatus(node) === null);
+  if (nodesWithData.length > 0) return stepForExistingCluster(nodesWithData, survey);
   const differing =
-    members === null || !isListed ? [] : nodes.flatMap((node) => differenceOf(node, members));
+    members === null || !mustMatchConfig
+      ? []
+      : nodes.flatMap((node) => describeConfigMismatch(node, members));
   if (differing.length > 0) {
     const what = "the nodes are not configured alike, so nothing was initialized";
     return { kind: "fail", code: "mismatch", what, why: differing };
   }
-  const witnesses = nodes.filter((node) => waitingOf(node)?.reason !== "init");
-  if (witnesses.length > 0) {
+  const joiningNodes = nodes.filter((node) => waitingStatus(node)?.reason !== "init");
+  if (joiningNodes.length > 0) {
     const what = "the cluster already exists, so nothing was changed";
-    return { kind: "wait", code: "noLeader", what, why: witnesses.map(describeWaiting) };
+    return { kind: "wait", code: "noLeader", what, why: joiningNodes.map(describeWaiting) };
   }
   const founders = (members ?? []).flatMap(({ address }) =>
     nodes.filter((node) => node.address === address),
   );
   if (members === null || founders.length < members.length) {
     const what = "not every node is reachable, so nothing was initialized";
-    return { kind: "wait", code: "unreachable", what, why: [...silent.values()] };
+    return { kind: "wait", code: "unreachable", what, why: [...unreachable.values()] };
   }
   const sorted = founders.toSorted((a, b) => (a.status.nodeId < b.status.nodeId ? -1 : 1));
   return { kind: "ready", nodes: sorted };
 }
 
-export function waitingOf({ status }: SurveyedNode): WaitingStatus | null {
+export function waitingStatus({ status }: SurveyedNode): WaitingStatus | null {
   return status.waiting ?? null;
 }
 
 /** Empty unless the node is reserved for a restore. */
 export function describeRestore(node: SurveyedNode): string[] {
-  const { name, reservation } = waitingOf(node) ?? {};
+  const { name, reservation } = waitingStatus(node) ?? {};
   const id = reservation?.restore?.backupId;
   return id === undefined
     ? []
     : [`${name} is reserved for the backup with the id ${id.slice(0, 16)}`];
 }
 
-export function foundersOf(nodes: readonly SurveyedNode[]): Founder[] {
+export function toFounders(nodes: readonly SurveyedNode[]): Founder[] {
   return nodes.map(({ status }) => ({ id: status.nodeId, incarnation: status.incarnation }));
 }
 
 /** Calls that race with the same plan choose the same ballot, and so help each other. */
 export function reservationFor(nodes: readonly SurveyedNode[], restore?: RestorePlan): Reservation {
-  const plan = { founders: foundersOf(nodes), ...(restore === undefined ? {} : { restore }) };
+  const plan = { founders: toFounders(nodes), ...(restore === undefined ? {} : { restore }) };
   const ballots = nodes.map((node) => {
-    const held = waitingOf(node)?.reservation ?? null;
-    if (held === null) return 1;
-    return originOf(held) === originOf(plan) ? held.ballot : held.ballot + 1;
+    const current = waitingStatus(node)?.reservation ?? null;
+    if (current === null) return 1;
+    return originOf(current) === originOf(plan) ? current.ballot : current.ballot + 1;
   });
   return { ballot: Math.max(...ballots), ...plan };
 }
 
-function withLineage(
-  owners: readonly SurveyedNode[],
-  { nodes, silent }: Survey,
+function stepForExistingCluster(
+  nodesWithData: readonly SurveyedNode[],
+  { nodes, unreachable }: Survey,
 ): Exclude<InitStep, { kind: "found" }> {
-  const leader = owners.find(({ status }) => status.role === "leader" && status.commitIndex > 0);
+  const leader = nodesWithData.find(
+    ({ status }) => status.role === "leader" && status.commitIndex > 0,
+  );
   if (leader !== undefined) return { kind: "done", leader };
-  const names = owners.map(({ status }) => status.nodeId).join(", ");
-  if (owners.every(({ status }) => status.members.length === 0)) {
+  const names = nodesWithData.map(({ status }) => status.nodeId).join(", ");
+  if (nodesWithData.every(({ status }) => status.members.length === 0)) {
     const what = `nothing was initialized: ${names} must be added to an existing cluster`;
     const why = ["a founder needs auto-join and an empty data directory"];
     return { kind: "wait", code: "refused", what, why };
   }
-  const blank = nodes.filter((node) => waitingOf(node) !== null);
+  const blank = nodes.filter((node) => waitingStatus(node) !== null);
   return {
     kind: "wait",
     code: "noLeader",
     what: `the cluster already exists (its data is on ${names}), but has no leader`,
-    why: [...blank.map(describeWaiting), ...silent.values()],
+    why: [...blank.map(describeWaiting), ...unreachable.values()],
   };
 }
 
-function mixedClusters(nodes: readonly SurveyedNode[]): Omit<Obstacle, "code"> | null {
+function checkSameCluster(nodes: readonly SurveyedNode[]): Omit<InitFailure, "code"> | null {
   if (new Set(nodes.map(({ status }) => status.clusterId)).size > 1) {
     const why = nodes.map(({ address, status }) => `${address} belongs to ${status.clusterId}`);
     return { what: "the nodes have different cluster ids, so nothing was changed", why };
@@ -155,8 +168,8 @@ function mixedClusters(nodes: readonly SurveyedNode[]): Omit<Obstacle, "code"> |
   };
 }
 
-function differenceOf(node: SurveyedNode, members: readonly MemberAddress[]): string[] {
-  const { name = "", initialCluster = [] } = waitingOf(node) ?? {};
+function describeConfigMismatch(node: SurveyedNode, members: readonly MemberAddress[]): string[] {
+  const { name = "", initialCluster = [] } = waitingStatus(node) ?? {};
   const listed = members.find(({ address }) => address === node.address);
   if (listed === undefined) return [];
   if (listed.id !== name) return [`${node.address} is ${name}, but is listed as ${listed.id}`];
@@ -169,6 +182,6 @@ function formatList(members: readonly MemberAddress[]): string {
 }
 
 function describeWaiting(node: SurveyedNode): string {
-  const { name, text } = waitingOf(node) ?? {};
+  const { name, text } = waitingStatus(node) ?? {};
   return `${name} ${text}`;
 }

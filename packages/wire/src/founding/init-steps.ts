@@ -6,26 +6,29 @@ import type { MemberAddress } from "../protocol/log-entry.ts";
 import type { NodeCaller, SurveyedNode } from "./ask-node.ts";
 import { askNode, surveyNode } from "./ask-node.ts";
 import { InitError } from "./init-error.ts";
-import type { Obstacle, Survey } from "./init-plan.ts";
-import { waitingOf } from "./init-plan.ts";
+import type { InitFailure, Survey } from "./init-plan.ts";
+import { waitingStatus } from "./init-plan.ts";
 
 const RETRY_MS = 100;
 
 /** A node that is down must not hold up a round for long, and a busy one needs time to reply. */
-const ASK_MIN_MS = 1000;
-const ASK_MAX_MS = 5000;
+const REQUEST_TIMEOUT_MIN_MS = 1000;
+const REQUEST_TIMEOUT_MAX_MS = 5000;
 
 /** Where to find the nodes. */
-export interface Whereabouts {
+export interface NodeAddresses {
   readonly endpoints: readonly string[];
   /** The founders. Default: the `initial-cluster` of a blank node among the endpoints. */
   readonly members?: readonly MemberAddress[] | undefined;
 }
 
-/** The caller for the single requests of a call that may wait for `timeoutMs`. */
-export function callerWithin({ dialer, stack, hello, timeoutMs }: NodeCaller): NodeCaller {
-  const askMs = Math.min(ASK_MAX_MS, Math.max(ASK_MIN_MS, timeoutMs / 2));
-  return { dialer, stack, hello, timeoutMs: askMs };
+/** Derives the timeout of individual requests from `timeoutMs`, the timeout of the whole call. */
+export function withRequestTimeout({ dialer, stack, hello, timeoutMs }: NodeCaller): NodeCaller {
+  const requestTimeoutMs = Math.min(
+    REQUEST_TIMEOUT_MAX_MS,
+    Math.max(REQUEST_TIMEOUT_MIN_MS, timeoutMs / 2),
+  );
+  return { dialer, stack, hello, timeoutMs: requestTimeoutMs };
 }
 
 export function pause({ stack }: NodeCaller): Promise<void> {
@@ -33,17 +36,17 @@ export function pause({ stack }: NodeCaller): Promise<void> {
 }
 
 /** Once nodes may have created their directories, the error must not claim that nothing changed. */
-export function failureOf(obstacle: Obstacle | null, isNew: boolean): Obstacle {
-  if (obstacle !== null && (!isNew || obstacle.code === "refused")) return obstacle;
+export function timeoutFailure(lastFailure: InitFailure | null, isNew: boolean): InitFailure {
+  if (lastFailure !== null && (!isNew || lastFailure.code === "refused")) return lastFailure;
   const what = "the initialization has begun, but the cluster is not ready yet";
-  return { code: "noLeader", what, why: obstacle?.why ?? [] };
+  return { code: "noLeader", what, why: lastFailure?.why ?? [] };
 }
 
 /** A leader with the setting `secure` enforces it at once, but can add users only after committing it. */
 export async function checkAuthentication(
   caller: NodeCaller,
   { address, status }: SurveyedNode,
-): Promise<Obstacle | null> {
+): Promise<InitFailure | null> {
   if (status.security?.isAuthEnabled !== true) return null;
   const answer = await askNode(caller, address, { type: "ReadAccess", requestId: 1 });
   const reply = answer instanceof ConnectionError ? answer : answer.reply;
@@ -56,41 +59,41 @@ export async function checkAuthentication(
 }
 
 /** Asks the endpoints, and then the founders and leaders that they name. */
-export async function surveyAll(caller: NodeCaller, options: Whereabouts): Promise<Survey> {
+export async function surveyAll(caller: NodeCaller, options: NodeAddresses): Promise<Survey> {
   const nodes: SurveyedNode[] = [];
-  const silent = new Map<string, string>();
-  const asked = new Set<string>();
-  const ask = async (addresses: readonly string[]): Promise<void> => {
-    const fresh = [...new Set(addresses)].filter((address) => !asked.has(address));
-    for (const address of fresh) asked.add(address);
+  const unreachable = new Map<string, string>();
+  const queried = new Set<string>();
+  const query = async (addresses: readonly string[]): Promise<void> => {
+    const fresh = [...new Set(addresses)].filter((address) => !queried.has(address));
+    for (const address of fresh) queried.add(address);
     const answers = await Promise.all(
       fresh.map(async (address) => [address, await surveyNode(caller, address)] as const),
     );
     for (const [address, answer] of answers) {
       if ("status" in answer) nodes.push(answer);
-      else silent.set(address, describeFailure(address, deniedIfBlank(answer)));
+      else unreachable.set(address, describeFailure(address, deniedIfBlank(answer)));
     }
   };
-  await ask([...options.endpoints, ...(options.members ?? []).map(({ address }) => address)]);
-  const listed = nodes.map(waitingOf).find((waiting) => waiting !== null)?.initialCluster;
+  await query([...options.endpoints, ...(options.members ?? []).map(({ address }) => address)]);
+  const listed = nodes.map(waitingStatus).find((waiting) => waiting !== null)?.initialCluster;
   const members = options.members?.toSorted((a, b) => (a.id < b.id ? -1 : 1)) ?? listed ?? null;
-  await ask((members ?? []).map(({ address }) => address));
+  await query((members ?? []).map(({ address }) => address));
   if (nodes.every(({ status }) => status.role !== "leader")) {
     const leaders = nodes.flatMap(({ status }) =>
       status.members.filter(({ id }) => id === status.leaderId),
     );
-    await ask(leaders.map(({ address }) => address));
+    await query(leaders.map(({ address }) => address));
   }
-  return { members, nodes, silent };
+  return { members, nodes, unreachable };
 }
 
 /** Sends a step to every founder. Returns null if all accept it. */
-export async function send(
+export async function sendStep(
   caller: NodeCaller,
   { members }: Pick<Survey, "members">,
   step: FoundRequest["step"],
   reservation: Reservation,
-): Promise<Obstacle | null> {
+): Promise<InitFailure | null> {
   const request: FoundRequest = { type: "Found", requestId: 1, step, ...reservation };
   const failures = await Promise.all(
     (members ?? []).map(async ({ address }) => {

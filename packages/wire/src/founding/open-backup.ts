@@ -17,17 +17,17 @@ export async function openBackup(
   path: string,
   options: Omit<ReadBackupOptions, "onContent"> = {},
 ): Promise<OpenedBackup> {
-  const found = await fs.stat(path).catch(() => null);
-  if (found?.isFile() === false) {
+  const stats = await fs.stat(path).catch(() => null);
+  if (stats?.isFile() === false) {
     throw new BackupError("file", "it is not a regular file, and a restore reads it several times");
   }
   const summary = await readBackupFile(path, options);
-  const handle = await fs.open(path, "r").catch(failed);
+  const handle = await fs.open(path, "r").catch(throwFileError);
   return {
     ...summary,
     read: async (offset, length) => {
       const buffer = Buffer.allocUnsafe(length);
-      const { bytesRead } = await handle.read(buffer, 0, length, offset).catch(failed);
+      const { bytesRead } = await handle.read(buffer, 0, length, offset).catch(throwFileError);
       if (bytesRead === 0) {
         throw new BackupError("incomplete", "it was cut short during the restore");
       }
@@ -37,6 +37,6 @@ export async function openBackup(
   };
 }
 
-function failed(cause: Error): never {
+function throwFileError(cause: Error): never {
   throw new BackupError("file", cause.message, { cause });
 }

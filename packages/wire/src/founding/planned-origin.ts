@@ -14,9 +14,9 @@ export function originOf({ founders, restore }: Omit<Reservation, "ballot">): Or
   const parts = founders.map(({ id, incarnation }) => `${id}=${incarnation}`);
   if (restore !== undefined) parts.push(restore.backupId, String(restore.revision));
   if (restore?.unrecordedSinceMs !== undefined) parts.push(String(restore.unrecordedSinceMs));
-  const mark = restore?.backupId.slice(0, BACKUP_DIGITS) ?? "";
+  const backupSuffix = restore?.backupId.slice(0, BACKUP_DIGITS) ?? "";
   const hash = createHash("sha256").update(parts.join(",")).digest("hex");
-  return hash.slice(0, ORIGIN_DIGITS - mark.length) + mark;
+  return hash.slice(0, ORIGIN_DIGITS - backupSuffix.length) + backupSuffix;
 }
 
 /** Whether the lineage began as a restore of this backup. */

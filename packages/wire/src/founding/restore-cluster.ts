@@ -5,14 +5,14 @@ import type { UploadProgress, UploadSource } from "./backup-upload.ts";
 import { uploadToAll } from "./backup-upload.ts";
 import type { InitOptions, InitResult } from "./init-cluster.ts";
 import { InitError } from "./init-error.ts";
-import type { Obstacle, Survey } from "./init-plan.ts";
-import { waitingOf } from "./init-plan.ts";
+import type { InitFailure, Survey } from "./init-plan.ts";
+import { waitingStatus } from "./init-plan.ts";
 import {
-  callerWithin,
+  withRequestTimeout,
   checkAuthentication,
-  failureOf,
+  timeoutFailure,
   pause,
-  send,
+  sendStep,
   surveyAll,
 } from "./init-steps.ts";
 import { originOf } from "./planned-origin.ts";
@@ -24,8 +24,8 @@ export interface RestoreOptions extends InitOptions {
   /** The time of day in ms since 1970, from which the first revision is derived. */
   readonly wallMs: number;
   /**
-   * Whether `members` are the founders, whatever their `initial-cluster` lists. Only their addresses
-   * count: each founds under its configured name. Default: false.
+   * Whether `members` are the founders, whatever their `initial-cluster` lists. Only their
+   * addresses count: each becomes a member under its configured name. Default: false.
    */
   readonly ignoresInitialCluster?: boolean;
   /** The call fails after this long without progress. */
@@ -42,7 +42,7 @@ export interface RestoreResult extends InitResult {
 }
 
 /**
- * Founds a cluster of blank nodes from a backup, and waits until it can serve
+ * Creates a cluster on blank nodes from a backup, and waits until it can serve
  * (docs/internals/decisions/0031-a-restore-founds-a-new-lineage.md). Like `initCluster` it keeps no
  * state: it may be interrupted and repeated, and changes nothing once this backup is restored.
  *
@@ -56,14 +56,14 @@ class Restore {
   readonly #options: RestoreOptions;
   readonly #caller: NodeCaller;
   /** The most bytes that each node has received and written, so that starting over is no progress. */
-  readonly #reached = new Map<NodeId, number>();
+  readonly #maxProgressBytes = new Map<NodeId, number>();
   #deadlineMs = 0;
   #hasReserved = false;
   #created: (NonNullable<RestoreResult["first"]> & { readonly origin: OriginId }) | null = null;
 
   constructor(options: RestoreOptions) {
     this.#options = options;
-    this.#caller = callerWithin(options);
+    this.#caller = withRequestTimeout(options);
   }
 
   async run(): Promise<RestoreResult> {
@@ -72,7 +72,7 @@ class Restore {
       firstRevision(backup.header, wallMs),
       firstRevision(backup.later ?? backup.header, wallMs),
     );
-    const goal = { backup, revision, isListed: !ignoresInitialCluster };
+    const goal = { backup, revision, mustMatchConfig: !ignoresInitialCluster };
     let { members } = this.#options;
     this.#extendDeadline();
     for (;;) {
@@ -82,26 +82,27 @@ class Restore {
       if (step.kind === "fail") throw new InitError(step);
       // The endpoint that named the founders may go down before the cluster is ready.
       if (step.kind === "found") members ??= survey.members ?? undefined;
-      let obstacle: Obstacle | null;
+      let failure: InitFailure | null;
       if (step.kind === "done") {
-        obstacle = await this.#checkServing(step.leader);
-        if (obstacle === null) return this.#resultOf(step.leader, survey);
+        failure = await this.#checkServing(step.leader);
+        if (failure === null) return this.#buildResult(step.leader, survey);
       } else {
-        obstacle = step.kind === "found" ? await this.#found(survey, step.reservation) : step;
+        failure =
+          step.kind === "found" ? await this.#createCluster(survey, step.reservation) : step;
       }
       if (stack.nowMs() >= this.#deadlineMs) {
-        throw new InitError(failureOf(obstacle, this.#created !== null));
+        throw new InitError(timeoutFailure(failure, this.#created !== null));
       }
       await pause(this.#caller);
     }
   }
 
-  async #found(survey: Survey, reservation: Reservation): Promise<Obstacle | null> {
+  async #createCluster(survey: Survey, reservation: Reservation): Promise<InitFailure | null> {
     const { backup, stack, signal } = this.#options;
     const { ballot, restore } = reservation;
     const caller = this.#caller;
     const beganMs = stack.nowMs();
-    const refusal = await send(caller, survey, "reserve", reservation);
+    const refusal = await sendStep(caller, survey, "reserve", reservation);
     if (refusal !== null || restore === undefined) return refusal;
     this.#hasReserved = true;
     const onReply = (progress: UploadProgress): boolean => this.#noteProgress(progress);
@@ -109,7 +110,7 @@ class Restore {
     signal?.throwIfAborted();
     if (typeof stateHash !== "string") return stateHash;
     // One node is enough: the others create their directories when they see its origin.
-    await send(caller, survey, "create", reservation);
+    await sendStep(caller, survey, "create", reservation);
     // The nodes are silent while they load their state, which is quicker than preparing it was.
     if (this.#created === null) this.#extendDeadline(stack.nowMs() - beganMs);
     this.#created = { origin: originOf(reservation), revision: restore.revision, stateHash };
@@ -120,8 +121,8 @@ class Restore {
   #noteProgress(progress: UploadProgress): boolean {
     const { onProgress, signal, stack } = this.#options;
     const bytes = progress.receivedBytes + progress.writtenBytes;
-    if (bytes > (this.#reached.get(progress.node) ?? 0)) {
-      this.#reached.set(progress.node, bytes);
+    if (bytes > (this.#maxProgressBytes.get(progress.node) ?? 0)) {
+      this.#maxProgressBytes.set(progress.node, bytes);
       this.#extendDeadline();
     }
     onProgress?.(progress);
@@ -133,7 +134,7 @@ class Restore {
     this.#deadlineMs = stack.nowMs() + timeoutMs + loadMs + (extraMs?.() ?? 0);
   }
 
-  async #checkServing(leader: SurveyedNode): Promise<Obstacle | null> {
+  async #checkServing(leader: SurveyedNode): Promise<InitFailure | null> {
     // The first state counts as committed, so only a later entry shows that there is a quorum.
     const firstIndex = Math.max(1, this.#options.backup.header.index);
     if (leader.status.commitIndex > firstIndex) {
@@ -142,13 +143,13 @@ class Restore {
     return { code: "noLeader", what: "the cluster exists, but is not ready yet", why: [] };
   }
 
-  #resultOf({ hello, status }: SurveyedNode, { nodes }: Survey): RestoreResult {
+  #buildResult({ hello, status }: SurveyedNode, { nodes }: Survey): RestoreResult {
     const { origin = "" } = hello;
     const created = this.#created?.origin === origin ? this.#created : null;
     return {
       isNew: this.#hasReserved,
       leader: status,
-      waiting: nodes.flatMap((node) => waitingOf(node)?.name ?? []),
+      waiting: nodes.flatMap((node) => waitingStatus(node)?.name ?? []),
       origin,
       first: created === null ? null : { revision: created.revision, stateHash: created.stateHash },
     };

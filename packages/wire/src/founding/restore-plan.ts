@@ -8,25 +8,26 @@ import type { InitStep, Survey } from "./init-plan.ts";
 import {
   describeRestore,
   findFounders,
-  foundersOf,
+  toFounders,
   reservationFor,
-  waitingOf,
+  waitingStatus,
 } from "./init-plan.ts";
 import { isRestoredFrom } from "./planned-origin.ts";
 import { refuseForMemory } from "./restore-memory.ts";
 
 /**
- * A call continues an earlier one whose revision is at most ten minutes behind its own. An older
- * revision could be below those of a cluster that was restored in between.
+ * In revisions, which here are microseconds since 1970. A call resumes an earlier restore whose
+ * revision is at most ten minutes behind its own. An older revision could be below those of a
+ * cluster that was restored in between.
  */
-const RESUMED_WITHIN = 10 * 60 * 1e6;
+const RESUME_WINDOW_REVISIONS = 10 * 60 * 1e6;
 
 export interface RestoreGoal {
   readonly backup: Pick<UploadSource, "id" | "header" | "sizeBytes" | "later" | "isNewest">;
   /** The revision to start from, unless an earlier call has chosen one. */
   readonly revision: number;
   /** Whether the founders must be the `initial-cluster` of each of them. */
-  readonly isListed: boolean;
+  readonly mustMatchConfig: boolean;
   /** Whether all nodes have accepted a reservation from this call. */
   readonly hasReserved: boolean;
 }
@@ -40,14 +41,17 @@ export function firstRevision({ revision, timeMs }: ArchivePoint, wallMs: number
   return Math.max(revision + 1, Math.floor(Math.max(wallMs, timeMs)) * 1000);
 }
 
-/** Decides what a restore does next. It founds only if every founder is reachable and blank. */
+/**
+ * Decides what a restore does next. It creates the cluster only if every founder is reachable and
+ * blank.
+ */
 export function nextRestoreStep(survey: Survey, goal: RestoreGoal): InitStep {
   const { id, header, isNewest } = goal.backup;
-  const owners = survey.nodes.filter(
+  const nodesWithData = survey.nodes.filter(
     ({ hello }) => hello.isEmpty !== true && !isRestoredFrom(hello.origin, id),
   );
-  if (owners.length > 0) {
-    const names = [...new Set(owners.map(({ status }) => status.nodeId))].join(", ");
+  if (nodesWithData.length > 0) {
+    const names = [...new Set(nodesWithData.map(({ status }) => status.nodeId))].join(", ");
     const isSame = survey.nodes.every(({ hello }) => hello.origin === header.origin);
     if (isNewest === true && isSame) {
       const what = "the cluster already runs the archive's newest lineage, so nothing was changed";
@@ -56,7 +60,7 @@ export function nextRestoreStep(survey: Survey, goal: RestoreGoal): InitStep {
     const what = "the cluster already has data, so nothing was restored";
     return { kind: "fail", code: "hasData", what, why: [`its data is on ${names}`] };
   }
-  const step = findFounders(survey, goal.isListed);
+  const step = findFounders(survey, goal.mustMatchConfig);
   if (step.kind !== "ready") return step;
   const old = step.nodes.filter(({ hello }) => !hello.capabilities.includes(RESTORE_CAPABILITY));
   if (old.length > 0) {
@@ -65,7 +69,7 @@ export function nextRestoreStep(survey: Survey, goal: RestoreGoal): InitStep {
   }
   const size = { sizeBytes: goal.backup.sizeBytes, keys: goal.backup.header.keys };
   const tooSmall = step.nodes.flatMap((node) => {
-    const refusal = refuseForMemory(size, waitingOf(node)?.memoryLimitBytes);
+    const refusal = refuseForMemory(size, waitingStatus(node)?.memoryLimitBytes);
     return refusal === null ? [] : [`${node.hello.from} ${refusal}`];
   });
   if (tooSmall.length > 0) {
@@ -73,38 +77,40 @@ export function nextRestoreStep(survey: Survey, goal: RestoreGoal): InitStep {
     return { kind: "fail", code: "unusable", what, why: tooSmall };
   }
   // A new call takes over from an abandoned one. Two running calls would do that to each other forever.
-  const taken = step.nodes.filter((node) => (heldBy(node)?.restore?.backupId ?? id) !== id);
-  if (goal.hasReserved && taken.length > 0) {
+  const takenOver = step.nodes.filter(
+    (node) => (currentReservation(node)?.restore?.backupId ?? id) !== id,
+  );
+  if (goal.hasReserved && takenOver.length > 0) {
     const what = "a restore of another backup has taken over, so this one was not restored";
-    return { kind: "fail", code: "restoring", what, why: taken.flatMap(describeRestore) };
+    return { kind: "fail", code: "restoring", what, why: takenOver.flatMap(describeRestore) };
   }
   return { kind: "found", reservation: restoreReservation(step.nodes, goal) };
 }
 
 function restoreReservation(nodes: readonly SurveyedNode[], goal: RestoreGoal): Reservation {
   const { id, header, sizeBytes, later } = goal.backup;
-  const lowest = Math.max(goal.revision - RESUMED_WITHIN, (later?.revision ?? 0) + 1);
-  const begun = nodes.flatMap((node) => {
-    const { founders = [], restore } = heldBy(node) ?? {};
-    const isSame = restore?.backupId === id && sameFounders(founders, foundersOf(nodes));
+  const lowest = Math.max(goal.revision - RESUME_WINDOW_REVISIONS, (later?.revision ?? 0) + 1);
+  const resumableRevisions = nodes.flatMap((node) => {
+    const { founders = [], restore } = currentReservation(node) ?? {};
+    const isSame = restore?.backupId === id && sameFounders(founders, toFounders(nodes));
     return isSame && restore.revision >= lowest ? [restore.revision] : [];
   });
   // Under another cluster id the result is a copy, which must leave the original alone.
   const isSuccessor = nodes.every(({ status }) => status.clusterId === header.clusterId);
   // Every founder must derive the same first state, also if one of them runs 0.2.
-  const isSupported = nodes.every((node) => waitingOf(node)?.acceptsUnrecorded === true);
+  const isSupported = nodes.every((node) => waitingStatus(node)?.acceptsUnrecorded === true);
   const unrecordedSinceMs = header.accessKnownUntilMs ?? header.timeMs;
   const replaced = new Set([...(later?.origins ?? []), ...(replacing(header).replaces ?? [])]);
   return reservationFor(nodes, {
     backupId: id,
     sizeBytes,
-    revision: begun.length === 0 ? goal.revision : Math.max(...begun),
+    revision: resumableRevisions.length === 0 ? goal.revision : Math.max(...resumableRevisions),
     replaces: isSuccessor ? [...replaced].slice(0, REPLACES_MAX) : [],
     addresses: nodes.map(({ address, status }) => ({ id: status.nodeId, address })),
     ...(isSuccessor && isSupported && header.users > 0 ? { unrecordedSinceMs } : {}),
   });
 }
 
-function heldBy(node: SurveyedNode): Reservation | null {
-  return waitingOf(node)?.reservation ?? null;
+function currentReservation(node: SurveyedNode): Reservation | null {
+  return waitingStatus(node)?.reservation ?? null;
 }

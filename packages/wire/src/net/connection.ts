@@ -20,13 +20,13 @@ export type { ConnectionHandlers };
  * While reading is paused, Pings get no reply, so an unsolicited Pong is sent at this interval.
  * Clients give up on a node after 2 s of silence.
  */
-const SIGN_OF_LIFE_MS = 500;
+const UNSOLICITED_PONG_MS = 500;
 
 /**
  * Pings are numbered from 1, so this Pong replies to none. It means that the sender has paused
  * reading.
  */
-const SIGN_OF_LIFE = { type: "Pong", nonce: 0 } as const;
+const UNSOLICITED_PONG = { type: "Pong", nonce: 0 } as const;
 
 /**
  * Once this multiple of `readPauseBytes` waits behind one frame, the backlog moves to the socket,
@@ -74,7 +74,7 @@ export class Connection {
   readonly #pacer: Pacer | null;
   #fragments = new FrameDecoder(FRAME_BODY_MAX_BYTES);
   #lastNonce = 0;
-  readonly #awaitedPongs: {
+  readonly #pongWaiters: {
     readonly nonce: number;
     readonly resolve: (isAlive: boolean) => void;
   }[] = [];
@@ -84,12 +84,12 @@ export class Connection {
   #pausedByOwner = false;
   #isPausedByQueue = false;
   /** Runs while the owner has paused reading. */
-  #signTimer: StackTimer | null = null;
-  #lost = { sending: false, receiving: false };
+  #pongTimer: StackTimer | null = null;
+  #dropping = { sending: false, receiving: false };
   /** Nonce of the latest Ping that `lose` dropped, or whose Pong it dropped. */
-  #owedPong: number | null = null;
+  #unansweredNonce: number | null = null;
   /** Bodies received before `start`. */
-  #held: Uint8Array[] = [];
+  #earlyBodies: Uint8Array[] = [];
   #closedBeforeStart: { readonly error: ConnectionError | null } | null = null;
 
   constructor(socket: FramedSocket, remoteHello: Hello, settings: ConnectionSettings) {
@@ -105,8 +105,8 @@ export class Connection {
       onBody: (body) => this.#receive(body),
       onViolation: (error) => this.reject(error),
       onBatchEnd: () => this.#readBatch(),
-      onDrain: () => this.#drained(),
-      onClose: (error) => this.#closed(error),
+      onDrain: () => this.#onDrain(),
+      onClose: (error) => this.#onClose(error),
     };
     this.#pacer = remoteHello.capabilities.includes(FRAGMENTS_CAPABILITY)
       ? new Pacer(settings.stack, {
@@ -120,7 +120,7 @@ export class Connection {
         : new KeepAlive(settings.keepAlive, settings.stack, {
             ping: () => this.#ping(),
             isBlocked: () => socket.isFull || this.backlogBytes > 0,
-            onOverdue: () => this.#overdue(settings.keepAlive?.silenceMs ?? 0),
+            onOverdue: () => this.#onOverdue(settings.keepAlive?.silenceMs ?? 0),
           });
   }
 
@@ -188,7 +188,7 @@ export class Connection {
   /** Like {@link send}, for a small message that may overtake earlier ones. */
   sendUrgent(message: WireMessage): void {
     if (this.#pacer === null) this.send(message);
-    else if (this.isOpen && !this.#lost.sending) this.#pacer.writeUrgent(encodeFrame(message));
+    else if (this.isOpen && !this.#dropping.sending) this.#pacer.writeUrgent(encodeFrame(message));
   }
 
   /** Drops the messages that are wholly or partly in the backlog. */
@@ -220,7 +220,7 @@ export class Connection {
   }
 
   readonly #sendPart = (bytes: Uint8Array, start: number, end: number): void => {
-    if (this.#lost.sending) return;
+    if (this.#dropping.sending) return;
     (this.#pacer ?? this.#socket).write(bytes, start, end);
   };
 
@@ -269,14 +269,14 @@ export class Connection {
   pauseReading(): void {
     this.#pausedByOwner = true;
     this.#applyPause();
-    if (this.#settings.keepAlive !== null) this.#sendSignsOfLife();
+    if (this.#settings.keepAlive !== null) this.#sendUnsolicitedPongs();
   }
 
   resumeReading(): void {
     this.#pausedByOwner = false;
-    this.#signTimer?.cancel();
-    this.#signTimer = null;
-    this.#keepAlive?.heard();
+    this.#pongTimer?.cancel();
+    this.#pongTimer = null;
+    this.#keepAlive?.dataReceived();
     this.#applyPause();
   }
 
@@ -293,12 +293,14 @@ export class Connection {
    */
   lose(lost: { readonly sending: boolean; readonly receiving: boolean }): void {
     const wasCut = this.#isCut();
-    this.#lost = { ...lost };
+    this.#dropping = { ...lost };
     if (lost.sending) this.discardBacklog();
     if (!wasCut || this.#isCut()) return;
     // TCP would retransmit it now. The other side sends no further Ping until it has the reply.
-    if (this.#owedPong !== null) this.#sendControl({ type: "Pong", nonce: this.#owedPong });
-    this.#owedPong = null;
+    if (this.#unansweredNonce !== null) {
+      this.#sendControl({ type: "Pong", nonce: this.#unansweredNonce });
+    }
+    this.#unansweredNonce = null;
     this.#keepAlive?.renew();
   }
 
@@ -308,7 +310,7 @@ export class Connection {
    */
   confirmAlive(): Promise<boolean> {
     return new Promise((resolve) => {
-      if (this.isOpen) this.#awaitedPongs.push({ nonce: this.#ping(), resolve });
+      if (this.isOpen) this.#pongWaiters.push({ nonce: this.#ping(), resolve });
       else resolve(false);
     });
   }
@@ -355,9 +357,9 @@ export class Connection {
         { isOpen, onBody: (body) => this.#dispatch(decodeBody(body), body.length, handlers) },
       );
     }
-    const held = this.#held;
-    this.#held = [];
-    if (held.length > 0) this.#socket.redeliver(held);
+    const earlyBodies = this.#earlyBodies;
+    this.#earlyBodies = [];
+    if (earlyBodies.length > 0) this.#socket.redeliver(earlyBodies);
     if (this.#closedBeforeStart !== null) handlers.onClose(this.#closedBeforeStart.error);
     this.#applyPause();
   }
@@ -365,7 +367,7 @@ export class Connection {
   #receive(body: Uint8Array): void {
     const handlers = this.#handlers;
     if (handlers === null) {
-      this.#held.push(body);
+      this.#earlyBodies.push(body);
       return;
     }
     const message = decodeBody(body);
@@ -377,15 +379,15 @@ export class Connection {
 
   #reassemble({ isFirst, roundTripMs, data }: Fragment, handlers: ConnectionHandlers): void {
     if (isFirst) this.#fragments = new FrameDecoder(FRAME_BODY_MAX_BYTES);
-    this.#progressed(roundTripMs);
+    this.#recordProgress(roundTripMs);
     this.#fragments.push(data, (body) => {
       if (this.isOpen) this.#dispatch(decodeBody(body), body.length, handlers);
     });
   }
 
   #dispatch(message: WireMessage, bodyBytes: number, handlers: ConnectionHandlers): void {
-    if (message.type === "Ping" && this.#isCut()) this.#owedPong = message.nonce;
-    if (this.#lost.receiving) return;
+    if (message.type === "Ping" && this.#isCut()) this.#unansweredNonce = message.nonce;
+    if (this.#dropping.receiving) return;
     switch (message.type) {
       case "Ping":
         this.#sendControl(
@@ -395,15 +397,15 @@ export class Connection {
         break;
       case "Pong":
         // The other side paused reading on purpose, so unread data is no reason to time out.
-        if (message.nonce === SIGN_OF_LIFE.nonce) this.#keepAlive?.drained();
+        if (message.nonce === UNSOLICITED_PONG.nonce) this.#keepAlive?.drained();
         else if (message.nonce <= this.#lastNonce) this.#pongReceived(message);
         break;
       case "Fragment":
-        this.#violated("received a Fragment inside a Fragment");
+        this.#rejectViolation("received a Fragment inside a Fragment");
         break;
       case "Hello":
       case "HelloRefused":
-        this.#violated(`received ${message.type} after the handshake`);
+        this.#rejectViolation(`received ${message.type} after the handshake`);
         break;
       default:
         handlers.onMessage(message, bodyBytes);
@@ -419,38 +421,38 @@ export class Connection {
 
   #pongReceived(pong: Pong): void {
     this.#keepAlive?.pongReceived(pong.nonce);
-    while ((this.#awaitedPongs[0]?.nonce ?? Infinity) <= pong.nonce) {
-      this.#awaitedPongs.shift()?.resolve(true);
+    while ((this.#pongWaiters[0]?.nonce ?? Infinity) <= pong.nonce) {
+      this.#pongWaiters.shift()?.resolve(true);
     }
     const hadBacklog = this.backlogBytes > 0;
     if (this.#pacer?.acknowledged(pong) !== true || !hadBacklog) return;
-    this.#progressed(this.#pacer.roundTripMs);
+    this.#recordProgress(this.#pacer.roundTripMs);
     this.#keepAlive?.drained();
     this.#notifyIfDrained();
   }
 
-  #progressed(roundTripMs: number): void {
-    if (this.#lost.receiving) return;
+  #recordProgress(roundTripMs: number): void {
+    if (this.#dropping.receiving) return;
     this.#bulkProgress = { atMs: this.#settings.stack.nowMs(), roundTripMs };
   }
 
   #sendControl(message: Ping | Pong): void {
-    if (!this.#lost.sending) this.#socket.writeControl(encodeFrame(message));
+    if (!this.#dropping.sending) this.#socket.writeControl(encodeFrame(message));
   }
 
   #isCut(): boolean {
-    return this.#lost.sending || this.#lost.receiving;
+    return this.#dropping.sending || this.#dropping.receiving;
   }
 
-  #violated(message: string): void {
+  #rejectViolation(message: string): void {
     this.reject(new ConnectionError("protocol", this.remoteAddress, { message }));
   }
 
-  #sendSignsOfLife(): void {
-    this.#signTimer ??= this.#settings.stack.after(SIGN_OF_LIFE_MS, () => {
-      this.#signTimer = null;
-      if (!this.#socket.isFull) this.#sendControl(SIGN_OF_LIFE);
-      this.#sendSignsOfLife();
+  #sendUnsolicitedPongs(): void {
+    this.#pongTimer ??= this.#settings.stack.after(UNSOLICITED_PONG_MS, () => {
+      this.#pongTimer = null;
+      if (!this.#socket.isFull) this.#sendControl(UNSOLICITED_PONG);
+      this.#sendUnsolicitedPongs();
     });
   }
 
@@ -460,14 +462,14 @@ export class Connection {
 
   /** Any received bytes reset the keep-alive: a large frame takes long on a slow link. */
   #readBatch(): void {
-    if (!this.#lost.receiving) this.#keepAlive?.heard();
+    if (!this.#dropping.receiving) this.#keepAlive?.dataReceived();
     // Without fragments, a partial frame is the only evidence of progress.
-    if (this.#pacer === null && this.#socket.isWithinFrame) this.#progressed(0);
+    if (this.#pacer === null && this.#socket.isWithinFrame) this.#recordProgress(0);
     if (this.hasWaitingFrames) this.#socket.pause();
     this.#handlers?.onBatchEnd();
   }
 
-  #drained(): void {
+  #onDrain(): void {
     this.#keepAlive?.drained();
     if (this.#isPausedByQueue && !this.#isOverLimit()) {
       this.#isPausedByQueue = false;
@@ -480,7 +482,7 @@ export class Connection {
     if (this.isOpen && !this.#socket.isFull && this.backlogBytes === 0) this.#handlers?.onDrain?.();
   }
 
-  #overdue(silenceMs: number): void {
+  #onOverdue(silenceMs: number): void {
     const { silentMs, unreadMs } = this.#keepAlive ?? { silentMs: 0, unreadMs: 0 };
     // Silence means nothing while this side has paused reading.
     if (!this.isPaused && silentMs >= Math.max(silenceMs, this.#toleratedSilenceMs)) {
@@ -492,11 +494,11 @@ export class Connection {
     }
   }
 
-  #closed(error: ConnectionError | null): void {
+  #onClose(error: ConnectionError | null): void {
     this.discardBacklog();
-    for (const { resolve } of this.#awaitedPongs.splice(0)) resolve(false);
+    for (const { resolve } of this.#pongWaiters.splice(0)) resolve(false);
     this.#keepAlive?.stop();
-    this.#signTimer?.cancel();
+    this.#pongTimer?.cancel();
     if (this.#handlers === null) this.#closedBeforeStart = { error };
     else this.#handlers.onClose(error);
   }

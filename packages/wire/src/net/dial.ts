@@ -12,7 +12,7 @@ import { FramedSocket, QUEUE_MAX_BYTES } from "./framed-socket.ts";
 import type { KeepAliveOptions } from "./flow/keep-alive.ts";
 import { NamedDial } from "./named-dial.ts";
 import type { ByteStream, NetworkStack, SecureDial } from "./network-stack.ts";
-import { dialWithFallback, objectionToPlaintext } from "./tls/plaintext-fallback.ts";
+import { dialWithFallback, checkPlaintextFallback } from "./tls/plaintext-fallback.ts";
 import { systemStack } from "./system-stack.ts";
 import { checkNode, refusedByServer, serverRejected } from "./tls/tls-refusals.ts";
 import type { RemoteCertificate, TlsSetup } from "./tls/tls-setup.ts";
@@ -216,17 +216,18 @@ function readHello(
     const message = `its first message was ${reply.type}, not a hello`;
     return new ConnectionError("protocol", address, { message });
   }
-  const message = mismatchOf(reply, hello);
+  const message = checkHelloReply(reply, hello);
   if (message !== null) return new ConnectionError("protocol", address, { message });
   if (options.isSecure) return checkServer(socket.remoteCertificate, options, reply) ?? reply;
-  const objection =
-    security === undefined ? null : objectionToPlaintext(security, reply.capabilities);
-  return objection === null
-    ? reply
-    : new ConnectionError("closed", address, { message: objection });
+  const reason =
+    security === undefined ? null : checkPlaintextFallback(security, reply.capabilities);
+  return reason === null ? reply : new ConnectionError("closed", address, { message: reason });
 }
 
-/** Before its `reply`, any node of the cluster passes: a wrong one then says which node it is. */
+/**
+ * While `reply` is null, any node of the cluster is accepted, so that a wrong node can still
+ * identify itself in its reply.
+ */
 function checkServer(
   certificate: RemoteCertificate | undefined,
   { address, hello, security }: DialOptions,
@@ -239,7 +240,7 @@ function checkServer(
 }
 
 /** The other side checks this too, but counting a vote for the wrong node would be unsafe. */
-function mismatchOf(reply: Hello, sent: Hello): string | null {
+function checkHelloReply(reply: Hello, sent: Hello): string | null {
   if (reply.protocolVersion !== PROTOCOL_VERSION) {
     return `it speaks protocol version ${reply.protocolVersion}, not ${PROTOCOL_VERSION}`;
   }

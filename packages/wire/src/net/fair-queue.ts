@@ -64,18 +64,21 @@ export class FairQueue<Job extends object> {
     }
   }
 
-  /** Removes the newest job of the owner that has the most. In a tie, `loser` gives up its own. */
-  shed(loser: object | string): Job | undefined {
-    let owner: unknown = loser;
-    let most = this.#owners.get(loser) ?? new Set<Job>();
+  /**
+   * Removes the newest job of the owner that has the most jobs. In a tie, `preferredOwner` is
+   * chosen.
+   */
+  shed(preferredOwner: object | string): Job | undefined {
+    let owner: unknown = preferredOwner;
+    let largest = this.#owners.get(preferredOwner) ?? new Set<Job>();
     for (const [other, jobs] of this.#owners) {
-      if (jobs !== null && jobs.size > most.size) [owner, most] = [other, jobs];
+      if (jobs !== null && jobs.size > largest.size) [owner, largest] = [other, jobs];
     }
-    const job = [...most].pop();
+    const job = [...largest].pop();
     if (job === undefined) return undefined;
     this.#size -= 1;
-    most.delete(job);
-    if (most.size === 0) this.#owners.delete(owner);
+    largest.delete(job);
+    if (largest.size === 0) this.#owners.delete(owner);
     return job;
   }
 }

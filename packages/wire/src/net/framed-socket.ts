@@ -217,18 +217,24 @@ export class FramedSocket {
     if (!isBehind) this.#waitingWrites = 0;
     if (chunks.length > 1) this.#socket.cork();
     for (const chunk of chunks) {
-      const hasRoom = isBehind ? this.#writeBehind(chunk) : this.#socket.write(chunk);
-      if (hasRoom === false) this.#isFull = true;
+      const canWriteMore = isBehind ? this.#writeBehind(chunk) : this.#socket.write(chunk);
+      if (canWriteMore === false) this.#isFull = true;
     }
     if (chunks.length > 1) this.#socket.uncork();
   }
 
-  /** The other side may have stopped reading, so `chunk` must not retain more than it counts for. */
+  /**
+   * Writes after unsent data. The other side may have stopped reading, so `chunk` must not retain
+   * more memory than its own size.
+   */
   #writeBehind(chunk: Uint8Array): unknown {
     this.#waitingWrites += 1;
-    const starts = !this.#isCollecting && this.#waitingWrites >= WAITING_WRITES_MAX;
-    if (starts) this.#isCollecting = true;
-    return this.#socket.write(ownedFrame(chunk), starts ? this.#endCollecting : undefined);
+    const startsCollecting = !this.#isCollecting && this.#waitingWrites >= WAITING_WRITES_MAX;
+    if (startsCollecting) this.#isCollecting = true;
+    return this.#socket.write(
+      ownedFrame(chunk),
+      startsCollecting ? this.#endCollecting : undefined,
+    );
   }
 
   /** A closing socket keeps reading, to see the other side close. */
@@ -286,7 +292,7 @@ export class FramedSocket {
 
   #receive(chunk: Uint8Array): void {
     this.#wasRead = true;
-    if (this.#lockstepFrames > LOCKSTEP_FRAMES) this.#poll?.heard();
+    if (this.#lockstepFrames > LOCKSTEP_FRAMES) this.#poll?.dataReceived();
     this.#deliver(() => this.#split(chunk));
   }
 
@@ -302,10 +308,10 @@ export class FramedSocket {
     if (this.#state === "open") this.handlers.onBody(body);
   }
 
-  #deliver(bodies: () => void): void {
+  #deliver(deliverBodies: () => void): void {
     if (this.#state !== "open") return;
     try {
-      bodies();
+      deliverBodies();
     } catch (error) {
       if (!(error instanceof FrameError || error instanceof DecodeError)) throw error;
       const message = `protocol violation: ${error.message}`;

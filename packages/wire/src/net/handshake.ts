@@ -73,11 +73,11 @@ export class Handshake {
     const reply =
       message.protocolVersion === PROTOCOL_VERSION
         ? this.#options.accept(message, this.#socket.address)
-        : OTHER_VERSION;
+        : VERSION_MISMATCH;
     if (reply instanceof Promise) {
       this.#state = "validating";
       reply.then(
-        (later) => this.#reply(message, later),
+        (resolved) => this.#reply(message, resolved),
         (error: unknown) => this.#failed(error),
       );
     } else {
@@ -135,7 +135,7 @@ const HELLO_EXPECTED: HelloRefused = {
   remedy: "connect with a Quorate client: this port speaks no other protocol",
 };
 
-const OTHER_VERSION: HelloRefused = {
+const VERSION_MISMATCH: HelloRefused = {
   type: "HelloRefused",
   code: "protocolVersion",
   message: `this node speaks protocol version ${PROTOCOL_VERSION}`,

@@ -25,7 +25,7 @@ interface Clock {
   after(delayMs: number, fn: () => void): StackTimer;
 }
 
-interface Name {
+interface CacheEntry {
   /** From the last successful lookup; empty once the name is known not to exist. */
   addresses: readonly string[];
   failure: Error | null;
@@ -45,7 +45,7 @@ export class HostResolver {
   readonly #lookup: Lookup;
   readonly #clock: Clock;
   /** Least recently used first. */
-  readonly #names = new Map<string, Name>();
+  readonly #cache = new Map<string, CacheEntry>();
 
   constructor(lookup: Lookup, clock: Clock) {
     this.#lookup = lookup;
@@ -58,45 +58,45 @@ export class HostResolver {
     done: (resolution: Resolution) => void,
     timeoutMs: number = TIMEOUT_MS,
   ): () => void {
-    const name = this.#nameOf(host);
-    const isFresh = this.#clock.nowMs() - name.resolvedAtMs < FRESH_MS;
-    if (!isFresh && !name.isInFlight) void this.#refresh(host, name);
+    const entry = this.#getOrCreateEntry(host);
+    const isFresh = this.#clock.nowMs() - entry.resolvedAtMs < FRESH_MS;
+    if (!isFresh && !entry.isInFlight) void this.#refresh(host, entry);
     const cancel = (): void => {
       timer.cancel();
-      name.waiters.delete(finish);
+      entry.waiters.delete(finish);
     };
     const finish = (): void => {
       cancel();
-      done(resolutionOf(name));
+      done(toResolution(entry));
     };
-    const waitMs = name.addresses.length > 0 ? SLOW_MS : timeoutMs;
+    const waitMs = entry.addresses.length > 0 ? SLOW_MS : timeoutMs;
     const timer: StackTimer = this.#clock.after(isFresh ? 0 : waitMs, finish);
-    name.waiters.add(finish);
+    entry.waiters.add(finish);
     return cancel;
   }
 
   /** Tries `address` first from now on, as long as the name resolves to it. */
   prefer(host: string, address: string): void {
-    this.#nameOf(host).preferred = address;
+    this.#getOrCreateEntry(host).preferred = address;
   }
 
-  async #refresh(host: string, name: Name): Promise<void> {
-    name.isInFlight = true;
-    name.failure = null;
+  async #refresh(host: string, entry: CacheEntry): Promise<void> {
+    entry.isInFlight = true;
+    entry.failure = null;
     try {
-      name.addresses = [...new Set(await this.#lookup(host))];
+      entry.addresses = [...new Set(await this.#lookup(host))];
     } catch (error) {
       if (!(error instanceof Error)) throw error;
-      name.failure = error;
-      if ("code" in error && error.code === "ENOTFOUND") name.addresses = [];
+      entry.failure = error;
+      if ("code" in error && error.code === "ENOTFOUND") entry.addresses = [];
     }
-    name.isInFlight = false;
-    name.resolvedAtMs = this.#clock.nowMs();
-    for (const finish of Array.from(name.waiters)) if (name.waiters.has(finish)) finish();
+    entry.isInFlight = false;
+    entry.resolvedAtMs = this.#clock.nowMs();
+    for (const finish of Array.from(entry.waiters)) if (entry.waiters.has(finish)) finish();
   }
 
-  #nameOf(host: string): Name {
-    const name = this.#names.get(host) ?? {
+  #getOrCreateEntry(host: string): CacheEntry {
+    const entry = this.#cache.get(host) ?? {
       addresses: [],
       failure: null,
       resolvedAtMs: -Infinity,
@@ -104,15 +104,15 @@ export class HostResolver {
       preferred: null,
       waiters: new Set(),
     };
-    this.#names.delete(host);
-    this.#names.set(host, name);
-    const [oldest = host] = this.#names.keys();
-    if (this.#names.size > NAMES_MAX) this.#names.delete(oldest);
-    return name;
+    this.#cache.delete(host);
+    this.#cache.set(host, entry);
+    const [oldest = host] = this.#cache.keys();
+    if (this.#cache.size > NAMES_MAX) this.#cache.delete(oldest);
+    return entry;
   }
 }
 
-function resolutionOf({ addresses, failure, preferred }: Name): Resolution {
+function toResolution({ addresses, failure, preferred }: CacheEntry): Resolution {
   if (addresses.length === 0) return failure ?? new Error("no reply from a name server in time");
   if (preferred === null || !addresses.includes(preferred)) return addresses;
   return [preferred, ...addresses.filter((address) => address !== preferred)];

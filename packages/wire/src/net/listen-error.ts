@@ -21,8 +21,8 @@ export class ListenError extends QuorateError {
   override readonly code: ListenErrorCode;
   readonly address: string;
 
-  constructor(cause: Error, wanted: Address) {
-    const address = formatAddress(wanted);
+  constructor(cause: Error, requested: Address) {
+    const address = formatAddress(requested);
     super(`cannot listen at ${address}: ${cause.message}`, { cause });
     const systemCode = "code" in cause && typeof cause.code === "string" ? cause.code : "";
     this.code = CODE_BY_SYSTEM_CODE[systemCode] ?? "failed";

@@ -10,7 +10,7 @@ import type { KeepAliveOptions } from "./flow/keep-alive.ts";
 import { ListenError } from "./listen-error.ts";
 import type { ByteStream, NetworkStack, StreamServer } from "./network-stack.ts";
 import { systemStack } from "./system-stack.ts";
-import { refuseCaller, TLS_REQUIRED } from "./tls/tls-refusals.ts";
+import { checkCallerCertificate, TLS_REQUIRED } from "./tls/tls-refusals.ts";
 import type { TlsSetup } from "./tls/tls-setup.ts";
 import {
   UNAUTHENTICATED_LIMITS,
@@ -41,14 +41,17 @@ export interface ListenerSecurity extends TlsSetup {
   readonly limits?: UnauthenticatedLimits;
 }
 
-const SHARE_USED: HelloRefused = {
+const USER_LIMIT_REACHED: HelloRefused = {
   ...TOO_MANY_CONNECTIONS,
   message: "this user has used its share of the node's memory budget or connection limit",
   remedy:
     "close its idle clients, connect to another node, or give the node more memory or connections",
 };
 
-/** For an owner that shares the connections of its port between users, and closes those that give way. */
+/**
+ * Hooks for an owner that shares its port's connections between users, and evicts connections
+ * itself.
+ */
 export interface ClientRules {
   /** For sockets that have not authenticated, or on a port without TLS have not sent their hello. */
   readonly limits: UnauthenticatedLimits;
@@ -190,10 +193,10 @@ class ListeningPort implements Listener {
   async #bind(host: string, port: number): Promise<number> {
     const server = this.#createServer();
     try {
-      const taken = await server.listen({ host, port });
+      const boundPort = await server.listen({ host, port });
       if (this.#closing === null) this.#servers.push(server);
       else await server.close();
-      return taken;
+      return boundPort;
     } catch (cause) {
       if (!(cause instanceof Error)) throw cause;
       throw new ListenError(cause, { host, port });
@@ -223,7 +226,8 @@ class ListeningPort implements Listener {
     const { tls, security, helloTimeoutMs, connectionsMax } = this.#options;
     return this.#stack.createServer(
       {
-        // The newest socket may be a member's, so the stack must not drop it if others can give way.
+        // The newest socket may be a member's, so the stack must not drop it while others can be
+        // evicted.
         socketsMax: this.#unauthenticated === null ? connectionsMax + REFUSED_MAX : Infinity,
         security,
         tls: tls === undefined ? undefined : { handshakeTimeout: helloTimeoutMs, ...tls },
@@ -262,8 +266,8 @@ class ListeningPort implements Listener {
       stack: this.#stack,
       hasTls: this.#options.security !== undefined,
       accept: (hello, remoteAddress) =>
-        this.#refusalOf(stream, hello) ??
-        this.#refuseClient(stream, hello, remoteAddress) ??
+        this.#checkTls(stream, hello) ??
+        this.#checkClientLimit(stream, hello, remoteAddress) ??
         this.#options.accept(
           hello,
           remoteAddress,
@@ -287,15 +291,20 @@ class ListeningPort implements Listener {
     }
   }
 
-  /** Runs before `accept`, so that nothing is remembered about a caller who is not who it says. */
-  #refusalOf({ encrypted, remoteCertificate }: ByteStream, hello: Hello): HelloRefused | null {
+  /**
+   * Runs before `accept`, so that no state is kept for a caller whose certificate does not match
+   * its hello.
+   */
+  #checkTls({ encrypted, remoteCertificate }: ByteStream, hello: Hello): HelloRefused | null {
     const { security } = this.#options;
     if (security === undefined) return null;
-    if (encrypted === true) return refuseCaller(remoteCertificate, security.clusterId, hello);
+    if (encrypted === true) {
+      return checkCallerCertificate(remoteCertificate, security.clusterId, hello);
+    }
     return security.allowsPlaintext?.() === true ? null : TLS_REQUIRED;
   }
 
-  #refuseClient(stream: ByteStream, hello: Hello, address: string): HelloRefused | null {
+  #checkClientLimit(stream: ByteStream, hello: Hello, address: string): HelloRefused | null {
     const { clients, connectionsMax } = this.#options;
     const identity = stream.remoteCertificate?.identity ?? null;
     if (this.#unauthenticated === null || hello.role === "peer" || identity?.kind === "node") {
@@ -304,7 +313,9 @@ class ListeningPort implements Listener {
     if (clients === undefined) {
       return this.connections.size < connectionsMax ? null : TOO_MANY_CONNECTIONS;
     }
-    return clients.admits(hello, address, identity, stream.encrypted === true) ? null : SHARE_USED;
+    return clients.admits(hello, address, identity, stream.encrypted === true)
+      ? null
+      : USER_LIMIT_REACHED;
   }
 
   #isAuthenticated(connection: Connection): boolean {

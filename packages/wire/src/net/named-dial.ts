@@ -60,7 +60,9 @@ export class NamedDial {
     this.#options = options;
     // A caller that cancels need not handle the rejection.
     this.connected.catch(() => undefined);
-    this.#cancelLookup = options.resolver.resolve(options.host, (found) => this.#resolved(found));
+    this.#cancelLookup = options.resolver.resolve(options.host, (resolution) =>
+      this.#resolved(resolution),
+    );
   }
 
   get connected(): Promise<Connection> {
@@ -145,7 +147,7 @@ export class NamedDial {
   #combinedFailure(): ConnectionError {
     const { address } = this.#options;
     const errors = this.#failures.map(({ error }) => error);
-    const [cause] = errors.sort((left, right) => rankOf(left) - rankOf(right));
+    const [cause] = errors.sort((left, right) => relevanceRank(left) - relevanceRank(right));
     const message = this.#failures
       .map(({ ip, error }) => `${error.message.slice(`${address}: `.length)} at ${ip}`)
       .join("; ");
@@ -166,7 +168,7 @@ export class NamedDial {
   }
 }
 
-function rankOf({ kind, refusal, accepted }: ConnectionError): number {
+function relevanceRank({ kind, refusal, accepted }: ConnectionError): number {
   // A process that hangs must not be reported as gone because its other address refuses.
   if (accepted) return KINDS_BY_RELEVANCE.indexOf("reset");
   const rank = KINDS_BY_RELEVANCE.indexOf(kind);

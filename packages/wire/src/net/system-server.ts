@@ -20,9 +20,9 @@ export class SystemServer implements StreamServer {
 
   constructor({ socketsMax, tls, security }: ServerOptions, events: ServerEvents) {
     this.#events = events;
-    const onStream = (stream: Socket): void => events.onStream(stream, socketOf(stream));
+    const onStream = (stream: Socket): void => events.onStream(stream, underlyingSocket(stream));
     const onFailed = (error: Error, stream: Socket): void =>
-      events.onHandshakeFailed(error, socketOf(stream));
+      events.onHandshakeFailed(error, underlyingSocket(stream));
     if (security !== undefined) {
       const acceptor = new TlsAcceptor(security, onStream, onFailed);
       this.#server = createServer((socket) => this.#sniff(socket, acceptor));
@@ -86,6 +86,6 @@ export class SystemServer implements StreamServer {
 }
 
 /** The accepted socket that a stream runs on. Node.js links a TLS socket to it only by this field. */
-function socketOf(stream: Socket): Socket {
+function underlyingSocket(stream: Socket): Socket {
   return (stream as { _parent?: Socket | null })._parent ?? stream;
 }

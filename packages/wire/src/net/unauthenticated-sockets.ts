@@ -29,7 +29,7 @@ export interface UnauthenticatedOptions {
   onRejected(error: ConnectionError): void;
 }
 
-interface Arrival {
+interface PendingSocket {
   readonly socket: ByteStream;
   readonly address: string;
   readonly host: string;
@@ -50,10 +50,10 @@ interface Arrival {
 export class UnauthenticatedSockets {
   readonly #options: UnauthenticatedOptions;
   readonly #queue: HandshakeQueue;
-  readonly #arrivals = new Map<ByteStream, Arrival>();
+  readonly #pending = new Map<ByteStream, PendingSocket>();
   /** These sets are ordered by age. */
-  readonly #byHost = new Map<string, Set<Arrival>>();
-  readonly #strangers = new Set<Arrival>();
+  readonly #byHost = new Map<string, Set<PendingSocket>>();
+  readonly #nonMembers = new Set<PendingSocket>();
 
   constructor(options: UnauthenticatedOptions) {
     this.#options = options;
@@ -64,71 +64,76 @@ export class UnauthenticatedSockets {
   add(socket: ByteStream): void {
     const { stack, helloTimeoutMs } = this.#options;
     const host = (socket.remoteAddress ?? "?").replace(/^::ffff:(?=\d+\.)/u, "");
-    const arrival: Arrival = {
+    const pending: PendingSocket = {
       socket,
       address: formatAddress({ host, port: socket.remotePort ?? 0 }),
       host,
       isMember: this.#options.isMemberHost(host),
       sinceMs: stack.nowMs(),
       deadline: stack.after(helloTimeoutMs, () =>
-        this.#close(arrival, "timeout", `connected, but no hello within ${helloTimeoutMs} ms`),
+        this.#close(pending, "timeout", `connected, but no hello within ${helloTimeoutMs} ms`),
       ),
       isSilent: true,
       tls: null,
       isAuthenticated: null,
     };
-    const neighbors = (this.#byHost.get(host) ?? new Set()).add(arrival);
-    this.#arrivals.set(socket, arrival);
-    this.#byHost.set(host, neighbors);
-    if (!arrival.isMember) this.#strangers.add(arrival);
-    socket.once("close", () => this.#remove(arrival));
-    this.#makeRoom(arrival, neighbors);
+    const sameHost = (this.#byHost.get(host) ?? new Set()).add(pending);
+    this.#pending.set(socket, pending);
+    this.#byHost.set(host, sameHost);
+    if (!pending.isMember) this.#nonMembers.add(pending);
+    socket.once("close", () => this.#remove(pending));
+    this.#enforceLimits(pending, sameHost);
   }
 
   /** Calls `start` when it is the socket's turn for a TLS handshake. */
   queueTls(socket: ByteStream, start: () => void): void {
-    const arrival = this.#arrivals.get(socket);
-    if (arrival === undefined) return;
-    const { host, isMember } = arrival;
-    arrival.isSilent = false;
-    arrival.tls = { host, isMember, start: () => void (socket.destroyed || start()) };
-    this.#queue.add(arrival.tls);
+    const pending = this.#pending.get(socket);
+    if (pending === undefined) return;
+    const { host, isMember } = pending;
+    pending.isSilent = false;
+    pending.tls = { host, isMember, start: () => void (socket.destroyed || start()) };
+    this.#queue.add(pending.tls);
   }
 
   /** The socket is ready for its hello. Returns the time since it was accepted, in ms: the caller now enforces the deadline. */
   awaitHello(socket: ByteStream): number {
-    const arrival = this.#arrivals.get(socket);
-    if (arrival === undefined) return 0;
-    arrival.isSilent = false;
-    arrival.deadline.cancel();
-    if (arrival.tls !== null) this.#queue.remove(arrival.tls);
-    return this.#options.stack.nowMs() - arrival.sinceMs;
+    const pending = this.#pending.get(socket);
+    if (pending === undefined) return 0;
+    pending.isSilent = false;
+    pending.deadline.cancel();
+    if (pending.tls !== null) this.#queue.remove(pending.tls);
+    return this.#options.stack.nowMs() - pending.sinceMs;
   }
 
   /**
-   * The socket's hello was accepted. It counts until `isAuthenticated` returns true. While `isServed`,
-   * its login is being checked, and it is not idle.
+   * The socket's hello was accepted. It counts against the limits until `isAuthenticated` returns
+   * true. While `isLoggingIn`, its login is being checked, and it is not idle.
    */
-  established(socket: ByteStream, isAuthenticated: () => boolean, isServed?: () => boolean): void {
-    const arrival = this.#arrivals.get(socket);
-    if (arrival === undefined) return;
-    arrival.isAuthenticated = isAuthenticated;
-    arrival.isServed = isServed;
-    if (isAuthenticated()) this.#remove(arrival);
+  established(
+    socket: ByteStream,
+    isAuthenticated: () => boolean,
+    isLoggingIn?: () => boolean,
+  ): void {
+    const pending = this.#pending.get(socket);
+    if (pending === undefined) return;
+    pending.isAuthenticated = isAuthenticated;
+    pending.isServed = isLoggingIn;
+    if (isAuthenticated()) this.#remove(pending);
   }
 
-  #makeRoom(newest: Arrival, neighbors: Set<Arrival>): void {
+  #enforceLimits(newest: PendingSocket, sameHost: Set<PendingSocket>): void {
     const { totalMax, perAddressMax } = this.#options.limits;
     const isFull = this.#options.isOutOfSockets();
     const addressMax = isFull && newest.isMember ? RESERVED_PER_ADDRESS : perAddressMax;
-    const strangersMax = isFull ? 0 : totalMax;
-    let victim: Arrival | undefined;
-    if (this.#exceeds(neighbors, addressMax)) {
-      victim = this.#idlest(neighbors);
-    } else if (this.#exceeds(this.#strangers, strangersMax)) {
-      const [oldest] = this.#strangers;
-      victim = this.#idlest(this.#strangers) ?? oldest;
-      // Endless logins from a few hosts must not lock out all others, so here the oldest gives way.
+    const nonMembersMax = isFull ? 0 : totalMax;
+    let victim: PendingSocket | undefined;
+    if (this.#exceeds(sameHost, addressMax)) {
+      victim = this.#findIdle(sameHost);
+    } else if (this.#exceeds(this.#nonMembers, nonMembersMax)) {
+      const [oldest] = this.#nonMembers;
+      victim = this.#findIdle(this.#nonMembers) ?? oldest;
+      // Endless logins from a few hosts must not lock out all others, so here the oldest socket is
+      // evicted.
       if (victim === newest && oldest !== undefined && this.#isStale(oldest)) victim = oldest;
     }
     if (victim !== undefined) {
@@ -136,36 +141,36 @@ export class UnauthenticatedSockets {
     }
   }
 
-  #exceeds(group: Set<Arrival>, max: number): boolean {
+  #exceeds(group: Set<PendingSocket>, max: number): boolean {
     if (group.size <= max) return false;
-    for (const arrival of group) if (arrival.isAuthenticated?.() === true) this.#remove(arrival);
+    for (const pending of group) if (pending.isAuthenticated?.() === true) this.#remove(pending);
     return group.size > max;
   }
 
   /** The newest socket has sent nothing yet, so it is chosen if all others are making progress. */
-  #idlest(group: Set<Arrival>): Arrival | undefined {
+  #findIdle(group: Set<PendingSocket>): PendingSocket | undefined {
     return [...group].find(
       (one) => one.isSilent || (this.#isStale(one) && one.isServed?.() !== true),
     );
   }
 
-  #isStale({ sinceMs }: Arrival): boolean {
+  #isStale({ sinceMs }: PendingSocket): boolean {
     return sinceMs < this.#options.stack.nowMs() - GRACE_MS;
   }
 
-  #close(arrival: Arrival, kind: "timeout" | "overflow", message: string): void {
-    this.#remove(arrival);
-    arrival.socket.destroy();
-    this.#options.onRejected(new ConnectionError(kind, arrival.address, { message }));
+  #close(pending: PendingSocket, kind: "timeout" | "overflow", message: string): void {
+    this.#remove(pending);
+    pending.socket.destroy();
+    this.#options.onRejected(new ConnectionError(kind, pending.address, { message }));
   }
 
-  #remove(arrival: Arrival): void {
-    if (!this.#arrivals.delete(arrival.socket)) return;
-    arrival.deadline.cancel();
-    if (arrival.tls !== null) this.#queue.remove(arrival.tls);
-    this.#strangers.delete(arrival);
-    const neighbors = this.#byHost.get(arrival.host);
-    neighbors?.delete(arrival);
-    if (neighbors?.size === 0) this.#byHost.delete(arrival.host);
+  #remove(pending: PendingSocket): void {
+    if (!this.#pending.delete(pending.socket)) return;
+    pending.deadline.cancel();
+    if (pending.tls !== null) this.#queue.remove(pending.tls);
+    this.#nonMembers.delete(pending);
+    const sameHost = this.#byHost.get(pending.host);
+    sameHost?.delete(pending);
+    if (sameHost?.size === 0) this.#byHost.delete(pending.host);
   }
 }

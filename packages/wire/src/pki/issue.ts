@@ -3,7 +3,7 @@ import type { UserCertificate } from "../protocol/access.ts";
 import { identityUri, parseIdentityUri } from "../protocol/identity.ts";
 import { authorityParty, newPrivateKey } from "./parties.ts";
 import type { Validity } from "./validity.ts";
-import { LIFETIME_DAYS, periodOf } from "./validity.ts";
+import { LIFETIME_DAYS, resolveValidity } from "./validity.ts";
 
 /** A new key and its certificate. `ca`, `cert` and `key` are options of `tls.connect`, in PEM. */
 export interface IssuedCertificate {
@@ -50,7 +50,7 @@ async function issue(
   }
   const { signCertificate } = await import("./x509.ts");
   const key = newPrivateKey();
-  const period = periodOf(options, LIFETIME_DAYS[kind], signer.expiresAtMs);
+  const period = resolveValidity(options, LIFETIME_DAYS[kind], signer.expiresAtMs);
   const { certificate, serial } = await signCertificate({
     ...period,
     subject: { clusterId, commonName: name, privateKey: key },

@@ -4,7 +4,7 @@ import { identityUri } from "../protocol/identity.ts";
 import { isIdentifier } from "../protocol/ids.ts";
 import { authorityParty, newPrivateKey } from "./parties.ts";
 import type { Validity } from "./validity.ts";
-import { LIFETIME_DAYS, periodOf } from "./validity.ts";
+import { LIFETIME_DAYS, resolveValidity } from "./validity.ts";
 
 /** Creates a cluster key with one CA, valid for 20 years by default. */
 export async function createClusterKey(
@@ -17,7 +17,7 @@ export async function createClusterKey(
   const { signCertificate } = await import("./x509.ts");
   const authority = authorityParty(clusterId, newPrivateKey());
   const { certificate } = await signCertificate({
-    ...periodOf(validity, LIFETIME_DAYS.authority),
+    ...resolveValidity(validity, LIFETIME_DAYS.authority),
     subject: authority,
     issuer: authority,
     usage: "root",

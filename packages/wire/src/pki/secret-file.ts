@@ -23,7 +23,7 @@ export function writeSecretFile(path: string, text: string, mode: "create" | "re
     if (old !== undefined && process.getuid?.() === 0) fs.fchownSync(descriptor, old.uid, old.gid);
     fs.writeFileSync(descriptor, text);
     fs.fsyncSync(descriptor);
-    if (mode === "create") moveUnlessTaken(temporary, target);
+    if (mode === "create") moveUnlessExists(temporary, target);
     else fs.renameSync(temporary, target);
   } finally {
     fs.closeSync(descriptor);
@@ -32,7 +32,7 @@ export function writeSecretFile(path: string, text: string, mode: "create" | "re
   syncFolder(dirname(target));
 }
 
-function moveUnlessTaken(temporary: string, target: string): void {
+function moveUnlessExists(temporary: string, target: string): void {
   try {
     fs.linkSync(temporary, target);
   } catch (error) {

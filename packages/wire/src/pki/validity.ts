@@ -13,7 +13,7 @@ const DAY_MS = 86_400_000;
 export const LIFETIME_DAYS = { authority: 7305, user: 1826, node: 30 } as const;
 
 /** Fills in the defaults. A certificate never outlives its CA, which expires at `latestMs`. */
-export function periodOf(
+export function resolveValidity(
   { validFromMs, expiresAtMs }: Validity,
   lifetimeDays: number,
   latestMs: number = Infinity,

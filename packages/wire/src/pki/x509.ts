@@ -43,15 +43,15 @@ export async function signCertificate(
   const signingKey = createPrivateKey(issuer.privateKey).export({ type: "pkcs8", format: "der" });
   const certificate = await x509.X509CertificateGenerator.create({
     serialNumber: serial,
-    subject: nameOf(subject),
-    issuer: nameOf(issuer),
+    subject: distinguishedName(subject),
+    issuer: distinguishedName(issuer),
     notBefore: new Date(fields.validFromMs),
     notAfter: new Date(fields.expiresAtMs),
     publicKey,
     signingKey: await webcrypto.subtle.importKey("pkcs8", signingKey, ALGORITHM, false, ["sign"]),
     signingAlgorithm: ALGORITHM,
     extensions: [
-      ...constraintsOf(fields.usage),
+      ...usageExtensions(fields.usage),
       ...(names.length === 0 ? [] : [new x509.SubjectAlternativeNameExtension(names)]),
       await x509.SubjectKeyIdentifierExtension.create(publicKey),
       await x509.AuthorityKeyIdentifierExtension.create(publicKeyOf(issuer)),
@@ -66,7 +66,7 @@ function hostName(host: string): x509.JsonGeneralName {
   return { type: "ip", value: new URL(`quorate://[${host}]`).hostname.slice(1, -1) };
 }
 
-function nameOf({ clusterId, commonName }: Party): x509.JsonName {
+function distinguishedName({ clusterId, commonName }: Party): x509.JsonName {
   return [{ O: [clusterId] }, { CN: [commonName] }];
 }
 
@@ -74,7 +74,7 @@ function publicKeyOf({ privateKey }: Party): x509.PublicKey {
   return new x509.PublicKey(createPublicKey(privateKey).export({ type: "spki", format: "der" }));
 }
 
-function constraintsOf(usage: Usage): x509.Extension[] {
+function usageExtensions(usage: Usage): x509.Extension[] {
   const { digitalSignature, keyCertSign } = x509.KeyUsageFlags;
   if (usage === "root" || usage === "cross") {
     // A root leaves room for one CA below it: its successor. It also signs the admin's handshakes.

@@ -1,7 +1,7 @@
 /* Users, roles and permissions, with etcd's model (docs/guides/users.md). */
 import { unpackFields } from "./codec/body-reader.ts";
 import { packValue } from "./codec/body-writer.ts";
-import { asArray, asFields, asInteger, asWord } from "./codec/checks.ts";
+import { asArray, asFields, asInteger, asEnum } from "./codec/checks.ts";
 import { BOUNDS, KEY_RANGE } from "./codec/records.ts";
 import * as t from "./codec/schema.ts";
 import { nameCharacters, passwordBytes } from "./limit-table.ts";
@@ -72,7 +72,7 @@ function principalFields(principal: Principal): unknown[] {
 
 function asPrincipal(value: unknown, field: string): Principal {
   const fields = asFields(value, field);
-  const kind = asWord(fields[0], `${field}.kind`, PRINCIPAL_KINDS);
+  const kind = asEnum(fields[0], `${field}.kind`, PRINCIPAL_KINDS);
   if (kind === "admin") return { kind };
   const credential: Credential =
     kind === "password"

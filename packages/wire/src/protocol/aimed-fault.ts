@@ -108,10 +108,10 @@ function describeLink({ peer, direction, dropRate, delayMs, jitterMs }: WeakLink
 }
 
 function describeGate({ action, direction, message, peer, index, commit, term }: Gate): string {
-  const way = direction === "to" ? "outgoing" : "incoming";
+  const directionLabel = direction === "to" ? "outgoing" : "incoming";
   return [
     { hold: "holds back", drop: "drops", crash: "crashes at" }[action],
-    peer === null ? `${way} ${message}` : `${message} ${direction} ${peer}`,
+    peer === null ? `${directionLabel} ${message}` : `${message} ${direction} ${peer}`,
     ...(index === null ? [] : [`from entry ${index} on`]),
     ...(commit === null ? [] : [`that commit entry ${commit}`]),
     ...(term === null ? [] : [`from term ${term} on`]),

@@ -15,18 +15,22 @@ export function distinctClusters<Node extends StatusAt>(nodes: readonly Node[]):
   const groups: Node[][] = [];
   for (const node of nodes) {
     if (replaced.has(node.status.origin ?? "")) continue;
-    const own = groups.find((group) => !group.some(({ status }) => differ(status, node.status)));
-    if (own === undefined) groups.push([node]);
-    else own.push(node);
+    const match = groups.find(
+      (group) => !group.some(({ status }) => areDifferentClusters(status, node.status)),
+    );
+    if (match === undefined) groups.push([node]);
+    else match.push(node);
   }
   return groups;
 }
 
-function differ(a: NodeStatus, b: NodeStatus): boolean {
+function areDifferentClusters(a: NodeStatus, b: NodeStatus): boolean {
   if (a.clusterId !== b.clusterId) return true;
   if (typeof a.origin === "string" && typeof b.origin === "string") return a.origin !== b.origin;
   // A cluster has no origin until every founder has started. Until then its members identify it.
-  if (isNamesake(a, b) || isNamesake(b, a) || isRebuilt(a, b) || isRebuilt(b, a)) return true;
+  if (hasNameConflict(a, b) || hasNameConflict(b, a) || isRebuilt(a, b) || isRebuilt(b, a)) {
+    return true;
+  }
   if (!isWorkingMember(a) || !isWorkingMember(b)) return false;
   const shared = a.members.filter((one) =>
     b.members.some(({ address }) => address === one.address),
@@ -35,7 +39,7 @@ function differ(a: NodeStatus, b: NodeStatus): boolean {
 }
 
 /** Whether `other` refuses the node's data, and has a member of that name at another address. */
-function isNamesake(node: NodeStatus, other: NodeStatus): boolean {
+function hasNameConflict(node: NodeStatus, other: NodeStatus): boolean {
   if (!isRefusedBy(node, other)) return false;
   const [own, theirs] = [node, other].map(({ members }) =>
     members.find(({ id }) => id === node.nodeId),

@@ -6,7 +6,7 @@ import { needsOperatorBeside } from "./older-texts.ts";
 /** Capability of a node that supports Found and Join. */
 export const FOUNDING_CAPABILITY = "founding";
 
-/** Capability of a node that can found a cluster from a backup: it supports Upload. */
+/** Capability of a node that can create a cluster from a backup: it supports Upload. */
 export const RESTORE_CAPABILITY = "restore";
 
 /** Everything besides the founders that decides the first state of a restored cluster. */
@@ -30,7 +30,10 @@ const RESTORE = t.map("restore", {
   unrecordedSinceMs: t.optional(t.integer),
 });
 
-/** A blank node's promise to found a cluster with exactly these data directories. */
+/**
+ * A blank node's promise to create a cluster whose founders (initial members) have exactly these
+ * data directories.
+ */
 export interface Reservation extends t.ObjectOf<typeof RESERVATION> {}
 export const RESERVATION = {
   /** A reservation is superseded only by one with a higher ballot. */

@@ -11,11 +11,11 @@ const FIRST_BUFFER_BYTES = 4 * 1024;
 /**
  * A large value arrives in 64 KiB chunks; this factor allocates its whole buffer at the first one.
  */
-const GROWTH_OF_LARGE = 32;
+const LARGE_GROWTH_FACTOR = 32;
 const LARGE_BYTES = 32 * 1024;
-const GROWTH = 4;
+const GROWTH_FACTOR = 4;
 
-const NOTHING: Uint8Array = new Uint8Array(0);
+const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 /**
  * Splits a byte stream into frame bodies. A body within one chunk is a view of that chunk; only a
@@ -34,7 +34,7 @@ export class FrameDecoder {
   #prefix = 0;
   /** Length of the body being read; 0 while reading a prefix. */
   #bodyBytes = 0;
-  #buffer: Uint8Array = NOTHING;
+  #buffer: Uint8Array = NO_BYTES;
   #buffered = 0;
   #failure: FrameError | null = null;
 
@@ -50,12 +50,12 @@ export class FrameDecoder {
   /** Removes and returns the bytes of the frame that has partly arrived. */
   takeUnfinished(): Uint8Array {
     const prefixBytes = this.#bodyBytes > 0 ? FRAME_PREFIX_BYTES : this.#prefixBytes;
-    if (prefixBytes === 0) return NOTHING;
+    if (prefixBytes === 0) return NO_BYTES;
     const bytes = Buffer.allocUnsafe(prefixBytes + this.#buffered);
     bytes.writeUIntBE(this.#bodyBytes + this.#prefix, 0, prefixBytes);
     bytes.set(this.#buffer.subarray(0, this.#buffered), prefixBytes);
     this.#prefix = this.#prefixBytes = this.#bodyBytes = this.#buffered = 0;
-    this.#buffer = NOTHING;
+    this.#buffer = NO_BYTES;
     return bytes;
   }
 
@@ -104,16 +104,16 @@ export class FrameDecoder {
       this.#bodyBytes = 0;
       onBody(part);
     } else {
-      this.#keep(part);
+      this.#append(part);
       if (taken === missing) this.#finishBuffered(onBody);
     }
     return at + taken;
   }
 
-  #keep(part: Uint8Array): void {
+  #append(part: Uint8Array): void {
     const needed = this.#buffered + part.length;
     if (needed > this.#buffer.length) {
-      const growth = needed < LARGE_BYTES ? GROWTH : GROWTH_OF_LARGE;
+      const growth = needed < LARGE_BYTES ? GROWTH_FACTOR : LARGE_GROWTH_FACTOR;
       const size = Math.min(this.#bodyBytes, Math.max(FIRST_BUFFER_BYTES, needed * growth));
       const larger = unclearedBytes(size);
       larger.set(this.#buffer.subarray(0, this.#buffered));
@@ -125,7 +125,7 @@ export class FrameDecoder {
 
   #finishBuffered(onBody: (body: Uint8Array) => void): void {
     const body = markLasting(this.#buffer.subarray(0, this.#bodyBytes));
-    this.#buffer = NOTHING;
+    this.#buffer = NO_BYTES;
     this.#buffered = 0;
     this.#bodyBytes = 0;
     onBody(body);

@@ -67,7 +67,10 @@ export type ConnectionRole = "peer" | "client";
 export interface Standing extends t.ObjectOf<typeof STANDING> {}
 const STANDING = { term: t.integer, votedFor: t.nullable(t.identifier), lastIndex: t.integer };
 
-/** What a node has told a peer is on its disk. `votedFor` is null if the peer does not know it. */
+/**
+ * The state that a node has acknowledged to a peer as durable. `votedFor` is null if the peer does
+ * not know it.
+ */
 export interface Acknowledged extends t.ObjectOf<typeof ACKNOWLEDGED> {}
 const ACKNOWLEDGED = {
   ...STANDING,
@@ -137,9 +140,12 @@ const UNCHECKED_HELLO = t.message("Hello", 0x01, {
   /** From a node that dials a peer: the URL at which it serves etcd's API. Absent if it does not. */
   etcdUrl: t.optional(t.text, null),
   /** From a node that dials a peer: its own state. */
-  standing: t.optional<Standing>(t.tuple("standing", STANDING, t.AS_WHOLE), null),
+  standing: t.optional<Standing>(t.tuple("standing", STANDING, t.PARENT_NAME), null),
   /** In the reply to a peer: what that peer has acknowledged to this node. */
-  acknowledged: t.optional<Acknowledged>(t.tuple("acknowledged", ACKNOWLEDGED, t.AS_WHOLE), null),
+  acknowledged: t.optional<Acknowledged>(
+    t.tuple("acknowledged", ACKNOWLEDGED, t.PARENT_NAME),
+    null,
+  ),
   /** Between peers: the revision of the sender's store, in the last of its `epochs`. */
   revision: t.optional(t.integer, null),
   /** Between peers: the sender leads, or follows a leader. Absent means false. */
@@ -188,9 +194,9 @@ export interface HelloRefused extends t.Of<typeof HELLO_REFUSED> {}
 export const HELLO_REFUSED = t.message("HelloRefused", 0x02, {
   code: t.word<HelloRefusalCode>(HELLO_REFUSAL_CODES, "word"),
   /** What is wrong. */
-  message: t.cutText,
+  message: t.truncatedText,
   /** A command or setting that fixes it. */
-  remedy: t.cutText,
+  remedy: t.truncatedText,
   /** To a peer of the same cluster id: the refusing node's {@link Hello.replaces}. */
   replaces: REPLACES,
   /**

@@ -18,7 +18,7 @@ const EPOCH = t.tuple(
     /** The store's revision when the epoch began. */
     revision: t.integer,
   },
-  t.AS_WHOLE,
+  t.PARENT_NAME,
 );
 
 export const EPOCHS = t.where(

@@ -49,8 +49,9 @@ export function nameOfMember(id: NodeId): string {
 }
 
 /**
- * Whether `id` follows another member of its name without an operator's confirmation. This never
- * expires: a host can run on its root disk until its next reboot, however far off that is.
+ * Whether `id` replaces another member of the same name without an operator's confirmation. This
+ * never expires: a host that booted without its data volume can run on its root disk until its next
+ * reboot, however far off that is.
  */
 export function isProvisional(id: NodeId, configuration: Configuration): boolean {
   const name = nameOfMember(id);
@@ -85,7 +86,10 @@ export function plainSerial(text: string): string | null {
   return BigInt.asUintN(bytes * 8, -value).toString(16);
 }
 
-/** When the cluster key issued a certificate, or null if neither argument tells. */
+/**
+ * When the cluster key issued a certificate, or null if that cannot be derived from either
+ * argument.
+ */
 export function issueTimeOf(serial: string, validFromMs?: number): number | null {
   const digits = /^5([\da-f]{12})[\da-f]{19}$/u.exec(serial)?.[1];
   if (digits !== undefined) return Number.parseInt(digits, 16);

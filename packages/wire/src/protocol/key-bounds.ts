@@ -30,7 +30,10 @@ export function keyAfterPrefix(prefix: Uint8Array): Uint8Array | null {
   return next;
 }
 
-/** The last key below an end that is too long is its longest prefix. */
+/**
+ * Shortens a range end that is too long. The last valid key below it is its prefix of
+ * `KEY_MAX_BYTES`, so the result ends just after that key.
+ */
 function legalEnd(end: Uint8Array): Uint8Array {
   if (end.length <= KEY_MAX_BYTES) return end;
   const legal = new Uint8Array(KEY_MAX_BYTES + 1);

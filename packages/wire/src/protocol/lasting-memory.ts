@@ -1,13 +1,13 @@
 /*
- * "Lasting" memory is immutable. A large value in it is not copied: the frame that carried it, the
- * log and the store all share the same bytes.
+ * Tracks buffers that are declared immutable ("lasting"). A large value in such a buffer is not
+ * copied: the frame that carried it, the log and the store all share the same bytes.
  */
 import { unclearedBytes } from "./bytes.ts";
 
 /** Smaller values are always copied. */
 export const LASTING_MIN_BYTES: number = 64 * 1024;
 /** A view keeps its whole buffer alive, so it must cover at least this fraction of it. */
-const KEPT_SHARE = 0.9;
+const VIEW_MIN_FRACTION = 0.9;
 
 const lasting = new WeakSet<ArrayBufferLike>();
 
@@ -24,7 +24,7 @@ export function isLasting(bytes: Uint8Array): boolean {
   return (
     bytes.length >= LASTING_MIN_BYTES &&
     lasting.has(bytes.buffer) &&
-    bytes.length >= KEPT_SHARE * bytes.buffer.byteLength
+    bytes.length >= VIEW_MIN_FRACTION * bytes.buffer.byteLength
   );
 }
 

@@ -22,7 +22,10 @@ export interface LogEntry extends EntryId {
   readonly data: Uint8Array;
 }
 
-/** Bounds the leaders' wall-clock times in some commands. A command without one may have any time. */
+/**
+ * The earliest and latest leader timestamps (wall clock) in a group of commands. A command without
+ * a timestamp may be from any time.
+ */
 export interface StampRange extends t.Of<typeof STAMP_RANGE> {}
 export const STAMP_RANGE = t.map("stamps", { earliestMs: t.integer, latestMs: t.integer });
 
@@ -32,7 +35,7 @@ function sorted<T>(field: t.Field<T>, idOf: (element: T) => NodeId): t.Field<rea
   );
 }
 
-/** The encoder leaves out an empty list too. */
+/** An optional list, which the encoder omits if it is empty. */
 function unlessEmpty<T>(field: t.Field<readonly T[]>): t.Optional<readonly T[]> {
   const encode = (values: readonly T[]) => (values.length === 0 ? null : field.encode(values));
   return t.orEmpty(t.optional({ ...field, encode }, null));
@@ -47,7 +50,7 @@ const ADDRESS = {
 };
 export const ADDRESS_MAPS = t.list<MemberAddress>(t.map("address map", ADDRESS));
 const ADDRESSES = sorted<MemberAddress>(
-  t.tuple("address pair", ADDRESS, t.AS_WHOLE),
+  t.tuple("address pair", ADDRESS, t.PARENT_NAME),
   ({ id }) => id,
 );
 
@@ -55,7 +58,7 @@ const ADDRESSES = sorted<MemberAddress>(
 export interface Founder extends t.ObjectOf<typeof FOUNDER> {}
 const FOUNDER = { id: t.identifier, incarnation: t.identifier };
 export const FOUNDER_MAPS = t.list<Founder>(t.map("node map", FOUNDER));
-const PAIR = t.tuple("node", FOUNDER, t.AS_WHOLE);
+const PAIR = t.tuple("node", FOUNDER, t.PARENT_NAME);
 export const FOUNDERS = sorted<Founder>(
   // Unlike other tuples, it can only ever gain identifiers: released decoders check every element.
   t.decodedBy(PAIR, (value, name) => PAIR.decode(asArray(value, name, asIdentifier), name)),
@@ -93,7 +96,7 @@ const ORIGIN = t.tuple(
      */
     replaces: unlessEmpty(REPLACED_ORIGINS),
   },
-  t.AS_WHOLE,
+  t.PARENT_NAME,
 );
 
 /** A node never starts on a data directory that has this file: its lineage was replaced. */
@@ -136,9 +139,10 @@ const LISTS = t.tuple(
     /** Absent until the lineage has an origin. Every later configuration includes it. */
     origin: t.optional<Origin>(ORIGIN, null),
     /**
-     * The members with a suffix that are not provisional: an operator has named them in a change, or
-     * they were the first of their name. Absent if there are none. An older release drops the list,
-     * which only makes successors provisional again.
+     * The members with a suffixed id that are not provisional (automatic replacements that await an
+     * operator's approval): an operator has named them in a change, or they were the first member
+     * with their name. Absent if there are none. An older release drops the list, which only makes
+     * replacements provisional again.
      */
     confirmed: unlessEmpty(IDS),
   },

@@ -1,4 +1,4 @@
-/* The rules about members that the command and the client library share. */
+/* Membership rules that the CLI and the client library share. */
 import type { NodeStatus } from "./node-status.ts";
 
 /**

@@ -1,4 +1,4 @@
-import { asMap, asText, badField, cutText, TEXT_MAX_UNITS } from "./codec/checks.ts";
+import { asMap, asText, badField, truncateText, TEXT_MAX_UNITS } from "./codec/checks.ts";
 import * as t from "./codec/schema.ts";
 
 export const NODE_EVENT_KINDS = [
@@ -58,15 +58,15 @@ const EVENT = t.map("event", {
   /** The event's data: at most 32 fields, named by a letter followed by letters and digits. */
   details: t.custom("map", asDetails),
 });
-export const NODE_EVENT: t.Field<NodeEvent> = { ...EVENT, encode: cutNodeEvent };
+export const NODE_EVENT: t.Field<NodeEvent> = { ...EVENT, encode: truncateNodeEvent };
 
 /** Truncates the texts of `event` to the length that the receiver accepts. */
-function cutNodeEvent(event: NodeEvent): NodeEvent {
+function truncateNodeEvent(event: NodeEvent): NodeEvent {
   const details: Record<string, string | number | boolean | null> = {};
   for (const [name, detail] of Object.entries(event.details)) {
-    details[name] = typeof detail === "string" ? cutText(detail) : detail;
+    details[name] = typeof detail === "string" ? truncateText(detail) : detail;
   }
-  return { ...event, text: cutText(event.text), details };
+  return { ...event, text: truncateText(event.text), details };
 }
 
 const DETAIL_NAME = /^[A-Za-z][A-Za-z0-9]{0,63}$/u;

@@ -149,7 +149,10 @@ const STATUS = t.map("status", {
   peers: t.list<PeerStatus>(PEER),
   /** Remaining fraction of the election timeout, from 0 to 1. Null on a leader. */
   electionTimerLeft: t.nullable(t.fraction),
-  /** The randomly drawn timeout of which that is a fraction. Only a slow cluster reports it. */
+  /**
+   * The current randomized election timeout, of which `electionTimerLeft` is a fraction. Only a
+   * node with the setting `slow` reports it.
+   */
   electionTimerMs: t.defaulted(t.nullable(t.number), null),
   electionTimeoutMs: t.number,
   heartbeatIntervalMs: t.number,

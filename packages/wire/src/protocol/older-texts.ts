@@ -13,8 +13,8 @@ const REASONS = [
   ["transferFailed", /^\S+ is (?:not a voter|already the leader)/u, "invalidTarget"],
 ] as const;
 
-/** The fields that an older node's ErrorReply lacks. */
-export function olderErrorFields(
+/** Infers the fields that an older node's ErrorReply lacks from its message. */
+export function inferErrorFields(
   code: string,
   message: string,
 ): { reason?: ErrorReason; user?: string } {

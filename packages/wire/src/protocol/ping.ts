@@ -4,7 +4,7 @@ import * as t from "./codec/schema.ts";
 export type Ping = t.Of<typeof PING>;
 export const PING = t.message("Ping", 0x03, { nonce: t.integer });
 
-/** An integer that errors call `name`, without the type of its message. */
+/** An integer field that decode errors report as `name`, without the message type as a prefix. */
 const called = (name: string) => t.decodedBy(t.integer, (value) => t.integer.decode(value, name));
 
 export type Pong = t.Of<typeof PONG>;

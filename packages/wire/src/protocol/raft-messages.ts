@@ -91,7 +91,7 @@ export const RAFT_CODECS = t.byType(
           round: asInteger(fields[6], "AppendEntries.round"),
           entries: ENTRIES.decode(fields[7], "AppendEntries.entries"),
         } as const;
-        checkRun(request.entries, request.prevLogIndex, request.prevLogTerm, request.term);
+        checkContiguous(request.entries, request.prevLogIndex, request.prevLogTerm, request.term);
         if (t.fieldOr(fields, 8, null) === null) return request;
         return { ...request, durableIndex: asInteger(fields[8], "AppendEntries.durableIndex") };
       },
@@ -114,7 +114,10 @@ export const RAFT_CODECS = t.byType(
        */
       conflictIndex: t.integer,
       round: t.integer,
-      /** The sender's free disk space, only if its next snapshot lacks room. The core ignores it. */
+      /**
+       * The sender's free disk space, present only if it is too little for the next snapshot. The
+       * core ignores it.
+       */
       freeBytes: t.optional(t.integer),
       /** With `freeBytes`: how many more bytes of entries the sender takes. */
       windowBytes: t.optional(t.integer),
@@ -231,7 +234,7 @@ export type InstallSnapshot = t.Of<typeof RAFT_CODECS.InstallSnapshot>;
 export type InstallSnapshotReply = t.Of<typeof RAFT_CODECS.InstallSnapshotReply>;
 
 /** A log has no gaps and its terms never decrease (Raft §5.3). The same holds for any slice of it. */
-function checkRun(
+function checkContiguous(
   entries: readonly LogEntry[],
   prevLogIndex: number,
   prevLogTerm: number,

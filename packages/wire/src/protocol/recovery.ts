@@ -14,7 +14,7 @@ const POSITION = {
   lastLogTerm: t.integer,
 };
 
-/** A survivor as a plan names it. */
+/** A surviving node, as listed in a recovery plan. */
 export interface PlannedSurvivor extends t.ObjectOf<typeof SURVIVOR> {}
 const SURVIVOR = {
   ...POSITION,
@@ -24,7 +24,10 @@ const SURVIVOR = {
   address: t.address,
 };
 
-/** What a node has of a lineage. It no longer changes once the node is sealed. */
+/**
+ * A summary of a surviving node's log and configuration. It no longer changes once the node is
+ * sealed.
+ */
 export interface SurvivorLog extends t.Of<typeof LOG> {}
 const LOG = t.map("survivor log", {
   ...SURVIVOR,
@@ -55,11 +58,11 @@ export const RECOVERY_PLAN = t.map("plan", {
 });
 
 /**
- * - `leader`, `member`: it takes part in its lineage.
+ * - `leader`, `member`: the node is still running in the old cluster.
  * - `retired`: it was removed.
- * - `sealing`: it has left its lineage, and is about to close its port and open it again.
- * - `sealed`: it has set its data aside, and can still take it back.
- * - `reserved`: it has also promised to found the new lineage.
+ * - `sealing`: it has left the old cluster, and is about to close its port and open it again.
+ * - `sealed`: it has moved its data aside, which can still be undone.
+ * - `reserved`: it has also promised to bootstrap the new lineage.
  */
 export type SurvivorPhase = t.Of<typeof PHASE>;
 const PHASE = t.word(["leader", "member", "retired", "sealing", "sealed", "reserved"]);

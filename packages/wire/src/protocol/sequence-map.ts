@@ -53,7 +53,7 @@ export class SequenceMap<Value extends object> {
 
   clear(): void {
     this.#displaced.clear();
-    this.#emptyRing(SLOTS_MIN);
+    this.#resetRing(SLOTS_MIN);
   }
 
   /** Shrinks a ring that is mostly empty. Otherwise it keeps the largest size that it has had. */
@@ -66,7 +66,7 @@ export class SequenceMap<Value extends object> {
 
   /** A copy, sorted by key. */
   entries(): [number, Value][] {
-    return [...this.#displaced, ...this.#inRing()].sort((a, b) => a[0] - b[0]);
+    return [...this.#displaced, ...this.#ringEntries()].sort((a, b) => a[0] - b[0]);
   }
 
   /** A copy, sorted by key. */
@@ -74,7 +74,7 @@ export class SequenceMap<Value extends object> {
     return this.entries().map(([, value]) => value);
   }
 
-  #inRing(): [number, Value][] {
+  #ringEntries(): [number, Value][] {
     const entries: [number, Value][] = [];
     this.#values.forEach((value, at) => {
       if (value !== undefined) entries.push([this.#keys[at] ?? -1, value]);
@@ -82,15 +82,15 @@ export class SequenceMap<Value extends object> {
     return entries;
   }
 
-  #emptyRing(slots: number): void {
+  #resetRing(slots: number): void {
     this.#keys = Array.from({ length: slots }, () => -1);
     this.#values = Array.from({ length: slots }, () => undefined);
     this.#ringCount = 0;
   }
 
   #grow(): void {
-    const entries = this.#inRing();
-    this.#emptyRing(2 * this.#keys.length);
+    const entries = this.#ringEntries();
+    this.#resetRing(2 * this.#keys.length);
     for (const [key, value] of entries) this.set(key, value);
   }
 }

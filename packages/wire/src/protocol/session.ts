@@ -1,4 +1,4 @@
-/* How a write names its place in a session (Diss. §6.3). */
+/* The session id and sequence number that deduplicate a write (Diss. §6.3). */
 import { asFields } from "./codec/checks.ts";
 import * as t from "./codec/schema.ts";
 
@@ -15,17 +15,18 @@ export const OPERATION = t.tuple("session", {
 /** Without a session, a request that is sent twice takes effect twice. */
 export const SESSION: t.Field<SessionOperation | null> = {
   ...t.nullable(OPERATION),
-  // By hand, because every write has one.
+  // Hand-written for speed, because every write has this field.
   encode: (session) =>
     session === null ? null : [session.sessionId, session.serial, session.ackedBelow],
   decode: (value, name) => {
     if (value === null) return null;
     const [sessionId, serial, ackedBelow] = asFields(value, name);
-    const isValid = isCount(sessionId) && isCount(serial) && isCount(ackedBelow);
+    const isValid =
+      isPositiveInteger(sessionId) && isPositiveInteger(serial) && isPositiveInteger(ackedBelow);
     return isValid ? { sessionId, serial, ackedBelow } : OPERATION.decode(value, name);
   },
 };
 
-function isCount(value: unknown): value is number {
+function isPositiveInteger(value: unknown): value is number {
   return Number.isSafeInteger(value) && Number(value) > 0;
 }

@@ -134,7 +134,10 @@ export interface WatchEvent {
   readonly prevKv: KeyRecord | null;
 }
 
-/** The step that reads `selection`. By hand, because a spread of this many fields is slow. */
+/**
+ * The operation that reads `selection`. The fields are copied one by one, because a spread of this
+ * many is slow.
+ */
 export function rangeOperation(selection: RangeSelection): Extract<Operation, { kind: "range" }> {
   return {
     kind: "range",

@@ -17,8 +17,8 @@ export function bestLog(logs: readonly SurvivorLog[]): SurvivorLog {
 export function divergentEntries(log: SurvivorLog, best: SurvivorLog): number {
   // The leader of that later term had every committed entry of earlier ones (Raft §5.4.3).
   if (log.lastLogTerm < best.commitTerm) return 0;
-  const kept = spansOf(best);
-  const shared = spansOf(log).map(({ term, last }) =>
+  const kept = termSpans(best);
+  const shared = termSpans(log).map(({ term, last }) =>
     Math.min(last, kept.find((span) => span.term === term)?.last ?? 0),
   );
   const compacted =
@@ -33,18 +33,18 @@ function isAhead(a: SurvivorLog, b: SurvivorLog): boolean {
 
 function holdsCommitted(log: SurvivorLog, { commitIndex, commitTerm }: SurvivorLog): boolean {
   if (log.commitIndex >= commitIndex) return true;
-  return spansOf(log).some(
+  return termSpans(log).some(
     ({ term, first, last }) => term === commitTerm && first <= commitIndex && commitIndex <= last,
   );
 }
 
-interface Span {
+interface TermSpan {
   readonly term: Term;
   readonly first: LogIndex;
   readonly last: LogIndex;
 }
 
-function spansOf({ logTail, lastLogIndex }: SurvivorLog): Span[] {
+function termSpans({ logTail, lastLogIndex }: SurvivorLog): TermSpan[] {
   let last = lastLogIndex - logTail.reduce((sum, { count }) => sum + count, 0);
   return logTail.map(({ term, count }) => {
     last += count;

@@ -7,9 +7,9 @@ import { ConnectionError } from "../net/connection-error.ts";
 import type { CopyReply } from "../protocol/requests/founding.ts";
 import type { PlannedSurvivor } from "../protocol/recovery.ts";
 import { RecoveryError } from "./recovery-error.ts";
-import { passingFailure } from "./survey.ts";
+import { describeTransientFailure } from "./survey.ts";
 
-/** Lets a chunk cross a link of 1 Mbit/s, beside those that are being uploaded. */
+/** Long enough for a chunk to cross a 1 Mbit/s link that also carries uploads. */
 const CHUNK_TIMEOUT_MS = 30_000;
 
 /** The backup file that a sealed node makes of its whole log. Its methods throw a RecoveryError. */
@@ -23,19 +23,19 @@ export class NodeCopy {
   }
 
   /** Waits until the node has written it, for as long as `onWork` returns true. Returns its size. */
-  async whenWritten(onWork: (workedBytes: number) => boolean): Promise<number> {
+  async waitUntilWritten(onWork: (workedBytes: number) => boolean): Promise<number> {
     for (;;) {
-      const { sizeBytes, workedBytes } = await this.#ask(Number.MAX_SAFE_INTEGER);
+      const { sizeBytes, workedBytes } = await this.#requestChunk(Number.MAX_SAFE_INTEGER);
       if (sizeBytes !== null) return sizeBytes;
-      if (!onWork(workedBytes)) throw this.#interrupted("it has made no progress");
+      if (!onWork(workedBytes)) throw this.#unreachableError("it has made no progress");
       await pause(this.#caller);
     }
   }
 
   /** Returns 1 to `length` bytes. */
   async read(offset: number, length: number = Infinity): Promise<Uint8Array> {
-    const { data } = await this.#ask(offset);
-    if (data.length === 0) throw this.#interrupted("its copy is gone");
+    const { data } = await this.#requestChunk(offset);
+    if (data.length === 0) throw this.#unreachableError("its copy is gone");
     return data.slice(0, length);
   }
 
@@ -62,7 +62,10 @@ export class NodeCopy {
     }
   }
 
-  /** The store's snapshot, read and verified once more, for another file with the same bytes. */
+  /**
+   * Reads and verifies the file again and yields the store's snapshot in it, so that an identical
+   * backup file can be written.
+   */
   async *content(
     sizeBytes: number,
     onProgress: (bytes: number) => void,
@@ -89,15 +92,15 @@ export class NodeCopy {
     }
   }
 
-  async #ask(offset: number): Promise<CopyReply> {
+  async #requestChunk(offset: number): Promise<CopyReply> {
     const { address } = this.#source;
     const answer = await askNode(this.#caller, address, { type: "ReadCopy", requestId: 1, offset });
     const reply = answer instanceof ConnectionError ? answer : answer.reply;
     if ("type" in reply && reply.type === "CopyReply") return reply;
-    throw this.#interrupted(passingFailure(address, reply));
+    throw this.#unreachableError(describeTransientFailure(address, reply));
   }
 
-  #interrupted(why: string): RecoveryError {
+  #unreachableError(why: string): RecoveryError {
     return new RecoveryError("unreachable", `cannot read the data of ${this.#source.name}`, [why]);
   }
 }

@@ -1,16 +1,17 @@
 import type { NodeCaller } from "../founding/ask-node.ts";
 import type { InitOptions } from "../founding/init-cluster.ts";
-import { callerWithin, pause } from "../founding/init-steps.ts";
+import { withRequestTimeout, pause } from "../founding/init-steps.ts";
 import type { NodeId } from "../protocol/ids.ts";
 import type { RecoveryErrorCode } from "./recovery-error.ts";
 import { RecoveryError } from "./recovery-error.ts";
 import type { Assessment } from "./recovery-plan.ts";
-import { assess, isSealed, refuseMixed } from "./recovery-plan.ts";
-import { surveyNodes, takeStep } from "./survey.ts";
+import { assess, isSealed, checkSameCluster } from "./recovery-plan.ts";
+import { surveyNodes, sendRecoverStep } from "./survey.ts";
 
 /**
- * How long an obstacle may take to pass just after a failure. A leader has not stepped down yet, and a
- * machine that has lost power looks connected until its peers miss its pings.
+ * How long each error is retried, because it can be transient just after a failure. A leader has
+ * not stepped down yet, and a machine that has lost power looks connected until its peers miss its
+ * pings.
  */
 const SETTLE_MS: Partial<Record<RecoveryErrorCode, number>> = {
   quorum: 2000,
@@ -29,11 +30,11 @@ export interface RecoveryTarget extends NodeCaller, Pick<InitOptions, "extraMs">
 /**
  * Finds out how the cluster could be recovered. It changes nothing.
  *
- * @throws RecoveryError, also if there is no need.
+ * @throws RecoveryError, also if the cluster needs no recovery.
  */
 export async function planRecovery(target: RecoveryTarget): Promise<Assessment> {
   const { stack, endpoints, timeoutMs } = target;
-  const caller = callerWithin(target);
+  const caller = withRequestTimeout(target);
   const beganMs = stack.nowMs();
   for (;;) {
     const outcome = assess(await surveyNodes(caller, endpoints));
@@ -56,12 +57,12 @@ export async function planRecovery(target: RecoveryTarget): Promise<Assessment> 
  */
 export async function cancelRecovery(target: RecoveryTarget): Promise<NodeId[]> {
   const { stack, endpoints, timeoutMs } = target;
-  const caller = callerWithin(target);
+  const caller = withRequestTimeout(target);
   const deadlineMs = stack.nowMs() + timeoutMs;
-  const { nodes, silent } = await surveyNodes(caller, endpoints);
+  const { nodes, failures } = await surveyNodes(caller, endpoints);
   if (nodes.length === 0) {
     const what = "no node that has the cluster's data is reachable";
-    throw new RecoveryError("unreachable", what, [...silent.values()]);
+    throw new RecoveryError("unreachable", what, [...failures.values()]);
   }
   const sealed = nodes.filter(isSealed);
   const reserved = sealed.find(({ phase }) => phase === "reserved");
@@ -70,11 +71,11 @@ export async function cancelRecovery(target: RecoveryTarget): Promise<NodeId[]> 
       `${reserved.log.id} has promised to found the new lineage, which may already exist`,
     ]);
   }
-  const mixed = refuseMixed(nodes);
-  if (mixed !== null) throw mixed;
+  const mismatch = checkSameCluster(nodes);
+  if (mismatch !== null) throw mismatch;
   const unseal = async (address: string): Promise<void> => {
     for (;;) {
-      const node = await takeStep(caller, address, "unseal");
+      const node = await sendRecoverStep(caller, address, "unseal");
       if (typeof node !== "string" && !isSealed(node)) return;
       if (stack.nowMs() >= deadlineMs) {
         const why = typeof node === "string" ? [node] : [];
@@ -83,12 +84,12 @@ export async function cancelRecovery(target: RecoveryTarget): Promise<NodeId[]> 
       await pause(caller);
     }
   };
-  await allOf(sealed.map(({ via }) => unseal(via)));
+  await settleAllOrThrow(sealed.map(({ via }) => unseal(via)));
   return sealed.map(({ log }) => log.id);
 }
 
 /** Like `Promise.all`, but nothing is still running when it rejects. */
-export async function allOf(steps: readonly Promise<void>[]): Promise<void> {
+export async function settleAllOrThrow(steps: readonly Promise<void>[]): Promise<void> {
   for (const outcome of await Promise.allSettled(steps)) {
     if (outcome.status === "rejected") throw outcome.reason;
   }

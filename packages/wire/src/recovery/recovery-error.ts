@@ -30,8 +30,8 @@ export class RecoveryError extends QuorateError {
   override readonly code: RecoveryErrorCode;
   readonly why: readonly string[];
 
-  constructor(code: RecoveryErrorCode, what: string, why: readonly string[], cause?: unknown) {
-    super(what, cause === undefined ? {} : { cause });
+  constructor(code: RecoveryErrorCode, message: string, why: readonly string[], cause?: unknown) {
+    super(message, cause === undefined ? {} : { cause });
     this.code = code;
     this.why = why;
   }

@@ -23,24 +23,25 @@ export interface Assessment {
   /** The survivor whose log is kept. */
   readonly source: Survivor;
   readonly lost: readonly LostMember[];
-  /** Nodes that replied, but are no members. */
+  /** Nodes that replied, but are not members. */
   readonly ignored: readonly NodeId[];
 }
 
 /**
- * Derives the plan from what the nodes report. Sealed nodes report what they had, so an interrupted
- * recovery yields the same plan again. Returns the obstacle if there is one.
+ * Derives the plan from what the nodes report. Sealed nodes report their state from before sealing,
+ * so an interrupted recovery yields the same plan again. Returns an error if something prevents a
+ * recovery.
  */
 export function assess(survey: Survey): Assessment | RecoveryError {
-  const founding = refuseFounding(survey.nodes);
-  if (founding !== null) return founding;
+  const unfinished = checkNotBootstrapping(survey.nodes);
+  if (unfinished !== null) return unfinished;
   const nodes = currentNodes(survey.nodes);
   if (nodes.length === 0) {
-    const what = "no node that has the cluster's data is reachable";
-    return new RecoveryError("unreachable", what, [...survey.silent.values()]);
+    const message = "no node that has the cluster's data is reachable";
+    return new RecoveryError("unreachable", message, [...survey.failures.values()]);
   }
-  const mixed = refuseMixed(survey.nodes);
-  if (mixed !== null) return mixed;
+  const mismatch = checkSameCluster(survey.nodes);
+  if (mismatch !== null) return mismatch;
   const best = bestLog(nodes.map(({ log }) => log));
   const survivors = nodes
     .filter(({ log }) => log === best || best.members.some(({ id }) => id === log.id))
@@ -52,30 +53,30 @@ export function assess(survey: Survey): Assessment | RecoveryError {
       id,
       address,
       isVoter: best.voters.includes(id) || best.votersOutgoing.includes(id),
-      why: survey.silent.get(address) ?? `${address}: the node there is not this member`,
+      why: survey.failures.get(address) ?? `${address}: the node there is not this member`,
     }));
   const obstacle =
-    refuseQuorum(
+    checkQuorumLost(
       nodes.filter(({ isExcluded }) => isExcluded !== true),
       best,
     ) ??
-    refuseExcluded(nodes) ??
-    refuseHidden(survivors, lost) ??
-    refuseUnfit(survivors);
+    checkExcluded(nodes) ??
+    checkLostAreDisconnected(survivors, lost) ??
+    checkAddressesAndNames(survivors);
   if (obstacle !== null) return obstacle;
   const source = survivors.reduce((a, b) => (b.log === best ? b : a));
   const ignored = survey.nodes
     .filter((node) => !survivors.some(({ log }) => log === node.log))
     .map(({ log }) => log.id);
-  return { plan: planOf(survivors, best, lost), survivors, source, lost, ignored };
+  return { plan: createPlan(survivors, best, lost), survivors, source, lost, ignored };
 }
 
 export function isSealed({ phase }: ReachedNode): boolean {
   return phase === "sealing" || phase === "sealed" || phase === "reserved";
 }
 
-/** Once one survivor has founded the new lineage, the others follow by themselves. */
-function refuseFounding(nodes: readonly ReachedNode[]): RecoveryError | null {
+/** Once one survivor has bootstrapped the new lineage, the others follow automatically. */
+function checkNotBootstrapping(nodes: readonly ReachedNode[]): RecoveryError | null {
   const sealed = nodes.filter(isSealed);
   const founder = nodes.find(
     (node) =>
@@ -99,7 +100,7 @@ function currentNodes(nodes: readonly ReachedNode[]): ReachedNode[] {
   );
 }
 
-export function refuseMixed(reached: readonly ReachedNode[]): RecoveryError | null {
+export function checkSameCluster(reached: readonly ReachedNode[]): RecoveryError | null {
   const nodes = currentNodes(reached);
   const clusters = new Set(nodes.map(({ clusterId }) => clusterId));
   const origins = new Set(nodes.flatMap(({ log }) => log.origin ?? []));
@@ -113,7 +114,7 @@ export function refuseMixed(reached: readonly ReachedNode[]): RecoveryError | nu
   );
 }
 
-function refuseQuorum(nodes: readonly ReachedNode[], best: SurvivorLog): RecoveryError | null {
+function checkQuorumLost(nodes: readonly ReachedNode[], best: SurvivorLog): RecoveryError | null {
   const leader = nodes.find(({ phase }) => phase === "leader");
   const running = idsOf(nodes.filter((node) => !isSealed(node)));
   if (leader !== undefined || isQuorum(best, running)) {
@@ -123,16 +124,16 @@ function refuseQuorum(nodes: readonly ReachedNode[], best: SurvivorLog): Recover
         : `${leader.log.id} leads`;
     return new RecoveryError("quorum", "a quorum answers, so there is nothing to recover", [why]);
   }
-  const willing = idsOf(nodes.filter(({ phase }) => phase !== "reserved"));
-  if (!isQuorum(best, willing)) return null;
-  const sealed = willing.filter((id) => !running.includes(id));
+  const unreserved = idsOf(nodes.filter(({ phase }) => phase !== "reserved"));
+  if (!isQuorum(best, unreserved)) return null;
+  const sealed = unreserved.filter((id) => !running.includes(id));
   return new RecoveryError("sealedQuorum", "a quorum answers again, so nothing needs to be lost", [
-    `${willing.join(", ")} are a majority, but an unfinished recovery has sealed ${sealed.join(", ")}`,
+    `${unreserved.join(", ")} are a majority, but an unfinished recovery has sealed ${sealed.join(", ")}`,
   ]);
 }
 
-/** A copy's log may be of another branch. It is used only if no other data is left. */
-function refuseExcluded(nodes: readonly ReachedNode[]): RecoveryError | null {
+/** The log of a cloned or reverted disk may have diverged. It is used only if no other data is left. */
+function checkExcluded(nodes: readonly ReachedNode[]): RecoveryError | null {
   const excluded = nodes.filter(({ isExcluded }) => isExcluded === true);
   if (excluded.length === 0 || excluded.length === nodes.length) return null;
   return new RecoveryError(
@@ -148,27 +149,30 @@ function isQuorum({ voters, votersOutgoing }: SurvivorLog, ids: readonly NodeId[
   return isMajority(voters) && (votersOutgoing.length === 0 || isMajority(votersOutgoing));
 }
 
-function refuseHidden(
+function checkLostAreDisconnected(
   survivors: readonly Survivor[],
   lost: readonly LostMember[],
 ): RecoveryError | null {
   for (const { id, why } of lost) {
     const witness = survivors.find(({ connected }) => connected.includes(id));
     if (witness === undefined) continue;
-    const what = `${id} is not lost: ${witness.log.id} is connected to it`;
-    return new RecoveryError("hidden", what, [`this command cannot reach it (${why})`]);
+    const message = `${id} is not lost: ${witness.log.id} is connected to it`;
+    return new RecoveryError("hidden", message, [`this command cannot reach it (${why})`]);
   }
   return null;
 }
 
-/** A founder is reached at its advertised address, and its name becomes its id. */
-function refuseUnfit(survivors: readonly Survivor[]): RecoveryError | null {
+/**
+ * Each survivor must be reachable at its advertised address, and have a unique name, which becomes
+ * its new id.
+ */
+function checkAddressesAndNames(survivors: readonly Survivor[]): RecoveryError | null {
   for (const { log, via } of survivors) {
     if (via !== log.address) {
-      const what = `${log.id} replies at ${via}, but not at its own address ${log.address}`;
-      return new RecoveryError("hidden", what, []);
+      const message = `${log.id} replies at ${via}, but not at its own address ${log.address}`;
+      return new RecoveryError("hidden", message, []);
     }
-    // A member and its successor.
+    // A member and its replacement can have the same name.
     const same = survivors.filter((other) => other.log.name === log.name);
     if (same.length === 1) continue;
     const why = same.map(
@@ -179,7 +183,7 @@ function refuseUnfit(survivors: readonly Survivor[]): RecoveryError | null {
   return null;
 }
 
-function planOf(
+function createPlan(
   nodes: readonly Survivor[],
   best: SurvivorLog,
   lostMembers: readonly LostMember[],

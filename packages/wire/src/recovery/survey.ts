@@ -14,11 +14,11 @@ export interface ReachedNode extends SurvivorState {
   readonly via: string;
 }
 
-/** What the nodes said in one round. */
+/** The result of querying every known node once. */
 export interface Survey {
   readonly nodes: readonly ReachedNode[];
   /** Why there is no data at the other addresses. */
-  readonly silent: ReadonlyMap<string, string>;
+  readonly failures: ReadonlyMap<string, string>;
 }
 
 /**
@@ -31,26 +31,26 @@ export async function surveyNodes(
   endpoints: readonly string[],
 ): Promise<Survey> {
   const nodes = new Map<string, ReachedNode>();
-  const silent = new Map<string, string>();
-  const asked = new Set<string>();
-  const ask = async (address: string, as: NodeCaller): Promise<void> => {
-    if (address === "" || asked.has(address)) return;
-    asked.add(address);
-    const node = await takeStep(as, address, "inspect");
+  const failures = new Map<string, string>();
+  const visited = new Set<string>();
+  const visit = async (address: string, nodeCaller: NodeCaller): Promise<void> => {
+    if (address === "" || visited.has(address)) return;
+    visited.add(address);
+    const node = await sendRecoverStep(nodeCaller, address, "inspect");
     if (typeof node === "string") {
-      silent.set(address, node);
+      failures.set(address, node);
       return;
     }
     // An endpoint may be a load balancer, behind which the next connection reaches another node.
     const { incarnation, members } = node.log;
     if (!nodes.has(incarnation) || address === node.log.address) nodes.set(incarnation, node);
     // Another cluster may have taken over a lost member's address.
-    const own = { ...caller, hello: { ...caller.hello, clusterId: node.clusterId } };
-    await Promise.all([node.log, ...members].map((member) => ask(member.address, own)));
+    const clusterCaller = { ...caller, hello: { ...caller.hello, clusterId: node.clusterId } };
+    await Promise.all([node.log, ...members].map((member) => visit(member.address, clusterCaller)));
   };
-  await Promise.all(endpoints.map((address) => ask(address, caller)));
+  await Promise.all(endpoints.map((address) => visit(address, caller)));
   const sorted = [...nodes.values()].sort((a, b) => (a.log.name < b.log.name ? -1 : 1));
-  return { nodes: sorted, silent };
+  return { nodes: sorted, failures };
 }
 
 /**
@@ -58,26 +58,30 @@ export async function surveyNodes(
  *
  * @throws RecoveryError `denied`, `mismatch` or `refused`.
  */
-export async function takeStep(
+export async function sendRecoverStep(
   caller: NodeCaller,
   address: string,
   step: RecoverRequest["step"],
   plan: RecoveryPlan | null = null,
 ): Promise<ReachedNode | string> {
   const answer = await askNode(caller, address, { type: "Recover", requestId: 1, step, plan });
-  if (answer instanceof ConnectionError) return passingFailure(address, answer);
+  if (answer instanceof ConnectionError) return describeTransientFailure(address, answer);
   const { hello, reply } = answer;
-  if (reply.type === "ErrorReply") return passingFailure(address, reply);
+  if (reply.type === "ErrorReply") return describeTransientFailure(address, reply);
   if (reply.state === null) return `${address}: the node there has no data`;
   return { ...reply.state, clusterId: hello.clusterId ?? "", via: address };
 }
 
 /**
- * Describes a failure that may pass. A node that answers, but refuses, must never count as lost.
+ * Describes a failure that may be transient. A node that replies with a rejection must never count
+ * as lost.
  *
- * @throws RecoveryError for all others.
+ * @throws RecoveryError for any other failure.
  */
-export function passingFailure(address: string, failure: ErrorReply | ConnectionError): string {
+export function describeTransientFailure(
+  address: string,
+  failure: ErrorReply | ConnectionError,
+): string {
   const denied = (text: string): RecoveryError =>
     new RecoveryError("denied", `${address} refuses this command`, [text], failure);
   if (failure instanceof ConnectionError) {
@@ -85,8 +89,8 @@ export function passingFailure(address: string, failure: ErrorReply | Connection
     if (failure instanceof OlderNodeError) {
       throw new RecoveryError("mismatch", `${address} cannot take part in a recovery`, [message]);
     }
-    const isElsewhere = refusal?.code === "wrongCluster" || refusal?.code === "otherHistory";
-    if (kind === "helloRefused" && !isElsewhere && refusal?.code !== "tooManyConnections") {
+    const isOtherCluster = refusal?.code === "wrongCluster" || refusal?.code === "otherHistory";
+    if (kind === "helloRefused" && !isOtherCluster && refusal?.code !== "tooManyConnections") {
       throw denied(message);
     }
     return message;

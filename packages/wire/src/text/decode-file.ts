@@ -15,7 +15,7 @@ export class EncodingError extends QuorateError {
   override readonly code = "notText";
 }
 
-function encodingOf(bytes: Uint8Array): string {
+function detectEncoding(bytes: Uint8Array): string {
   const marked = BYTE_ORDER_MARKS.find(({ mark }) => mark.every((byte, at) => bytes[at] === byte));
   return marked?.encoding ?? "utf-8";
 }
@@ -26,7 +26,7 @@ function encodingOf(bytes: Uint8Array): string {
  */
 export function decodeFile(bytes: Uint8Array): string | null {
   try {
-    return new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes);
+    return new TextDecoder(detectEncoding(bytes), { fatal: true }).decode(bytes);
   } catch (error) {
     if (error instanceof TypeError) return null;
     throw error;
@@ -57,7 +57,7 @@ export async function* decodeLines(
     // Split only when a line ends, or a line that spans many chunks would be copied once per chunk.
     if (!/[\r\n]/u.test(text)) {
       rest += text;
-      if (rest.length > lineMax) throw decoder.tooLong(lineMax);
+      if (rest.length > lineMax) throw decoder.tooLongError(lineMax);
       continue;
     }
     const lines = (rest + text).split(LINE_END);
@@ -71,32 +71,32 @@ export async function* decodeLines(
 /** Decodes a file chunk by chunk, and counts its lines. */
 class ChunkDecoder {
   /** The first bytes, buffered until there are enough to detect the encoding. */
-  #begun: Uint8Array | null = new Uint8Array(0);
+  #prefix: Uint8Array | null = new Uint8Array(0);
   #decoder: TextDecoder = new TextDecoder();
   #line = 1;
 
   decode(bytes: Uint8Array): string {
-    if (this.#begun === null) return this.#decode(bytes, true);
-    const begun = Buffer.concat([this.#begun, bytes]);
-    this.#begun = begun;
-    return begun.length < MARK_MAX_BYTES ? "" : this.#begin(begun, true);
+    if (this.#prefix === null) return this.#decode(bytes, true);
+    const prefix = Buffer.concat([this.#prefix, bytes]);
+    this.#prefix = prefix;
+    return prefix.length < MARK_MAX_BYTES ? "" : this.#decodePrefix(prefix, true);
   }
 
   end(): string {
-    return this.#begun === null
+    return this.#prefix === null
       ? this.#decode(new Uint8Array(0), false)
-      : this.#begin(this.#begun, false);
+      : this.#decodePrefix(this.#prefix, false);
   }
 
-  tooLong(lineMax: number): EncodingError {
+  tooLongError(lineMax: number): EncodingError {
     const message = `line ${this.#line} has more than ${lineMax} characters: is this a text file?`;
     return new EncodingError(message);
   }
 
-  #begin(begun: Uint8Array, stream: boolean): string {
-    this.#begun = null;
-    this.#decoder = new TextDecoder(encodingOf(begun), { fatal: true });
-    return this.#decode(begun, stream);
+  #decodePrefix(prefix: Uint8Array, stream: boolean): string {
+    this.#prefix = null;
+    this.#decoder = new TextDecoder(detectEncoding(prefix), { fatal: true });
+    return this.#decode(prefix, stream);
   }
 
   #decode(bytes: Uint8Array, stream: boolean): string {
@@ -106,8 +106,10 @@ class ChunkDecoder {
       return text;
     } catch (cause) {
       if (!(cause instanceof TypeError)) throw cause;
-      const [good = ""] = new TextDecoder(this.#decoder.encoding).decode(bytes).split("\ufffd", 1);
-      const line = this.#line + countLineEnds(good);
+      const [validText = ""] = new TextDecoder(this.#decoder.encoding)
+        .decode(bytes)
+        .split("\ufffd", 1);
+      const line = this.#line + countLineEnds(validText);
       throw new EncodingError(`line ${line} is not UTF-8 text: save the file as UTF-8`, { cause });
     }
   }

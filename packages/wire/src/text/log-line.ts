@@ -12,13 +12,13 @@ const LEVELS: Readonly<Record<number, string>> = {
 /** Fields that have their own column, or are the same on every line. */
 const OMITTED_FIELDS = new Set(["level", "time", "msg", "pid", "hostname", "nodeId", "name"]);
 
-function timeOf(value: unknown): string {
+function formatTime(value: unknown): string {
   if (typeof value !== "number" && typeof value !== "string") return "-";
   const time = new Date(value);
   return Number.isNaN(time.getTime()) ? String(value) : time.toISOString().slice(11, 23);
 }
 
-function fieldText(value: unknown): string {
+function formatField(value: unknown): string {
   if (typeof value === "string" && /^[\w.:/@-]+$/u.test(value)) return value;
   return visibleText(JSON.stringify(value));
 }
@@ -27,7 +27,8 @@ function fieldText(value: unknown): string {
  * Formats a node's log line as time, level, message and fields. Other lines, such as a crash's
  * stack trace, are unchanged except that terminal controls are escaped.
  *
- * @param detail - `brief` reduces events and routine lines to their sentence, and the pid to kill
+ * @param detail - `brief` omits the fields of events and info lines, except the pid, which a user
+ * needs to kill the node
  */
 export function formatLogLine(line: string, detail: "full" | "brief" = "full"): string {
   let record: Readonly<Record<string, unknown>>;
@@ -39,15 +40,16 @@ export function formatLogLine(line: string, detail: "full" | "brief" = "full"): 
     return visibleLines(line);
   }
   const level = record["level"];
-  const levelName = typeof level === "number" ? (LEVELS[level] ?? String(level)) : fieldText(level);
+  const levelName =
+    typeof level === "number" ? (LEVELS[level] ?? String(level)) : formatField(level);
   const message = record["msg"];
   const isBrief = detail === "brief" && ("event" in record || levelName === "info");
   const isShown = (name: string): boolean => (isBrief ? name === "pid" : !OMITTED_FIELDS.has(name));
   const fields = Object.entries(record)
     .filter(([name, value]) => isShown(name) && value !== undefined)
-    .map(([name, value]) => `${visibleText(name)}=${fieldText(value)}`);
+    .map(([name, value]) => `${visibleText(name)}=${formatField(value)}`);
   return [
-    timeOf(record["time"]),
+    formatTime(record["time"]),
     levelName.padEnd(5),
     typeof message === "string" ? visibleText(message) : "",
     ...fields,

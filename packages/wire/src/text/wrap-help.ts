@@ -4,7 +4,10 @@ const DESCRIPTION_MIN_COLUMNS = 28;
 
 /** An indented term, a gap, and its description. */
 const ROW = /^( +\S.*? {2,})(\S.*)$/u;
-/** Heads rows whose terms are commands. Their descriptions go below, so that a line can be pasted. */
+/**
+ * The heading above example commands. Their descriptions go below them, so that a line can be
+ * pasted.
+ */
 const EXAMPLES = /^Examples:$/mu;
 
 /**
@@ -40,21 +43,23 @@ function wrapLine(line: string, isStacked: boolean): string {
   const indent = " ".repeat(line.length - line.trimStart().length);
   const [, term, description = ""] = ROW.exec(line) ?? [];
   if (term !== undefined) {
-    if (!isStacked) return fill(term, description, " ".repeat(term.length));
+    if (!isStacked) return wrapWords(term, description, " ".repeat(term.length));
     const below = `${indent}    `;
-    return `${wrapLine(term.trimEnd(), false)}\n${fill(below, description, below)}`;
+    return `${wrapLine(term.trimEnd(), false)}\n${wrapWords(below, description, below)}`;
   }
   if (fits(line)) return line;
-  return indent === "" ? fill("", line, "") : fill(indent, line.trim(), `${indent}  `, " \\");
+  return indent === ""
+    ? wrapWords("", line, "")
+    : wrapWords(indent, line.trim(), `${indent}  `, " \\");
 }
 
 /** Breaks `text` at spaces outside quotes. Each line but the last ends with `ending`. */
-function fill(start: string, text: string, indent: string, ending = ""): string {
+function wrapWords(start: string, text: string, indent: string, ending = ""): string {
   const [first = "", ...words] = text.match(/(?:"[^"]*"|(?<!\S)'[^']*'|\S)+/gu) ?? [];
-  let [done, line] = ["", start + first];
+  let [wrapped, line] = ["", start + first];
   for (const word of words) {
     if (fits(`${line} ${word}${ending}`)) line += ` ${word}`;
-    else [done, line] = [`${done}${line}${ending}\n`, indent + word];
+    else [wrapped, line] = [`${wrapped}${line}${ending}\n`, indent + word];
   }
-  return done + line;
+  return wrapped + line;
 }

@@ -6,7 +6,7 @@
 import type { LogEntry } from "../protocol/log-entry.ts";
 import type { RaftMessage } from "../protocol/raft-messages.ts";
 
-/** Increment when the meaning of the rows or of the core's image changes. */
+/** Increment when the meaning of the rows or of the core's serialized state changes. */
 export const TRACE_VERSION = 1;
 
 export type Cell = string | number | boolean | null;
@@ -53,7 +53,10 @@ export function contentOf({ kind, data }: LogEntry): number | string {
 }
 
 let zeros = new Uint8Array(0);
-/** By length. A view is larger than the entry that holds it, so short ones are shared. */
+/**
+ * A cache by length. A typed-array view takes more memory than the entry that holds it, so short
+ * ones are shared.
+ */
 const blanks = Array.from<Uint8Array | undefined>({ length: 4096 });
 
 /** A placeholder for bytes of which the trace has only the length. */

@@ -9,7 +9,7 @@ import { decodeBody, DecodeError, encodeFrame, isIdentifier } from "../../src/in
 import { messagesByType, nodeEvent, nodeStatus, wireMessage } from "../arbitraries.ts";
 import { laterFields, laterStatusNames } from "../vectors.ts";
 
-/** Another encoder than the one under test: plain msgpackr, which can say more than we may. */
+/** An independent encoder: plain msgpackr, which can also encode values that the protocol forbids. */
 const packr = new Packr({ useRecords: false, useToJSON: false });
 
 function bodyOf(message: WireMessage): Uint8Array {
@@ -32,7 +32,7 @@ function assertBadField(fields: readonly unknown[], field: string | null = null)
   );
 }
 
-/** Fields of a message none of which is left out for being the default. */
+/** The number of fields in each message when no default field is omitted. */
 const LENGTHS: Readonly<Record<string, number>> = {
   Hello: 28,
   HelloRefused: 7,
@@ -63,7 +63,7 @@ const LENGTHS: Readonly<Record<string, number>> = {
   SessionReply: 5,
 };
 
-/** What stands for the fields at the end that a message may be without. */
+/** The default values of a message's optional trailing fields. */
 function defaultsOf(type: string): readonly unknown[] {
   const defaults = Object.values(laterFields[type] ?? {});
   // These are not there at all where they have their defaults.

@@ -15,7 +15,7 @@ function assertDecodesOrRefuses(body: Uint8Array): void {
   }
 }
 
-/** What a bad cable, a bad program or a bad person does to a body. */
+/** A random corruption of a body. */
 const damage = fc.oneof(
   fc.record({ kind: fc.constant("flip" as const), at: fc.nat(), byte: fc.nat(255) }),
   fc.record({ kind: fc.constant("insert" as const), at: fc.nat(), byte: fc.nat(255) }),

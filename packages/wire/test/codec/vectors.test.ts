@@ -19,7 +19,10 @@ function hex(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString("hex");
 }
 
-/** A status from before it had all of today's names: today's encoder writes more. */
+/**
+ * Whether this is a status from an older version, which lacks fields that the current encoder
+ * writes.
+ */
 function lacksNames(message: WireMessage): boolean {
   const isStatus = message.type === "StatusReply" || message.type === "StreamState";
   return isStatus && laterStatusNames.some((name) => !(name in message.status));

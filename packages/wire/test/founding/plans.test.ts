@@ -24,13 +24,13 @@ function node(name: string, { hello = {}, status = {}, waiting = {} } = {}): Sur
 }
 
 function init(...nodes: SurveyedNode[]): InitStep {
-  return nextStep({ members, nodes, silent: new Map() });
+  return nextStep({ members, nodes, unreachable: new Map() });
 }
 
 function restore(...nodes: SurveyedNode[]): InitStep {
   const backup = { id: "abc", sizeBytes: 1, isNewest: true, header: { origin: "saved", keys: 1 } };
-  const goal = { backup, revision: 1, isListed: true, hasReserved: true } as RestoreGoal;
-  return nextRestoreStep({ members, nodes, silent: new Map() }, goal);
+  const goal = { backup, revision: 1, mustMatchConfig: true, hasReserved: true } as RestoreGoal;
+  return nextRestoreStep({ members, nodes, unreachable: new Map() }, goal);
 }
 
 const CASES: readonly (readonly [string, typeof init, SurveyedNode[], RegExp])[] = [

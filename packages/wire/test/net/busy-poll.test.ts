@@ -6,7 +6,7 @@ import { looseSocket } from "./loose-socket.ts";
 
 const FRAME = encodeFrame({ type: "Ping", nonce: 1 });
 
-/** A socket that asks and is answered, on a loop whose turns take `turnMs`. */
+/** A socket that sends requests and gets replies, on an event loop whose iterations take `turnMs`. */
 function conversation({ turnMs = 0.01, wakesSlowly = true } = {}): {
   /** How many of `count` answers, each after `answerMs`, were polled for, and the turns of the last. */
   talk: (count: number, answerMs: number, thinkMs?: number) => { polls: number; turns: number };

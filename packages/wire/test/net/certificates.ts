@@ -6,7 +6,7 @@ import type { DialOptions, ListenerSecurity, ListenOptions, TlsMaterial } from "
 import { ConnectionError } from "@quorate/wire/net";
 import type { ClusterKey, Validity } from "@quorate/wire/pki";
 import { createClusterKey, issueNodeCertificate, issueUserCertificate } from "@quorate/wire/pki";
-import { connectTo, helloFrom, type Host, host } from "../../../testkit/src/peers.ts";
+import { connectTo, helloFrom, type Host, startHost } from "../../../testkit/src/peers.ts";
 
 export const KEY: ClusterKey = await createClusterKey("c1");
 
@@ -41,7 +41,7 @@ export function secureHost(
   security: Partial<ListenerSecurity> = {},
   options: Partial<ListenOptions> = {},
 ): Promise<Host> {
-  return host(t, { security: setupOf(N1, security), ...options });
+  return startHost(t, { security: setupOf(N1, security), ...options });
 }
 
 export function peerHello(from: string): Hello {

@@ -6,7 +6,13 @@ import type { PutRequest, WireMessage } from "@quorate/wire";
 import { encodeFrame } from "@quorate/wire";
 import { ConnectionError, systemStack } from "@quorate/wire/net";
 import { elapse, ManualTime, steppedStack, until } from "../../../testkit/src/manual-time.ts";
-import { connectTo, helloFrom, host, rawServer, rawSocket } from "../../../testkit/src/peers.ts";
+import {
+  connectTo,
+  helloFrom,
+  startHost,
+  rawServer,
+  rawSocket,
+} from "../../../testkit/src/peers.ts";
 
 function put(requestId: number, valueBytes = 1): PutRequest {
   return {
@@ -24,7 +30,7 @@ function requestIds(messages: readonly WireMessage[]): number[] {
 }
 
 test("Connection: carries messages both ways, in order, small and large mixed", async (t) => {
-  const server = await host(t);
+  const server = await startHost(t);
   const { connection, recorder } = await connectTo(t, server.address);
   const sent = Array.from({ length: 300 }, (_, i) => put(i + 1, i % 10 === 0 ? 100_000 : 20));
 
@@ -42,7 +48,7 @@ test("Connection: carries messages both ways, in order, small and large mixed", 
 });
 
 test("Connection: knows the other side's hello and address", async (t) => {
-  const server = await host(t, { accept: () => helloFrom("n7") });
+  const server = await startHost(t, { accept: () => helloFrom("n7") });
   const { connection } = await connectTo(t, server.address);
   assert.equal(connection.remoteHello.from, "n7");
   assert.equal(connection.remoteAddress, server.address);
@@ -50,7 +56,7 @@ test("Connection: knows the other side's hello and address", async (t) => {
 });
 
 test("Connection: messages sent in one event loop iteration arrive in one read", async (t) => {
-  const server = await host(t);
+  const server = await startHost(t);
   const { connection } = await connectTo(t, server.address);
   const entry = server.first();
   const batchesBefore = entry.recorder.batchCount;
@@ -64,7 +70,7 @@ test("Connection: messages sent in one event loop iteration arrive in one read",
 });
 
 test("Connection: flush writes all queued messages to the socket at once", async (t) => {
-  const server = await host(t);
+  const server = await startHost(t);
   const { connection } = await connectTo(t, server.address);
   connection.send(put(1));
   connection.flush();
@@ -72,7 +78,7 @@ test("Connection: flush writes all queued messages to the socket at once", async
 });
 
 test("Connection: decodes frames that arrive one byte at a time", async (t) => {
-  const server = await host(t);
+  const server = await startHost(t);
   const socket = await rawSocket(t, server.listener.port);
   socket.setNoDelay(true);
   const bytes = Buffer.concat([helloFrom("slow"), put(1, 300), put(2)].map((m) => encodeFrame(m)));
@@ -88,7 +94,7 @@ test("Connection: decodes frames that arrive one byte at a time", async (t) => {
 });
 
 test("Connection: close delivers the messages already sent, and notifies each side once", async (t) => {
-  const server = await host(t);
+  const server = await startHost(t);
   const { connection, recorder } = await connectTo(t, server.address);
   for (let id = 1; id <= 50; id += 1) connection.send(put(id, 50_000));
 
@@ -106,7 +112,7 @@ test("Connection: close delivers the messages already sent, and notifies each si
 test("Connection: close completes without a timeout even while reading is paused", async (t) => {
   // Time stands still, so no timer can end the connection.
   const { stack } = new ManualTime();
-  const server = await host(t);
+  const server = await startHost(t);
   const { connection, recorder } = await connectTo(t, server.address, { stack });
   connection.pauseReading();
   server.first().connection.send(put(1, 100_000));
@@ -120,7 +126,7 @@ test("Connection: close completes without a timeout even while reading is paused
 });
 
 test("Connection: a reset by the peer is reported through onClose, and later calls do not throw", async (t) => {
-  const server = await host(t);
+  const server = await startHost(t);
   const socket = await rawSocket(t, server.listener.port);
   const accepted = server.nextAccepted();
   socket.write(encodeFrame(helloFrom("rude")));
@@ -135,7 +141,7 @@ test("Connection: a reset by the peer is reported through onClose, and later cal
 });
 
 test("Connection: pauseReading holds back messages until resumeReading", async (t) => {
-  const server = await host(t);
+  const server = await startHost(t);
   const { connection, recorder } = await connectTo(t, server.address);
   const entry = server.first();
   entry.connection.pauseReading();
@@ -152,7 +158,7 @@ test("Connection: pauseReading holds back messages until resumeReading", async (
 });
 
 test("Connection: reading resumes only after both resumeReading and a drained send queue", async (t) => {
-  const server = await host(t, { queueMaxBytes: Infinity });
+  const server = await startHost(t, { queueMaxBytes: Infinity });
   const { connection, recorder } = await connectTo(t, server.address);
   const other = await connectTo(t, server.address);
   const [entry, otherEntry] = server.accepted;
@@ -185,7 +191,7 @@ test("Connection: reading resumes only after both resumeReading and a drained se
 });
 
 test("Connection: destroy discards the send queue", async (t) => {
-  const server = await host(t, { queueMaxBytes: Infinity });
+  const server = await startHost(t, { queueMaxBytes: Infinity });
   const { connection, recorder } = await connectTo(t, server.address);
   connection.pauseReading();
   const { connection: writer, recorder: written } = server.first();
@@ -199,7 +205,7 @@ test("Connection: destroy discards the send queue", async (t) => {
 });
 
 test("Connection: a peer that never reads is disconnected once the send queue exceeds its limit", async (t) => {
-  const server = await host(t, { queueMaxBytes: 1_000_000 });
+  const server = await startHost(t, { queueMaxBytes: 1_000_000 });
   const socket = await rawSocket(t, server.listener.port);
   socket.pause();
   const accepted = server.nextAccepted();
@@ -219,7 +225,7 @@ test("Connection: a peer that never reads is disconnected once the send queue ex
 });
 
 test("Connection: a peer that sends requests but reads no replies is throttled, then disconnected", async (t) => {
-  const server = await host(t, { keepAlive: { intervalMs: 40, silenceMs: 200 } });
+  const server = await startHost(t, { keepAlive: { intervalMs: 40, silenceMs: 200 } });
   const socket = await rawSocket(t, server.listener.port);
   socket.pause();
   const accepted = server.nextAccepted();
@@ -241,7 +247,7 @@ test("Connection: a peer that sends requests but reads no replies is throttled, 
 });
 
 test("Connection: a second hello closes the connection with a protocol error", async (t) => {
-  const server = await host(t);
+  const server = await startHost(t);
   const { connection, recorder } = await connectTo(t, server.address);
   connection.send(helloFrom("again"));
   assert.equal((await server.first().recorder.closed)?.kind, "protocol");
@@ -251,7 +257,7 @@ test("Connection: a second hello closes the connection with a protocol error", a
 test("NetworkStack: onViolation is called for a protocol error, but not for a normal close", async (t) => {
   const heard: Error[] = [];
   const stack = { ...systemStack, onViolation: (error: Error): void => void heard.push(error) };
-  const server = await host(t, { stack });
+  const server = await startHost(t, { stack });
   const first = await connectTo(t, server.address);
   first.connection.close();
   await server.first().recorder.closed;
@@ -265,7 +271,7 @@ test("NetworkStack: onViolation is called for a protocol error, but not for a no
 });
 
 test("Connection: garbage after the hello closes the connection with a protocol error", async (t) => {
-  const server = await host(t);
+  const server = await startHost(t);
   const rubbish = [
     Uint8Array.of(0, 0, 0, 0),
     Uint8Array.of(0xff, 0xff, 0xff, 0xff),
@@ -286,13 +292,13 @@ test("Connection: garbage after the hello closes the connection with a protocol 
 // Rules: S17
 test("Keep-alive: measures the round trip and answers pings", async (t) => {
   const time = new ManualTime();
-  const server = await host(t);
+  const server = await startHost(t);
   const { connection } = await connectTo(t, server.address, {
     keepAlive: { intervalMs: 10, silenceMs: 2000 },
     stack: time.stack,
   });
   assert.equal(connection.roundTripMs, null);
-  time.pass(7);
+  time.advance(7);
   await until("a Pong", () => connection.roundTripMs !== null);
   assert.equal(connection.roundTripMs, 7);
 });
@@ -310,7 +316,7 @@ test("Keep-alive: closes a connection whose peer stays silent", async (t) => {
 
 test("Keep-alive: a peer that has paused reading is not timed out", async (t) => {
   const stack = steppedStack(10);
-  const server = await host(t, { stack });
+  const server = await startHost(t, { stack });
   const { connection, recorder } = await connectTo(t, server.address, {
     keepAlive: { intervalMs: 50, silenceMs: 1000 },
     stack,
@@ -324,7 +330,7 @@ test("Keep-alive: a peer that has paused reading is not timed out", async (t) =>
 
 test("Keep-alive: a peer that has paused reading is not timed out even when data is queued for it", async (t) => {
   const stack = steppedStack(10);
-  const server = await host(t, { stack });
+  const server = await startHost(t, { stack });
   const { connection, recorder } = await connectTo(t, server.address, {
     keepAlive: { intervalMs: 50, silenceMs: 1000 },
     stack,
@@ -341,7 +347,7 @@ test("Keep-alive: a peer that has paused reading is not timed out even when data
 
 test("Keep-alive: a stall of the local process does not time out the peer", async (t) => {
   const time = new ManualTime();
-  const server = await host(t);
+  const server = await startHost(t);
   const { connection, recorder } = await connectTo(t, server.address, {
     keepAlive: { intervalMs: 20, silenceMs: 100 },
     stack: time.stack,
@@ -349,7 +355,7 @@ test("Keep-alive: a stall of the local process does not time out the peer", asyn
   // No ping under way: nothing will wait in the socket when the stall is over.
   await until("the first Pong", () => connection.roundTripMs === 0);
   time.stall(400);
-  time.pass(10);
+  time.advance(10);
   await until("the next Pong", () => connection.roundTripMs !== 0 || !connection.isOpen);
   assert.equal(recorder.closeCount, 0);
   assert.equal(connection.isOpen, true);
@@ -357,7 +363,7 @@ test("Keep-alive: a stall of the local process does not time out the peer", asyn
 
 test("Keep-alive: both sides ping again after a link that lost a Ping or Pong has healed", async (t) => {
   const keepAlive = { intervalMs: 10, silenceMs: 60_000 };
-  const server = await host(t, { keepAlive });
+  const server = await startHost(t, { keepAlive });
   const { connection } = await connectTo(t, server.address, { keepAlive });
   const ends = [connection, server.first().connection];
   for (const lost of [
@@ -387,7 +393,7 @@ test("Connection: messages that arrive with the hello are delivered in order aft
 });
 
 test("Connection: onDrain is called once when a backed-up send queue has emptied", async (t) => {
-  const server = await host(t);
+  const server = await startHost(t);
   const socket = await rawSocket(t, server.listener.port);
   socket.pause();
   const accepted = server.nextAccepted();
@@ -408,7 +414,7 @@ test("Connection: onDrain is called once when a backed-up send queue has emptied
 });
 
 test("Connection: reading resumes after a send backlog, even if sending never stops", async (t) => {
-  const server = await host(t);
+  const server = await startHost(t);
   const { connection } = await connectTo(t, server.address);
   const { connection: sending, recorder } = server.first();
   for (let id = 0; id < 40; id += 1) sending.send(put(id, 100_000));
@@ -426,7 +432,7 @@ test("Connection: reading resumes after a send backlog, even if sending never st
 });
 
 test("Connection: reading continues after a large frame is written without a drain event", async (t) => {
-  const server = await host(t);
+  const server = await startHost(t);
   const { connection, recorder } = await connectTo(t, server.address);
   const { connection: answering, recorder: asked } = server.first();
   const overhead = encodeFrame(put(1, 100_000)).length - 4 - 100_000;
@@ -446,7 +452,7 @@ test("Connection: reading continues after a large frame is written without a dra
 });
 
 test("Connection: a large zero-copy message arrives intact and in order", async (t) => {
-  const server = await host(t);
+  const server = await startHost(t);
   const { connection } = await connectTo(t, server.address);
   const value = new Uint8Array(new SharedArrayBuffer(3_000_000)).fill(5);
   connection.send(put(1));

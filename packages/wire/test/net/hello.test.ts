@@ -11,7 +11,7 @@ import { GENEROUS_MS, ManualTime, steppedStack } from "../../../testkit/src/manu
 import {
   connectTo,
   helloFrom,
-  host,
+  startHost,
   messagesUntilEnd,
   rawServer,
   rawSocket,
@@ -75,14 +75,14 @@ test("dial: fails with `protocol` if the server sends garbage instead of a hello
 
 // Rules: 37
 test("dial: fails with `protocol` if the server has the wrong node id, cluster id or version", async (t) => {
-  const server = await host(t, { accept: () => helloFrom("n1", { clusterId: "c1" }) });
+  const server = await startHost(t, { accept: () => helloFrom("n1", { clusterId: "c1" }) });
   const wrongNode = await failureOf(server.address, { hello: helloFrom("t", { to: "n2" }) });
   assert.equal(wrongNode.kind, "protocol");
   const wrongCluster = helloFrom("t", { clusterId: "c2" });
   assert.equal((await failureOf(server.address, { hello: wrongCluster })).kind, "protocol");
 
   const newer = helloFrom("n1", { protocolVersion: PROTOCOL_VERSION + 1 });
-  const other = await host(t, { accept: () => newer });
+  const other = await startHost(t, { accept: () => newer });
   assert.equal((await failureOf(other.address)).kind, "protocol");
 });
 
@@ -102,7 +102,7 @@ test("listen: a refusal reaches the dialer with its code and remedy", async (t) 
     message: "this is cluster c1",
     remedy: "use its endpoints",
   };
-  const server = await host(t, { accept: () => refusal });
+  const server = await startHost(t, { accept: () => refusal });
 
   const error = await failureOf(server.address);
 
@@ -115,7 +115,7 @@ test("listen: a refusal reaches the dialer with its code and remedy", async (t) 
 
 test("listen: a different protocol version is refused without calling accept", async (t) => {
   let asked = 0;
-  const server = await host(t, {
+  const server = await startHost(t, {
     accept: () => {
       asked += 1;
       return helloFrom("n1");
@@ -128,7 +128,7 @@ test("listen: a different protocol version is refused without calling accept", a
 });
 
 test("listen: a first frame that is not a hello is refused with helloExpected", async (t) => {
-  const server = await host(t);
+  const server = await startHost(t);
   const firstFrames = [
     Buffer.from(encodeFrame({ type: "Status", requestId: 1 })),
     Buffer.from("GET / HTTP/1.1\r\nHost: n1\r\n\r\n"),
@@ -157,7 +157,11 @@ function closeOf(socket: Socket): Promise<void> {
 }
 
 test("listen: survives random bytes from many sockets", async (t) => {
-  const server = await host(t, { connectionsMax: 300, helloTimeoutMs: 200, stack: steppedStack() });
+  const server = await startHost(t, {
+    connectionsMax: 300,
+    helloTimeoutMs: 200,
+    stack: steppedStack(),
+  });
   const closed: Promise<unknown>[] = [];
   for (let i = 0; i < 200; i += 1) {
     const socket = await rawSocket(t, server.listener.port);
@@ -172,7 +176,11 @@ test("listen: survives random bytes from many sockets", async (t) => {
 
 test("listen: 1,000 silent sockets use little memory and are closed at the hello timeout", async (t) => {
   const time = new ManualTime();
-  const server = await host(t, { connectionsMax: 1100, helloTimeoutMs: 1500, stack: time.stack });
+  const server = await startHost(t, {
+    connectionsMax: 1100,
+    helloTimeoutMs: 1500,
+    stack: time.stack,
+  });
   globalThis.gc?.();
   const before = process.memoryUsage().rss;
   const closed: Promise<unknown>[] = [];
@@ -185,7 +193,7 @@ test("listen: 1,000 silent sockets use little memory and are closed at the hello
   await connectTo(t, server.address);
   const grownMiB = (process.memoryUsage().rss - before) / 2 ** 20;
 
-  time.pass(1500);
+  time.advance(1500);
   await Promise.all(closed);
 
   t.diagnostic(`1,000 silent sockets, both ends in this process: ${grownMiB.toFixed(1)} MiB`);
@@ -197,7 +205,7 @@ test("listen: 1,000 silent sockets use little memory and are closed at the hello
 });
 
 test("listen: a connection beyond the limit gets tooManyConnections until another connection closes", async (t) => {
-  const server = await host(t, { connectionsMax: 2 });
+  const server = await startHost(t, { connectionsMax: 2 });
   const first = await connectTo(t, server.address);
   await connectTo(t, server.address);
 
@@ -225,7 +233,7 @@ test("dial: isAccepted reports an accepted TCP connection even after the dial ha
 });
 
 test("listen: a port that is in use causes a ListenError", async (t) => {
-  const server = await host(t);
+  const server = await startHost(t);
   const again = listen({
     host: "127.0.0.1",
     port: server.listener.port,
@@ -242,7 +250,7 @@ test("listen: a port that is in use causes a ListenError", async (t) => {
 });
 
 test("listen: close ends connections and silent sockets, and frees the port", async (t) => {
-  const server = await host(t);
+  const server = await startHost(t);
   const { recorder } = await connectTo(t, server.address);
   const silent = await rawSocket(t, server.listener.port);
   silent.resume();

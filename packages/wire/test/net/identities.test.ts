@@ -9,7 +9,7 @@ import { encodeFrame, TLS_CAPABILITY } from "@quorate/wire";
 import type { CertificateFailure, TlsMaterial } from "@quorate/wire/net";
 import { createClusterKey, issueNodeCertificate, issueUserCertificate } from "@quorate/wire/pki";
 import { authorityParty, newPrivateKey } from "../../src/pki/parties.ts";
-import { periodOf } from "../../src/pki/validity.ts";
+import { resolveValidity } from "../../src/pki/validity.ts";
 import { signCertificate } from "../../src/pki/x509.ts";
 import {
   failureOf,
@@ -23,7 +23,7 @@ import {
   setupOf,
   userMaterial,
 } from "./certificates.ts";
-import { connectTo, helloFrom, host, rawServer } from "../../../testkit/src/peers.ts";
+import { connectTo, helloFrom, startHost, rawServer } from "../../../testkit/src/peers.ts";
 
 const DAY_MS = 86_400_000;
 const { validFromMs: NOW_MS } = KEY.signer;
@@ -38,7 +38,7 @@ async function crafted(
   const key = newPrivateKey();
   const subject = { clusterId: "c1", commonName, privateKey: key };
   const { certificate } = await signCertificate({
-    ...periodOf({}, 1),
+    ...resolveValidity({}, 1),
     subject,
     issuer,
     usage: "server",
@@ -246,7 +246,7 @@ test("TLS: disallowed plaintext is refused with an error code that release 0.1 u
 });
 
 test("TLS: a dial falls back to a plaintext server only if that is allowed", async (t) => {
-  const server = await host(t);
+  const server = await startHost(t);
   const error = await failureOf(t, server.address, { security: setupOf(N2) });
   assert.equal(error.tlsFailure, "serverIsPlaintext");
   assert.equal(server.accepted.length, 0);
@@ -258,7 +258,7 @@ test("TLS: a fallback to plaintext is abandoned if the server has enabled TLS in
   const withKey = await secureHost(t, { allowsPlaintext: () => true });
   const { remoteHello } = (await connectTo(t, withKey.address)).connection;
   assert.deepEqual(remoteHello.capabilities, [TLS_CAPABILITY]);
-  const server = await host(t, { accept: () => remoteHello });
+  const server = await startHost(t, { accept: () => remoteHello });
   const error = await failureOf(t, server.address, {
     security: setupOf(N2, { allowsPlaintext: () => true }),
   });

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { KeepAlive } from "../../src/net/flow/keep-alive.ts";
 import { ManualTime } from "../../../testkit/src/manual-time.ts";
 
-class Scene {
+class KeepAliveFixture {
   readonly time = new ManualTime();
   isBlocked = false;
   overdueCount = 0;
@@ -21,60 +21,60 @@ class Scene {
 
   /** Replies to the latest Ping after `delayMs`, and returns the reported round-trip time. */
   replyAfter(delayMs: number): number | null {
-    this.pass(delayMs, () => this.keepAlive.heard());
+    this.pass(delayMs, () => this.keepAlive.dataReceived());
     this.keepAlive.pongReceived(this.pingCount);
     return this.keepAlive.roundTripMs;
   }
 
-  /** Lets time pass in which `happens` happens every 50 ms. */
+  /** Advances the clock, and calls `happens` every 50 ms. */
   pass(durationMs: number, happens: () => void): void {
     for (let passedMs = 0; passedMs < durationMs; passedMs += 50) {
       happens();
-      this.time.pass(50);
+      this.time.advance(50);
     }
   }
 }
 
 test("KeepAlive: a peer that sends but never reads times out, but a slow reader does not", () => {
-  const scene = new Scene();
+  const scene = new KeepAliveFixture();
   scene.isBlocked = true;
   let heardCount = 0;
   scene.pass(5000, () => {
-    scene.keepAlive.heard();
+    scene.keepAlive.dataReceived();
     heardCount += 1;
     if (heardCount % 15 === 0) scene.keepAlive.drained();
   });
   assert.equal(scene.overdueCount, 0);
-  scene.pass(1200, () => scene.keepAlive.heard());
+  scene.pass(1200, () => scene.keepAlive.dataReceived());
   assert.ok(scene.overdueCount > 0);
   assert.ok(scene.keepAlive.unreadMs >= 1000);
   assert.ok(scene.keepAlive.silentMs < 1000);
 });
 
 test("KeepAlive: a peer that reads counts as alive, and a cleared backlog does not count towards a later timeout", () => {
-  const scene = new Scene();
+  const scene = new KeepAliveFixture();
   scene.isBlocked = true;
   scene.pass(3000, () => scene.keepAlive.drained());
   scene.isBlocked = false;
-  scene.pass(3000, () => scene.keepAlive.heard());
+  scene.pass(3000, () => scene.keepAlive.dataReceived());
   scene.isBlocked = true;
-  scene.pass(800, () => scene.keepAlive.heard());
+  scene.pass(800, () => scene.keepAlive.dataReceived());
   assert.equal(scene.overdueCount, 0);
 });
 
 test("KeepAlive: a stall of the local process does not count towards the peer's timeout", () => {
-  const scene = new Scene();
+  const scene = new KeepAliveFixture();
   scene.isBlocked = true;
-  scene.time.pass(500);
+  scene.time.advance(500);
   scene.time.stall(60_000);
-  scene.time.pass(300);
+  scene.time.advance(300);
   assert.equal(scene.overdueCount, 0);
-  scene.time.pass(700);
+  scene.time.advance(700);
   assert.ok(scene.overdueCount > 0);
 });
 
 test("KeepAlive: a Pong delayed by an outage does not update the round-trip time, and triggers a new Ping", () => {
-  const scene = new Scene();
+  const scene = new KeepAliveFixture();
   assert.equal(scene.replyAfter(0), 0);
   assert.equal(scene.replyAfter(3000), 0);
   assert.equal(scene.pingCount, 3);
@@ -82,7 +82,7 @@ test("KeepAlive: a Pong delayed by an outage does not update the round-trip time
 });
 
 test("KeepAlive: a much higher round-trip time is reported only after a second measurement", () => {
-  const scene = new Scene();
+  const scene = new KeepAliveFixture();
   assert.equal(scene.replyAfter(0), 0);
   assert.equal(scene.replyAfter(500), 0);
   assert.equal(scene.replyAfter(400), 400);

@@ -4,7 +4,7 @@ import { test } from "node:test";
 
 import { ConnectionError, dial } from "@quorate/wire/net";
 import { GENEROUS_MS, steppedStack } from "../../../testkit/src/manual-time.ts";
-import { connectTo, helloFrom, host, Recorder } from "../../../testkit/src/peers.ts";
+import { connectTo, helloFrom, startHost, Recorder } from "../../../testkit/src/peers.ts";
 
 const CIPHERS = { ciphers: "PSK", minVersion: "TLSv1.2", maxVersion: "TLSv1.2" } as const;
 
@@ -21,14 +21,14 @@ function sharedKey(psk: Buffer) {
 
 test("TLS: carries hellos and messages", async (t) => {
   const key = sharedKey(randomBytes(32));
-  const server = await host(t, { tls: key.server });
+  const server = await startHost(t, { tls: key.server });
   const { connection } = await connectTo(t, server.address, { tls: key.client });
   connection.send({ type: "Status", requestId: 5 });
   assert.deepEqual(await server.first().recorder.received(1), [{ type: "Status", requestId: 5 }]);
 });
 
 test("TLS: a wrong pre-shared key or a plaintext dial fails cleanly on both sides", async (t) => {
-  const server = await host(t, {
+  const server = await startHost(t, {
     tls: sharedKey(randomBytes(32)).server,
     helloTimeoutMs: 300,
     stack: steppedStack(),

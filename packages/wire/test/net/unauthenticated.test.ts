@@ -53,12 +53,12 @@ test("unauthenticated: one deadline covers the first byte, TLS and the hello", a
   const [late] = await occupy(t, server, 1);
   // Sockets are accepted in order, so all of them have been once this one has.
   await connectTo(t, server.address, AS_MEMBER);
-  time.pass(4000);
+  time.advance(4000);
   const secured = connectTls({ ...N2, socket: late, checkServerIdentity: () => undefined });
   await once(secured.on("error", () => undefined).resume(), "session");
-  time.pass(999);
+  time.advance(999);
   assert.deepEqual(await server.rejected(0), []);
-  time.pass(1);
+  time.advance(1);
   await until("four timeouts", () => secured.destroyed);
   const rejected = await server.rejected(4);
   await until(
@@ -129,7 +129,7 @@ test("unauthenticated: a client counts towards the socket limit and can be evict
   await open();
   // The others may be about to log in, so the newest one goes.
   await assert.rejects(open());
-  time.pass(1001);
+  time.advance(1001);
   await open();
   await idle.recorder.closed;
   assert.equal(user.connection.isOpen, true);
@@ -157,7 +157,7 @@ test("unauthenticated: a socket with a login in progress is evicted last, and on
       () => false,
       () => isServed,
     );
-    time.pass(1001);
+    time.advance(1001);
     return all.flatMap(({ destroyed }, at) => (destroyed ? [] : [at]));
   };
   open("a", true);
@@ -170,7 +170,7 @@ test("unauthenticated: a socket with a login in progress is evicted last, and on
 });
 
 /** A queue whose turns the test runs. */
-function handDriven(): {
+function manualQueue(): {
   add(host: string, count: number): void;
   turn(): string[];
   endOne(): void;
@@ -201,7 +201,7 @@ function handDriven(): {
 }
 
 test("TLS handshakes: two start per event loop iteration, members first, then round-robin by address", () => {
-  const queue = handDriven();
+  const queue = manualQueue();
   queue.add("a", 100);
   queue.add("b", 1);
   queue.add("member", 1);
@@ -216,7 +216,7 @@ test("TLS handshakes: two start per event loop iteration, members first, then ro
 });
 
 test("TLS handshakes: at most 16 run per address and 48 for all non-members, so members can still connect", () => {
-  const queue = handDriven();
+  const queue = manualQueue();
   const drain = (): string[] => Array.from({ length: 100 }, () => queue.turn()).flat();
   queue.add("a", 100);
   assert.equal(drain().length, 16);

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import tls from "node:tls";
 
 import * as pki from "../../src/pki/index.ts";
-import type { Signed } from "../../../testkit/src/outside-ca.ts";
+import type { CertificateAndKey } from "../../../testkit/src/outside-ca.ts";
 import { DAY_MS, sign, TODAY_MS } from "../../../testkit/src/outside-ca.ts";
 
 const old = await pki.createClusterKey("prod");
@@ -16,7 +16,7 @@ const bystander = await sign({ name: "bystander" });
 /** Null if whoever trusts `ca` accepts `presented` as that side, or else OpenSSL's reason. */
 async function refusal(
   ca: readonly string[],
-  { cert, key }: Signed,
+  { cert, key }: CertificateAndKey,
   side: "client" | "server",
 ): Promise<string | null> {
   const judge = { ...bystander, ca: [...ca] };

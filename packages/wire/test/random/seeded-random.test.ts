@@ -2,20 +2,20 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "@quorate/wire/random";
 
-function throws(random: SeededRandom, count: number): number[] {
+function draws(random: SeededRandom, count: number): number[] {
   return Array.from({ length: count }, () => random.below(1000));
 }
 
 test("SeededRandom: the same seed gives the same numbers, and a different seed does not", () => {
-  assert.deepEqual(throws(new SeededRandom("a"), 50), throws(new SeededRandom("a"), 50));
-  assert.notDeepEqual(throws(new SeededRandom("a"), 50), throws(new SeededRandom("b"), 50));
+  assert.deepEqual(draws(new SeededRandom("a"), 50), draws(new SeededRandom("a"), 50));
+  assert.notDeepEqual(draws(new SeededRandom("a"), 50), draws(new SeededRandom("b"), 50));
 });
 
 test("SeededRandom: a fork does not depend on how many numbers its parent has drawn", () => {
   const [thrown, fresh] = [new SeededRandom("a"), new SeededRandom("a")];
-  throws(thrown, 7);
-  assert.deepEqual(throws(thrown.fork("disk"), 50), throws(fresh.fork("disk"), 50));
-  assert.notDeepEqual(throws(fresh.fork("disk"), 50), throws(fresh.fork("net"), 50));
+  draws(thrown, 7);
+  assert.deepEqual(draws(thrown.fork("disk"), 50), draws(fresh.fork("disk"), 50));
+  assert.notDeepEqual(draws(fresh.fork("disk"), 50), draws(fresh.fork("net"), 50));
 });
 
 test("SeededRandom: below() is uniform and stays in range, for bounds up to 2^48", () => {

@@ -5,7 +5,7 @@ import { RecoveryError } from "../../src/recovery/recovery-error.ts";
 import type { Assessment } from "../../src/recovery/recovery-plan.ts";
 import { assess } from "../../src/recovery/recovery-plan.ts";
 import type { ReachedNode } from "../../src/recovery/survey.ts";
-import { passingFailure } from "../../src/recovery/survey.ts";
+import { describeTransientFailure } from "../../src/recovery/survey.ts";
 import { ConnectionError } from "../../src/net/index.ts";
 
 const VOTERS = ["n1", "n2", "n3", "n4", "n5"];
@@ -47,13 +47,13 @@ function node(
 }
 
 function planned(...nodes: ReachedNode[]): Assessment {
-  const outcome = assess({ nodes, silent: new Map() });
+  const outcome = assess({ nodes, failures: new Map() });
   if (outcome instanceof RecoveryError) throw outcome;
   return outcome;
 }
 
 function refusal(...nodes: ReachedNode[]): string {
-  const outcome = assess({ nodes, silent: new Map() });
+  const outcome = assess({ nodes, failures: new Map() });
   return outcome instanceof RecoveryError ? outcome.code : "none";
 }
 
@@ -126,7 +126,7 @@ test("recovery plan: the plan id depends on the survivors, their logs and disks,
 
 test("recovery plan: excluded nodes do not count towards a quorum, and must be stopped if other nodes survive", () => {
   const copies = ["n2", "n3"].map((id) => ({ ...node(id, [1], 1), isExcluded: true as const }));
-  const outcome = assess({ nodes: [node("n1", [1, 1], 2), ...copies], silent: new Map() });
+  const outcome = assess({ nodes: [node("n1", [1, 1], 2), ...copies], failures: new Map() });
   assert.ok(outcome instanceof RecoveryError);
   assert.deepEqual([outcome.code, outcome.message], ["mismatch", "stop n2, n3 first"]);
   assert.deepEqual(planned(...copies).plan.lost, ["n1", "n4", "n5"]);
@@ -140,7 +140,7 @@ test("recovery plan: a new plan is refused while an earlier recovery is unfinish
 
 test("recovery plan: a node that denies access aborts planning, but a stopping node may count as lost", () => {
   const refused = new ConnectionError("helloRefused", "n1:1", { message: "bad certificate" });
-  assert.throws(() => passingFailure("n1:1", refused), { code: "denied" });
+  assert.throws(() => describeTransientFailure("n1:1", refused), { code: "denied" });
   const reply = {
     type: "ErrorReply",
     requestId: 1,
@@ -149,8 +149,8 @@ test("recovery plan: a node that denies access aborts planning, but a stopping n
     leaderId: null,
     leaderAddress: null,
   } as const;
-  assert.throws(() => passingFailure("n1:1", { ...reply, code: "permissionDenied" }), {
+  assert.throws(() => describeTransientFailure("n1:1", { ...reply, code: "permissionDenied" }), {
     code: "denied",
   });
-  assert.equal(passingFailure("n1:1", { ...reply, code: "stopping" }), "n1:1: no");
+  assert.equal(describeTransientFailure("n1:1", { ...reply, code: "stopping" }), "n1:1: no");
 });

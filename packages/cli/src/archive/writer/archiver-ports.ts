@@ -38,12 +38,18 @@ export interface ArchiveProgress {
   fullBackups: number;
   failures: number;
   /** Counts the signs that the target may have lost objects. */
-  doubts: number;
+  suspectedLosses: number;
 }
 
 /** The lag starts at a day, so that a restart cannot hide an archive that is behind. */
 export function initialProgress(nowMs: number): ArchiveProgress {
-  return { currentAtMs: nowMs - 86_400_000, revision: 0, fullBackups: 0, failures: 0, doubts: 0 };
+  return {
+    currentAtMs: nowMs - 86_400_000,
+    revision: 0,
+    fullBackups: 0,
+    failures: 0,
+    suspectedLosses: 0,
+  };
 }
 
 export interface ArchiverPorts {

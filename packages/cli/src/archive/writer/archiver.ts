@@ -5,31 +5,37 @@ import { lineageName } from "@quorate/wire/backup";
 import { isTargetFailure } from "../target.ts";
 import { CommandError } from "../../shell/errors.ts";
 import type { ArchiverPorts } from "./archiver-ports.ts";
-import { lastFork } from "./lineage-survey.ts";
+import { lastFork } from "./lineage-listing.ts";
 import { type StopSignals, writeLineage } from "./lineage-writer.ts";
 import { retry } from "./retry.ts";
 
-/** At the start these are mistakes of the operator. Later they may pass, and are retried. */
-const REFUSALS: ReadonlySet<string> = new Set([
+/**
+ * At startup these errors are mistakes of the operator, and fatal. Later they may be transient, and
+ * are retried.
+ */
+const FATAL_AT_STARTUP: ReadonlySet<string> = new Set([
   "permissionDenied",
   "unauthenticated",
   "notUpgraded",
   "mixedClusters",
 ]);
 
-/** Archives the cluster's lineage and its successors. Ends with the reason of `stop`, or a refusal. */
+/**
+ * Archives the cluster's lineage and its successors. Rejects with the reason of `stop`, or with a
+ * fatal error.
+ */
 export async function runArchiver(ports: ArchiverPorts, signals: StopSignals): Promise<never> {
   const signal = signals.stop;
   let forked: { readonly origin: OriginId; readonly fork: number } | null = null;
   for (let isFirst = true; ; isFirst = false) {
-    const [first, origin] = await identify(ports, isFirst, signal);
+    const [first, origin] = await readOrigin(ports, isFirst, signal);
     const isFinal = (error: Error): boolean => isTargetFailure(error, "denied");
     const stored = await retry(ports, { what: "open the archive", signal, isFinal }, () =>
       lastFork(ports.target, first.clusterId, origin),
     );
     const fork: number = Math.max(stored, forked?.origin === origin ? forked.fork + 1 : 0);
     const last = await writeLineage(ports, { first, name: lineageName(origin, fork) }, signals);
-    refuseApplication(last);
+    requireNoApplication(last);
     forked = last.origin === origin ? { origin, fork } : null;
     const why =
       forked === null
@@ -39,19 +45,19 @@ export async function runArchiver(ports: ArchiverPorts, signals: StopSignals): P
   }
 }
 
-function identify(
+function readOrigin(
   ports: ArchiverPorts,
   isFirst: boolean,
   signal: AbortSignal,
 ): Promise<[ReadEntriesReply, OriginId]> {
   const isFinal = (error: Error): boolean =>
-    isFirst && error instanceof RequestError && REFUSALS.has(error.code);
+    isFirst && error instanceof RequestError && FATAL_AT_STARTUP.has(error.code);
   return retry(
     ports,
     { what: "read from the cluster", signal, pauseMaxMs: 500, isFinal },
     async () => {
       const reply = await ports.source.read(null, signal);
-      refuseApplication(reply);
+      requireNoApplication(reply);
       if (reply.origin !== null) return [reply, reply.origin];
       const message = "its lineage has no origin until all members have been up at the same time";
       throw new RequestError("notReady", "notApplied", { message });
@@ -59,7 +65,7 @@ function identify(
   );
 }
 
-function refuseApplication({ clusterId, hasApplication }: ReadEntriesReply): void {
+function requireNoApplication({ clusterId, hasApplication }: ReadEntriesReply): void {
   if (!hasApplication) return;
   throw new CommandError("failed", `${clusterId} embeds an application, so it cannot be archived`, {
     why: ["a restore replays the archived commands offline, without the application's code"],

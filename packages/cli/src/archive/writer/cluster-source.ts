@@ -14,7 +14,10 @@ import { BackupError } from "@quorate/wire/backup";
 import { makeScratchFolder } from "../../process/scratch-folder.ts";
 import type { ArchiveSource } from "./archiver-ports.ts";
 
-/** A silent node must not keep the archiver from the others, whose logs are getting shorter. */
+/**
+ * Short, so that an unresponsive node does not delay reads from the others, which keep compacting
+ * their logs.
+ */
 const OTHER_NODE_TIMEOUT_MS = 1000;
 /** After a timeout, and while replies are large, a read gets this much longer: the link may be slow. */
 const SLOW_LINK_MS = 30_000;
@@ -24,16 +27,16 @@ const LEADER_SEARCH_PAUSE_MS = 5000;
 export function clusterSource(client: QuorateClient, timeoutMs: number): ArchiveSource {
   let extraMs = 0;
   const readFromLeader = leaderReader(client);
-  let surveyed: Promise<unknown> | undefined;
+  let endpointProbes: Promise<unknown> | undefined;
   return {
     async read(after, signal) {
       // The client itself waits only briefly for a slow endpoint, which may lead to another cluster.
-      surveyed ??= Promise.allSettled(
+      endpointProbes ??= Promise.allSettled(
         client.endpoints.map((one) =>
           client.status(one, { signal, timeoutMs: OTHER_NODE_TIMEOUT_MS }),
         ),
       );
-      await surveyed;
+      await endpointProbes;
       const limits = { signal, timeoutMs: timeoutMs + extraMs };
       const reply = await readEntries(client, after, limits).catch((error: unknown) => {
         if (error instanceof RequestError && error.code === "timeout") extraMs = SLOW_LINK_MS;
@@ -43,8 +46,10 @@ export function clusterSource(client: QuorateClient, timeoutMs: number): Archive
       if (!reply.isCompacted) {
         // Without entries, only the leader can tell the time by the clock that stamps them.
         const lacksTime = reply.summary?.isLeader === false && reply.records.length === 0;
-        const led = lacksTime ? await readFromLeader(after, signal) : null;
-        return led?.origin === reply.origin && !led.isCompacted ? led : reply;
+        const leaderReply = lacksTime ? await readFromLeader(after, signal) : null;
+        return leaderReply?.origin === reply.origin && !leaderReply.isCompacted
+          ? leaderReply
+          : reply;
       }
       // Members compact their logs at different times.
       for (const endpoint of client.endpoints) {

@@ -4,14 +4,14 @@ import { formatBytes } from "@quorate/wire/text";
 
 import { isTargetFailure } from "../target.ts";
 import { type ArchiverPorts, initialProgress } from "./archiver-ports.ts";
-import { type LineageSurvey, isIntact, surveyLineage } from "./lineage-survey.ts";
-import { continues, type LogFollower } from "./log-follower.ts";
+import { type LineageListing, isIntact, listLineage } from "./lineage-listing.ts";
+import { isSameLineage, type LogFollower } from "./log-follower.ts";
 import { retry } from "./retry.ts";
 import type { WriterClaim } from "./writer-claim.ts";
 
 /** A restore replays this much in seconds, so a smaller store needs no backup sooner. */
 const CHANGES_MIN_BYTES = 64 * 1024 * 1024;
-/** Each costs a restore one request. */
+/** The most segments between full backups, since a restore needs one request for each. */
 const SEGMENTS_MAX = 10_000;
 const AGE_MAX_MS = 86_400_000;
 const CHECK_EVERY_MS = 100;
@@ -25,19 +25,22 @@ export class FullBackups {
   /** When it was taken, by the archiver's clock: the nodes' clocks may disagree for good. */
   #newestAtMs: number;
   #chainStart: LogIndex;
-  #changes: LineageSurvey["changes"];
+  #changes: LineageListing["changes"];
   #lastSegmentIndex: LogIndex;
-  /** The doubts that a listing has settled. Null until an earlier writer's backup is verified. */
-  #settledDoubts: number | null = null;
+  /**
+   * The value of `progress.suspectedLosses` at the last check of the archive. Null until an earlier
+   * writer's backup is verified.
+   */
+  #checkedLosses: number | null = null;
 
-  constructor(ports: ArchiverPorts, folder: string, survey: LineageSurvey, wallMs: number) {
+  constructor(ports: ArchiverPorts, folder: string, listing: LineageListing, wallMs: number) {
     this.#ports = ports;
     this.#folder = folder;
-    this.#newest = survey.fulls.at(-1) ?? null;
+    this.#newest = listing.fulls.at(-1) ?? null;
     this.#newestAtMs = ports.clock.nowMs() - Math.abs(wallMs - (this.#newest?.timeMs ?? 0));
-    this.#chainStart = survey.chainStart;
-    this.#changes = survey.changes;
-    this.#lastSegmentIndex = survey.lastSegment?.index ?? 0;
+    this.#chainStart = listing.chainStart;
+    this.#changes = listing.changes;
+    this.#lastSegmentIndex = listing.lastSegment?.index ?? 0;
   }
 
   /** Null unless a full backup and the segments after it lead to the end of the archive. */
@@ -47,15 +50,15 @@ export class FullBackups {
 
   /** The same, but also null while a check is outstanding. */
   get base(): ArchivePart | null {
-    return this.#settledDoubts === this.#ports.progress.doubts ? this.listedBase : null;
+    return this.#checkedLosses === this.#ports.progress.suspectedLosses ? this.listedBase : null;
   }
 
-  /** The entries up to `index` are not all archived. */
-  require(index: LogIndex): void {
+  /** Requires a full backup that includes `index`, because some entries up to it are not archived. */
+  requireThrough(index: LogIndex): void {
     this.#chainStart = Math.max(this.#chainStart, index);
   }
 
-  noteSegment(index: LogIndex, bytes: number): void {
+  recordSegment(index: LogIndex, bytes: number): void {
     this.#lastSegmentIndex = index;
     if (index <= (this.#newest?.index ?? 0)) return;
     this.#changes.segments += 1;
@@ -66,8 +69,8 @@ export class FullBackups {
   async recheck(verify?: (segment: ArchivePart) => Promise<boolean>): Promise<void> {
     const { target, log } = this.#ports;
     const [full, written] = [this.#newest, this.#lastSegmentIndex];
-    const { fulls, chainStart, lastSegment } = await surveyLineage(target, this.#folder, verify);
-    this.require((lastSegment?.index ?? 0) < written ? written : chainStart);
+    const { fulls, chainStart, lastSegment } = await listLineage(target, this.#folder, verify);
+    this.requireThrough((lastSegment?.index ?? 0) < written ? written : chainStart);
     const listed = fulls.find(({ name }) => name === full?.name);
     if (full === null || listed?.sizeBytes === full.sizeBytes) return;
     log("warning", `${target.location}/${full.name} is missing or damaged`);
@@ -81,16 +84,19 @@ export class FullBackups {
     return isGood;
   }
 
-  /** Verifies an earlier writer's full backup, and then rechecks the archive after each doubt. */
-  async watch(signal: AbortSignal): Promise<never> {
+  /**
+   * Verifies an earlier writer's full backup, and then rechecks the archive after each suspected
+   * loss of objects.
+   */
+  async monitor(signal: AbortSignal): Promise<never> {
     const { clock, progress } = this.#ports;
     if (this.listedBase !== null) await this.verify(this.listedBase, signal);
     for (;;) {
-      if (this.#settledDoubts !== progress.doubts) {
+      if (this.#checkedLosses !== progress.suspectedLosses) {
         await retry(this.#ports, { what: "check the archive", signal }, async () => {
-          const { doubts } = progress;
+          const { suspectedLosses } = progress;
           await this.recheck();
-          this.#settledDoubts = doubts;
+          this.#checkedLosses = suspectedLosses;
         });
       }
       await clock.sleep(RECHECK_PAUSE_MS, signal);
@@ -106,21 +112,21 @@ export class FullBackups {
   }
 
   async run(
-    parts: { follower: LogFollower; claim: WriterClaim; first: ReadEntriesReply },
+    dependencies: { follower: LogFollower; claim: WriterClaim; first: ReadEntriesReply },
     signal: AbortSignal,
   ): Promise<never> {
     for (;;) {
-      const reason = this.#reason();
+      const reason = this.#backupReason();
       if (reason !== null) {
         this.#ports.log("info", `taking a full backup, because ${reason}`);
         const options = { what: "take a full backup", signal, pauseMaxMs: 60_000 };
-        await retry(this.#ports, options, () => this.#take(parts, signal));
+        await retry(this.#ports, options, () => this.#takeBackup(dependencies, signal));
       }
       await this.#ports.clock.sleep(CHECK_EVERY_MS, signal);
     }
   }
 
-  #reason(): string | null {
+  #backupReason(): string | null {
     const newest = this.#newest;
     const { segments, bytes } = this.#changes;
     if (newest === null) return "this lineage has no intact one";
@@ -133,7 +139,7 @@ export class FullBackups {
     return isOld && this.#lastSegmentIndex > newest.index ? "the last one is old" : null;
   }
 
-  #take(
+  #takeBackup(
     { follower, claim, first }: Parameters<FullBackups["run"]>[0],
     signal: AbortSignal,
   ): Promise<void> {
@@ -144,7 +150,7 @@ export class FullBackups {
       // Its header names no epoch, so ask whether one lineage has both the backup and the archived log.
       const { index, term, revision, timeMs, origin, keys, node } = header;
       const reply = await source.read({ ...follower.position, index, term }, signal);
-      if (origin !== first.origin || !continues(reply, first)) {
+      if (origin !== first.origin || !isSameLineage(reply, first)) {
         throw new BackupError("foreign", "the cluster's lineage changed meanwhile");
       }
       const name = fullName(this.#folder, header);

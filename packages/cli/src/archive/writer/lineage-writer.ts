@@ -4,15 +4,15 @@ import { type ArchivePart, lineageName, parseLineageName } from "@quorate/wire/b
 import { isTargetFailure } from "../target.ts";
 import type { ArchiverPorts } from "./archiver-ports.ts";
 import { FullBackups } from "./full-backups.ts";
-import { isIntact, lastFork } from "./lineage-survey.ts";
+import { isIntact, lastFork } from "./lineage-listing.ts";
 import { LogFollower } from "./log-follower.ts";
 import { findResumption, type Resumption } from "./resumption.ts";
 import { deleteExpired, deleteExpiredParts } from "./retention.ts";
 import { retry } from "./retry.ts";
 import { SegmentWriter } from "./segment-writer.ts";
-import { HEARTBEAT_MS, refusal, WriterClaim, type WriterNotes } from "./writer-claim.ts";
+import { HEARTBEAT_MS, claimConflictError, WriterClaim, type WriterState } from "./writer-claim.ts";
 
-const TIDY_EVERY_MS = 600_000;
+const RETENTION_EVERY_MS = 600_000;
 
 export interface Lineage {
   /** The reply that has named its cluster and origin. */
@@ -20,7 +20,10 @@ export interface Lineage {
   readonly name: string;
 }
 
-/** `stop` ends the work, and `abandon` also the writing of what has been read by then. */
+/**
+ * `stop` shuts down gracefully: the entries already read are still written. `abandon` cancels that
+ * writing too.
+ */
 export interface StopSignals {
   readonly stop: AbortSignal;
   readonly abandon: AbortSignal;
@@ -36,26 +39,30 @@ export async function writeLineage(
   const folder = `${first.clusterId}/${name}`;
   const signal = signals.stop;
   const isFinal = (error: Error): boolean => isTargetFailure(error, "denied");
-  const opening = { what: "open the archive", signal, isFinal };
-  const makeRoom = (notes: WriterNotes): Promise<void> =>
+  const retryOptions = { what: "open the archive", signal, isFinal };
+  const freeSpace = (notes: WriterState): Promise<void> =>
     deleteExpiredParts(
       ports,
       { folder, notes, verify: (full) => isIntact(ports, full, signal) },
       signal,
     );
-  const claim = await retry(ports, opening, () =>
-    WriterClaim.take(ports, folder, makeRoom, signal),
+  const claim = await retry(ports, retryOptions, () =>
+    WriterClaim.acquire(ports, folder, freeSpace, signal),
   );
   try {
     // Without a heartbeat, a second archiver would take over while this one waits for the cluster.
-    return await whileRunning(signal, [(ended) => beat(ports, claim, ended)], async (stop) => {
-      const resumed = await retry(ports, { ...opening, signal: stop }, () =>
-        findResumption(ports, { first, folder, seen: claim.notes.seen }, stop),
-      );
-      if ("otherHistory" in resumed) return resumed.otherHistory;
-      const claimed = { first: resumed.reply, name, folder, claim, resumed };
-      return await follow(ports, claimed, { ...signals, stop });
-    });
+    return await withBackgroundTasks(
+      signal,
+      [(ended) => runHeartbeat(ports, claim, ended)],
+      async (stop) => {
+        const resumed = await retry(ports, { ...retryOptions, signal: stop }, () =>
+          findResumption(ports, { first, folder, seen: claim.notes.seen }, stop),
+        );
+        if ("otherHistory" in resumed) return resumed.otherHistory;
+        const claimed = { first: resumed.reply, name, folder, claim, resumed };
+        return await follow(ports, claimed, { ...signals, stop });
+      },
+    );
   } finally {
     // If this fails, the next writer only waits longer.
     await claim.renew(true).catch(() => undefined);
@@ -69,13 +76,13 @@ async function follow(
 ): Promise<ReadEntriesReply> {
   const { clock, log, progress, target, retentionMs } = ports;
   const { first, name, folder, claim } = claimed;
-  const { survey, head, end } = claimed.resumed;
-  const fulls = new FullBackups(ports, folder, survey, first.timeMs);
-  if (end === null) fulls.require(first.applied.index);
+  const { listing, head, end } = claimed.resumed;
+  const fulls = new FullBackups(ports, folder, listing, first.timeMs);
+  if (end === null) fulls.requireThrough(first.applied.index);
   const from = end ?? { position: first.applied, followsGap: true };
   const follower = new LogFollower(ports, first, from, (index) => {
     log("warning", "fell behind: the cluster has compacted changes that were not archived yet");
-    fulls.require(index);
+    fulls.requireThrough(index);
   });
   // A restart must not reset the lag. A head from a clock that was ahead says nothing about it.
   if (fulls.listedBase !== null && head !== null && head.timeMs <= first.timeMs) {
@@ -87,58 +94,68 @@ async function follow(
     `archiving to ${target.location}/${folder}, after revision ${from.position.revision}`,
   );
   const identity = { clusterId: first.clusterId, history: name, replaces: first.replaces };
-  const parts = { folder, identity, claim, follower, fulls, first, head };
-  const tidy = async (signal: AbortSignal): Promise<never> => {
+  const dependencies = { folder, identity, claim, follower, fulls, first, head };
+  const runRetention = async (signal: AbortSignal): Promise<never> => {
     // Thousands of segments take minutes to read, so the lag does not wait for this.
     await retry(ports, { what: "verify the archive", signal, pauseMaxMs: 60_000 }, () =>
       fulls.recheck((segment) => isIntact(ports, segment, signal)),
     );
     const verify = (full: ArchivePart): Promise<boolean> => fulls.verify(full, signal);
     for (;;) {
-      await clock.sleep(Math.min(TIDY_EVERY_MS, retentionMs / 10), signal);
+      await clock.sleep(Math.min(RETENTION_EVERY_MS, retentionMs / 10), signal);
       await retry(ports, { what: "apply the retention", signal, pauseMaxMs: 60_000 }, async () => {
         await claim.confirm();
         await requireLastFork(ports, claimed);
         await fulls.recheck();
         const base = fulls.listedBase;
-        const own = { folder, verify, notes: claim.notes, timeMs: follower.timeMs };
-        // The missing full backup may need the room. Replaced lineages wait for it.
-        if (base === null) await deleteExpiredParts(ports, own, signal);
-        else await deleteExpired(ports, { ...identity, ...own, base }, signal);
+        const retained = { folder, verify, notes: claim.notes, timeMs: follower.timeMs };
+        // Free space for the missing full backup, but keep replaced lineages until it is stored.
+        if (base === null) await deleteExpiredParts(ports, retained, signal);
+        else await deleteExpired(ports, { ...identity, ...retained, base }, signal);
       });
     }
   };
-  const previousIndex = Math.max(survey.lastSegment?.index ?? 0, head?.previousIndex ?? 0);
-  const writer = new SegmentWriter(ports, { ...parts, previousIndex });
+  const previousIndex = Math.max(listing.lastSegment?.index ?? 0, head?.previousIndex ?? 0);
+  const writer = new SegmentWriter(ports, { ...dependencies, previousIndex });
   const failed = new AbortController();
   const tasks = [
-    tidy,
-    (signal: AbortSignal) => fulls.watch(signal),
-    (signal: AbortSignal) => fulls.run(parts, signal),
+    runRetention,
+    (signal: AbortSignal) => fulls.monitor(signal),
+    (signal: AbortSignal) => fulls.run(dependencies, signal),
   ];
-  return await whileRunning(AbortSignal.any([stop, failed.signal]), tasks, async (signal) => {
-    let isEnding = false;
-    const writing = writer
-      .run(() => isEnding, abandon)
-      .catch((error: unknown) => failed.abort(error));
-    try {
-      return await follower.follow(signal);
-    } finally {
-      // These may be the last entries of a cluster that is lost.
-      isEnding = true;
-      await writing;
-    }
-  });
+  return await withBackgroundTasks(
+    AbortSignal.any([stop, failed.signal]),
+    tasks,
+    async (signal) => {
+      let isEnding = false;
+      const writing = writer
+        .run(() => isEnding, abandon)
+        .catch((error: unknown) => failed.abort(error));
+      try {
+        return await follower.follow(signal);
+      } finally {
+        // These may be the last entries of a cluster that is lost.
+        isEnding = true;
+        await writing;
+      }
+    },
+  );
 }
 
 /** Another archiver may have seen a fork in entries that this one never read, and moved on. */
 async function requireLastFork(ports: ArchiverPorts, { first, name }: Lineage): Promise<void> {
   const { origin, fork } = parseLineageName(name);
   const last = await lastFork(ports.target, first.clusterId, origin);
-  if (last > fork) throw refusal(ports, `${first.clusterId}/${lineageName(origin, last)}`, null);
+  if (last > fork) {
+    throw claimConflictError(ports, `${first.clusterId}/${lineageName(origin, last)}`, null);
+  }
 }
 
-async function beat(ports: ArchiverPorts, claim: WriterClaim, signal: AbortSignal): Promise<never> {
+async function runHeartbeat(
+  ports: ArchiverPorts,
+  claim: WriterClaim,
+  signal: AbortSignal,
+): Promise<never> {
   for (;;) {
     await ports.clock.sleep(HEARTBEAT_MS, signal);
     await retry(ports, { what: "renew the claim on the archive", signal }, () => claim.renew());
@@ -146,7 +163,7 @@ async function beat(ports: ArchiverPorts, claim: WriterClaim, signal: AbortSigna
 }
 
 /** Runs endless `tasks` for as long as `main` runs. The first failure ends them all. */
-async function whileRunning<T>(
+async function withBackgroundTasks<T>(
   outer: AbortSignal,
   tasks: readonly ((signal: AbortSignal) => Promise<never>)[],
   main: (signal: AbortSignal) => Promise<T>,

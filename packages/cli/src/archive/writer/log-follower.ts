@@ -23,14 +23,14 @@ export interface Batch {
   /** A time that the leader's clock had reached, if the reply shows one. */
   readonly leaderTimeMs: number | null;
   readonly stamps: StampRange | null;
-  /** It changes nothing that a restore keeps. */
+  /** Whether the batch changes nothing that a restore keeps, so that writing it can wait. */
   readonly isRoutine: boolean;
   /** When it was requested. Null if the node had later entries. */
   readonly completeAtMs: number | null;
 }
 
 /** Whether a reply comes from the lineage that was asked for. */
-export function continues(reply: ReadEntriesReply, first: ReadEntriesReply): boolean {
+export function isSameLineage(reply: ReadEntriesReply, first: ReadEntriesReply): boolean {
   return reply.clusterId === first.clusterId && reply.origin === first.origin && !reply.isForked;
 }
 
@@ -46,10 +46,11 @@ export class LogFollower {
   #position: LineagePosition;
   #followsGap: boolean;
   /**
-   * Whether the position's revision is known to include no later entry. It does within a backlog, and
-   * may after a change: a node shows an expiry's revisions before it has finished that entry.
+   * Whether the position's revision is known to include no later entry. It includes later entries
+   * while there is a backlog. It may also do so just after a change, because a node reports the
+   * revisions of an expiry before it has finished applying that entry.
    */
-  #isSettled = false;
+  #isRevisionExact = false;
 
   /** @param onGap is called with the entry after which the follower continues. */
   constructor(
@@ -79,22 +80,22 @@ export class LogFollower {
     const { clock, source } = this.#ports;
     for (;;) {
       while (this.pendingBytes >= PENDING_MAX_BYTES) await clock.sleep(POLL_MS / 5, signal);
-      let askedAtMs = 0;
+      let requestedAtMs = 0;
       const reply = await retry(
         this.#ports,
         { what: "read from the cluster", signal, pauseMaxMs: POLL_MS },
         () => {
-          askedAtMs = clock.nowMs();
+          requestedAtMs = clock.nowMs();
           return source.read(this.#position, signal);
         },
       );
-      if (!continues(reply, this.#first) || reply.hasApplication) return reply;
-      if (this.#add(reply, askedAtMs)) await clock.sleep(POLL_MS, signal);
+      if (!isSameLineage(reply, this.#first) || reply.hasApplication) return reply;
+      if (this.#add(reply, requestedAtMs)) await clock.sleep(POLL_MS, signal);
     }
   }
 
   /** Returns whether the follower has caught up. */
-  #add(reply: ReadEntriesReply, askedAtMs: number): boolean {
+  #add(reply: ReadEntriesReply, requestedAtMs: number): boolean {
     const { applied, timeMs, records, isCompacted, summary } = reply;
     const entries = decodeEntries(records);
     const { index, term } = isCompacted ? applied : (entries.at(-1) ?? this.#position);
@@ -114,17 +115,18 @@ export class LogFollower {
       position: this.#position,
       applied,
       timeMs,
-      ...timesOf(reply),
-      isRoutine: summary?.isRoutine === true && isComplete && this.#isSettled && !this.#followsGap,
-      completeAtMs: isComplete ? askedAtMs : null,
+      ...batchTimes(reply),
+      isRoutine:
+        summary?.isRoutine === true && isComplete && this.#isRevisionExact && !this.#followsGap,
+      completeAtMs: isComplete ? requestedAtMs : null,
     });
     if (entries.length > 0) this.#followsGap = false;
-    this.#isSettled = isComplete && isSameRevision;
+    this.#isRevisionExact = isComplete && isSameRevision;
     return isComplete;
   }
 }
 
-function timesOf({ summary, timeMs }: ReadEntriesReply): Pick<Batch, "leaderTimeMs" | "stamps"> {
+function batchTimes({ summary, timeMs }: ReadEntriesReply): Pick<Batch, "leaderTimeMs" | "stamps"> {
   const { isLeader = false, stamps = ANY_STAMPS } = summary ?? {};
   if (isLeader) return { stamps, leaderTimeMs: timeMs };
   const isStamped = stamps !== null && stamps.earliestMs > ANY_STAMPS.earliestMs;

@@ -9,15 +9,18 @@ import {
 
 import type { ArchiveTarget } from "../target.ts";
 import type { ArchiverPorts } from "./archiver-ports.ts";
-import { type LineageSurvey, readHeader, surveyLineage } from "./lineage-survey.ts";
-import { continues } from "./log-follower.ts";
+import { type LineageListing, readHeader, listLineage } from "./lineage-listing.ts";
+import { isSameLineage } from "./log-follower.ts";
 
-/** Where a writer takes up the work of earlier ones. */
+/** Where a writer resumes after earlier writers. */
 export interface Resumption {
   readonly reply: ReadEntriesReply;
-  readonly survey: LineageSurvey;
+  readonly listing: LineageListing;
   readonly head: SegmentHeader | null;
-  /** Null if the cluster's log continues nothing in the archive. */
+  /**
+   * The position to continue from. Null if the cluster's log does not connect to anything in the
+   * archive.
+   */
   readonly end: { readonly position: LineagePosition; readonly followsGap: boolean } | null;
 }
 
@@ -27,35 +30,37 @@ export interface Resumption {
  */
 export async function findResumption(
   { source, target, log }: ArchiverPorts,
-  known: { first: ReadEntriesReply; folder: string; seen: LineagePosition | null },
+  context: { first: ReadEntriesReply; folder: string; seen: LineagePosition | null },
   signal: AbortSignal,
 ): Promise<Resumption | { readonly otherHistory: ReadEntriesReply }> {
-  const { first, folder, seen } = known;
-  const survey = await surveyLineage(target, folder);
+  const { first, folder, seen } = context;
+  const listing = await listLineage(target, folder);
   const head = await readHeader(target, headName(folder));
-  const { lastSegment } = survey;
-  const full = survey.fulls.at(-1);
+  const { lastSegment } = listing;
+  const full = listing.fulls.at(-1);
   const parts = lastSegment === null ? [] : [lastSegment];
   if (full !== undefined && full.index > (lastSegment?.index ?? 0)) parts.push(full);
   let reply = await source.read(seen, signal);
   for (const part of parts) {
-    if (!continues(reply, first)) break;
+    if (!isSameLineage(reply, first)) break;
     const header = await (part === full ? readBackupHeader : readHeader)(target, part.name);
     if (header === null) {
       log("warning", `${target.location}/${part.name} is damaged`);
       continue;
     }
-    const position = positionOf(header, seen);
+    const position = resumePosition(header, seen);
     reply = await source.read(position, signal);
-    if (continues(reply, first) && !reply.isCompacted) {
-      return { reply, survey, head, end: { position, followsGap: part === full } };
+    if (isSameLineage(reply, first) && !reply.isCompacted) {
+      return { reply, listing, head, end: { position, followsGap: part === full } };
     }
   }
-  return continues(reply, first) ? { reply, survey, head, end: null } : { otherHistory: reply };
+  return isSameLineage(reply, first)
+    ? { reply, listing, head, end: null }
+    : { otherHistory: reply };
 }
 
 /** No archived epoch is later than the claim's, so the higher of the two revisions is in that epoch. */
-function positionOf(
+function resumePosition(
   end: SegmentHeader | BackupHeader,
   seen: LineagePosition | null,
 ): LineagePosition {

@@ -13,37 +13,43 @@ import {
 } from "@quorate/wire/backup";
 
 import type { ArchiverPorts } from "./archiver-ports.ts";
-import { readHeader } from "./lineage-survey.ts";
-import { claimName, listClaims, type WriterNotes } from "./writer-claim.ts";
+import { readHeader } from "./lineage-listing.ts";
+import { claimName, listClaims, type WriterState } from "./writer-claim.ts";
 
-/** The archive keeps up to one such fraction of its retention more than it must. */
-const MARKS = 50;
+/**
+ * How often the archived index is recorded per retention period. Data is kept for up to one such
+ * interval longer than required.
+ */
+const MARKS_PER_RETENTION = 50;
 
-/** Records that the lineage has stayed current for `passedMs` more. Backups below `index` are in the past. */
-export function noteAge(
-  notes: WriterNotes,
+/**
+ * Records that the lineage has stayed current for `elapsedMs` more. Backups below `index` were
+ * taken before now.
+ */
+export function recordAge(
+  notes: WriterState,
   retentionMs: number,
-  passedMs: number,
+  elapsedMs: number,
   index: LogIndex,
 ): void {
-  notes.ageMs += Math.floor(passedMs);
+  notes.ageMs += Math.floor(elapsedMs);
   const [markedMs = -Infinity] = notes.marks.at(-1) ?? [];
-  if (notes.ageMs - markedMs < retentionMs / MARKS) return;
+  if (notes.ageMs - markedMs < retentionMs / MARKS_PER_RETENTION) return;
   const needed = Math.max(0, lastExpiredMark(notes, retentionMs));
   notes.marks = [...notes.marks.slice(needed), [notes.ageMs, index]];
 }
 
-function lastExpiredMark({ ageMs, marks }: WriterNotes, retentionMs: number): number {
+function lastExpiredMark({ ageMs, marks }: WriterState, retentionMs: number): number {
   return marks.findLastIndex(([markedMs]) => ageMs - markedMs >= retentionMs);
 }
 
-interface RetainedParts {
+interface RetentionContext {
   readonly folder: string;
-  readonly notes: WriterNotes;
+  readonly notes: WriterState;
   readonly verify: (full: ArchivePart) => Promise<boolean>;
 }
 
-export interface RetainedLineage extends RetainedParts {
+export interface RetainedLineage extends RetentionContext {
   readonly clusterId: string;
   readonly history: string;
   readonly replaces: readonly OriginId[];
@@ -72,7 +78,7 @@ export async function deleteExpired(
 /** Deletes what precedes the last intact full backup from before the retention. Writes nothing. */
 export async function deleteExpiredParts(
   ports: ArchiverPorts,
-  { folder, notes, verify }: RetainedParts,
+  { folder, notes, verify }: RetentionContext,
   signal: AbortSignal,
 ): Promise<void> {
   const { target, log, retentionMs } = ports;

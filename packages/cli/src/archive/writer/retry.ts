@@ -35,7 +35,7 @@ export async function retry<T>(
       signal.throwIfAborted();
       if (!isOperational(error) || isFinal?.(error) === true) throw error;
       progress.failures += 1;
-      if (error instanceof TargetError) progress.doubts += 1;
+      if (error instanceof TargetError) progress.suspectedLosses += 1;
       if (clock.nowMs() - warnedAtMs >= WARN_EVERY_MS) {
         warnedAtMs = clock.nowMs();
         const why = error instanceof TargetError ? error.why : [];

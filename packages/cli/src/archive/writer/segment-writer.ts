@@ -13,25 +13,28 @@ import {
 import type { ArchiverPorts } from "./archiver-ports.ts";
 import type { FullBackups } from "./full-backups.ts";
 import type { Batch, LogFollower } from "./log-follower.ts";
-import { noteAge } from "./retention.ts";
+import { recordAge } from "./retention.ts";
 import { retry } from "./retry.ts";
 import { HEARTBEAT_MS, type WriterClaim } from "./writer-claim.ts";
 
 /** A segment is written this long after the previous one, or as soon as it is this large. */
 const SEGMENT_EVERY_MS = 1000;
 const SEGMENT_BYTES = 8 * 1024 * 1024;
-/** Routine entries wait this long. The nodes' logs must still have them if the archiver is killed. */
+/**
+ * Routine entries, which change nothing that a restore keeps, wait this long. The nodes' logs must
+ * still have them if the archiver is killed.
+ */
 const ROUTINE_EVERY_MS = 180_000;
 const ROUTINE_ENTRIES_MAX = 2000;
 const CHECK_EVERY_MS = 50;
 
-export interface SegmentWriterParts {
+export interface SegmentWriterContext {
   readonly folder: string;
   readonly identity: Pick<SegmentHeader, "clusterId" | "history" | "replaces">;
   readonly claim: WriterClaim;
   readonly follower: LogFollower;
   readonly fulls: FullBackups;
-  /** The one that an earlier writer has left. */
+  /** The head that an earlier writer has left. */
   readonly head: SegmentHeader | null;
   /** Where the segments of earlier writers end, including lost ones, or 0. */
   readonly previousIndex: LogIndex;
@@ -40,7 +43,7 @@ export interface SegmentWriterParts {
 /** Moves the follower's entries into segments, and keeps the head up to date. */
 export class SegmentWriter {
   readonly #ports: ArchiverPorts;
-  readonly #parts: SegmentWriterParts;
+  readonly #context: SegmentWriterContext;
   #group = { name: 0 as LogIndex, segments: GROUP_SEGMENTS, stamps: null as StampRange | null };
   #segmentAtMs = -Infinity;
   #head = { atMs: -Infinity, isRestorable: false };
@@ -50,18 +53,18 @@ export class SegmentWriter {
   #complete: { readonly timeMs: number; readonly isLeaderTime: boolean };
   #completeAtMs: number | null = null;
 
-  constructor(ports: ArchiverPorts, parts: SegmentWriterParts) {
+  constructor(ports: ArchiverPorts, context: SegmentWriterContext) {
     this.#ports = ports;
-    this.#parts = parts;
-    const { timeMs = 0, isLeaderTime = false } = parts.head ?? {};
+    this.#context = context;
+    const { timeMs = 0, isLeaderTime = false } = context.head ?? {};
     this.#complete = { timeMs, isLeaderTime };
-    this.#previousIndex = parts.previousIndex;
+    this.#previousIndex = context.previousIndex;
   }
 
   /** Once `isEnding`, writes what is pending and returns. */
   async run(isEnding: () => boolean, signal: AbortSignal): Promise<void> {
     const { clock } = this.#ports;
-    const { follower } = this.#parts;
+    const { follower } = this.#context;
     while (!isEnding() || follower.pending.length > 0) {
       const { pending } = follower;
       const isRoutine = this.#mayWait(pending);
@@ -79,7 +82,7 @@ export class SegmentWriter {
     if (last === undefined || this.#position === null) return false;
     const { index } = this.#position;
     // A log that ends before a full backup looks damaged.
-    if ((this.#parts.fulls.listedBase?.index ?? 0) > index) return false;
+    if ((this.#context.fulls.listedBase?.index ?? 0) > index) return false;
     return (
       last.position.index - index < ROUTINE_ENTRIES_MAX &&
       pending.every(({ isRoutine }) => isRoutine)
@@ -90,12 +93,12 @@ export class SegmentWriter {
     const { atMs, isRestorable } = this.#head;
     return (
       this.#ports.clock.nowMs() - atMs >= HEARTBEAT_MS ||
-      isRestorable !== (this.#parts.fulls.base !== null)
+      isRestorable !== (this.#context.fulls.base !== null)
     );
   }
 
   async #write(batches: readonly Batch[], isLast: boolean, signal: AbortSignal): Promise<void> {
-    const { fulls, identity } = this.#parts;
+    const { fulls, identity } = this.#context;
     const [first, last] = [batches[0], batches.at(-1)];
     assert(first !== undefined && last !== undefined, "there is no batch to write");
     const header = { ...identity, ...last.position, previousIndex: this.#previousIndex };
@@ -111,13 +114,13 @@ export class SegmentWriter {
     }
   }
 
-  /** The batches are archived, or routine. */
+  /** Updates the head. Each batch must be archived already, or change nothing that a restore keeps. */
   async #writeHead(batches: readonly Batch[], signal: AbortSignal): Promise<void> {
     const {
       fulls: { base },
       identity,
       folder,
-    } = this.#parts;
+    } = this.#context;
     const position = this.#position;
     assert(position !== null, "a head is written before the first batch");
     const complete = batches.findLast(({ completeAtMs }) => completeAtMs !== null);
@@ -133,7 +136,7 @@ export class SegmentWriter {
       previousIndex: this.#previousIndex,
     };
     await this.#put(headName(folder), encodeSegment(head), batches.at(-1), signal);
-    if (base !== null && complete !== undefined) this.#noteCurrent(complete, base.index);
+    if (base !== null && complete !== undefined) this.#recordProgress(complete, base.index);
   }
 
   async #writeSegment(
@@ -148,7 +151,7 @@ export class SegmentWriter {
     }
     this.#group.segments += 1;
     this.#segmentAtMs = this.#ports.clock.nowMs();
-    const name = segmentName(this.#parts.folder, this.#group.name, { ...header, firstIndex });
+    const name = segmentName(this.#context.folder, this.#group.name, { ...header, firstIndex });
     const groupStamps = batches.map(({ stamps }) => stamps).reduce(joinStamps, this.#group.stamps);
     this.#group.stamps = groupStamps;
     const bytes = encodeSegment(
@@ -157,25 +160,25 @@ export class SegmentWriter {
     );
     await this.#put(name, bytes, batches.at(-1), signal);
     this.#previousIndex = Math.max(this.#previousIndex, header.index);
-    this.#parts.fulls.noteSegment(header.index, bytes.length);
+    this.#context.fulls.recordSegment(header.index, bytes.length);
   }
 
   #put(name: string, bytes: Buffer, last: Batch | undefined, signal: AbortSignal): Promise<void> {
     return retry(this.#ports, { what: "write to the archive", signal }, async () => {
-      await this.#parts.claim.confirm(last?.applied);
+      await this.#context.claim.confirm(last?.applied);
       await this.#ports.target.put(name, bytes);
     });
   }
 
-  #noteCurrent({ completeAtMs, position }: Batch, baseIndex: LogIndex): void {
+  #recordProgress({ completeAtMs, position }: Batch, baseIndex: LogIndex): void {
     const { progress, retentionMs } = this.#ports;
     assert(completeAtMs !== null, "the batch does not reach the end of the log");
-    const passedMs = completeAtMs - (this.#completeAtMs ?? completeAtMs);
+    const elapsedMs = completeAtMs - (this.#completeAtMs ?? completeAtMs);
     // A longer interval was an outage.
-    const currentMs = Math.min(passedMs, 2 * HEARTBEAT_MS);
+    const currentMs = Math.min(elapsedMs, 2 * HEARTBEAT_MS);
     // An idle cluster never gets past the index of its last full backup.
     const index = baseIndex === position.index ? baseIndex + 1 : position.index;
-    noteAge(this.#parts.claim.notes, retentionMs, currentMs, index);
+    recordAge(this.#context.claim.notes, retentionMs, currentMs, index);
     this.#completeAtMs = completeAtMs;
     progress.currentAtMs = completeAtMs;
     progress.revision = position.revision;
@@ -186,9 +189,9 @@ export class SegmentWriter {
 function takeBatches(pending: Batch[]): Batch[] {
   let bytes = 0;
   const end = pending.findIndex((batch, at) => {
-    const isPast = at > 0 && (batch.followsGap || bytes >= SEGMENT_BYTES);
+    const startsNextSegment = at > 0 && (batch.followsGap || bytes >= SEGMENT_BYTES);
     bytes += batch.bytes;
-    return isPast;
+    return startsNextSegment;
   });
   return pending.splice(0, end === -1 ? pending.length : end);
 }

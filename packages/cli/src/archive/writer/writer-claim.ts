@@ -5,17 +5,17 @@
  */
 import type { LineagePosition } from "@quorate/wire";
 
-import { type ArchiveTarget, getIfThere, isTargetFailure } from "../target.ts";
+import { type ArchiveTarget, getIfExists, isTargetFailure } from "../target.ts";
 import { CommandError } from "../../shell/errors.ts";
 import type { ArchiverPorts, WriterProcess } from "./archiver-ports.ts";
 
 export const HEARTBEAT_MS = 5000;
 /** A claim that is unchanged for this long is taken over. */
 const TAKEOVER_MS = 15_000;
-const WATCH_EVERY_MS = 1000;
+const POLL_MS = 1000;
 
 /** What one writer of a lineage passes on to the next. */
-export interface WriterNotes {
+export interface WriterState {
   /** The cluster's position, in an epoch no older than any that was archived. */
   seen: LineagePosition | null;
   /** For how long the lineage has been kept current, by its writers' monotonic clocks. */
@@ -28,16 +28,16 @@ interface ClaimRecord {
   readonly process: WriterProcess;
   readonly beat: number;
   readonly isReleased: boolean;
-  readonly notes: WriterNotes;
+  readonly notes: WriterState;
 }
 
 export class WriterClaim {
   /** Saved with each heartbeat. */
-  readonly notes: WriterNotes;
+  readonly notes: WriterState;
   readonly #ports: ArchiverPorts;
   readonly #folder: string;
   readonly #generation: number;
-  #beat = 0;
+  #heartbeatCount = 0;
   #stored: Buffer | null = null;
   #renewal: Promise<unknown> = Promise.resolve();
   #renewed = { atMs: -Infinity, epochNumber: 0 };
@@ -46,7 +46,7 @@ export class WriterClaim {
     ports: ArchiverPorts,
     folder: string,
     generation: number,
-    notes: WriterNotes,
+    notes: WriterState,
   ) {
     this.#ports = ports;
     this.#folder = folder;
@@ -55,31 +55,32 @@ export class WriterClaim {
   }
 
   /**
-   * @param makeRoom is called if the last writer is gone and the claim cannot be stored, as on a full disk.
+   * @param freeSpace is called if the last writer is gone and the claim cannot be stored, as on a
+   * full disk.
    * @throws CommandError `localConflict` if another archiver is alive.
    */
-  static async take(
+  static async acquire(
     ports: ArchiverPorts,
     folder: string,
-    makeRoom: (notes: WriterNotes) => Promise<void>,
+    freeSpace: (notes: WriterState) => Promise<void>,
     signal: AbortSignal,
   ): Promise<WriterClaim> {
     const { target } = ports;
     const older = await listClaims(target, folder);
     const last = older.at(-1) ?? 0;
     const name = claimName(folder, last);
-    const first = last === 0 ? null : await getIfThere(target, name);
-    if (first !== null) await awaitSilence(ports, folder, { name, bytes: first }, signal);
-    const claim = new WriterClaim(ports, folder, last + 1, notesIn(first));
+    const first = last === 0 ? null : await getIfExists(target, name);
+    if (first !== null) await waitForHolderExit(ports, folder, { name, bytes: first }, signal);
+    const claim = new WriterClaim(ports, folder, last + 1, parseWriterState(first));
     await target
-      .create(claimName(folder, last + 1), claim.#record(false))
+      .create(claimName(folder, last + 1), claim.#nextRecord(false))
       .catch(async (error: unknown) => {
-        if (isTargetFailure(error, "unreachable")) await makeRoom(claim.notes);
-        throw isTargetFailure(error, "exists") ? refusal(ports, folder, null) : error;
+        if (isTargetFailure(error, "unreachable")) await freeSpace(claim.notes);
+        throw isTargetFailure(error, "exists") ? claimConflictError(ports, folder, null) : error;
       });
     // The previous writer may have woken just before, and archived a later epoch.
-    const final = first === null ? null : await getIfThere(target, name);
-    if (final !== null) Object.assign(claim.notes, notesIn(final));
+    const final = first === null ? null : await getIfExists(target, name);
+    if (final !== null) Object.assign(claim.notes, parseWriterState(final));
     await claim.renew();
     // Old claims are harmless, so a target that forbids deletions still works.
     for (const generation of older) {
@@ -93,21 +94,21 @@ export class WriterClaim {
     const { target, clock, progress } = this.#ports;
     const name = claimName(this.#folder, this.#generation);
     const renewal = this.#renewal.then(async () => {
-      const began = { atMs: clock.nowMs(), epochNumber: this.notes.seen?.epochNumber ?? 0 };
+      const attempt = { atMs: clock.nowMs(), epochNumber: this.notes.seen?.epochNumber ?? 0 };
       if (this.#stored !== null && !isReleased) {
         // It differs if the target was emptied, replaced or reverted.
         const found = await target.get(name).catch(() => null);
-        if (found === null || !this.#stored.equals(found)) progress.doubts += 1;
+        if (found === null || !this.#stored.equals(found)) progress.suspectedLosses += 1;
       }
-      const record = this.#record(isReleased);
+      const record = this.#nextRecord(isReleased);
       await target.put(name, record);
       this.#stored = record;
       const last = (await listClaims(target, this.#folder)).at(-1) ?? 0;
       if (last > this.#generation) {
-        const other = parse(await getIfThere(target, claimName(this.#folder, last)));
-        throw refusal(this.#ports, this.#folder, other);
+        const other = parse(await getIfExists(target, claimName(this.#folder, last)));
+        throw claimConflictError(this.#ports, this.#folder, other);
       }
-      this.#renewed = began;
+      this.#renewed = attempt;
     });
     this.#renewal = renewal.catch(() => undefined);
     return renewal;
@@ -124,16 +125,21 @@ export class WriterClaim {
     if (!isRecent || (seen?.epochNumber ?? 0) > this.#renewed.epochNumber) await this.renew();
   }
 
-  #record(isReleased: boolean): Buffer {
-    this.#beat += 1;
+  #nextRecord(isReleased: boolean): Buffer {
+    this.#heartbeatCount += 1;
     const { process } = this.#ports;
-    const record: ClaimRecord = { process, beat: this.#beat, isReleased, notes: this.notes };
+    const record: ClaimRecord = {
+      process,
+      beat: this.#heartbeatCount,
+      isReleased,
+      notes: this.notes,
+    };
     return Buffer.from(`${JSON.stringify(record)}\n`);
   }
 }
 
 /** Returns once the claim's holder is known or presumed to be gone. Compares no clocks. */
-async function awaitSilence(
+async function waitForHolderExit(
   ports: ArchiverPorts,
   folder: string,
   first: { readonly name: string; readonly bytes: Uint8Array },
@@ -148,12 +154,14 @@ async function awaitSilence(
   const record = parse(first.bytes);
   if (isGone(record)) return;
   log("info", `waiting up to ${TAKEOVER_MS / 1000} s for a heartbeat of ${describe(record)}`);
-  for (let waitedMs = 0; waitedMs < TAKEOVER_MS; waitedMs += WATCH_EVERY_MS) {
-    await clock.sleep(WATCH_EVERY_MS, signal);
-    const bytes = await getIfThere(target, first.name);
+  for (let waitedMs = 0; waitedMs < TAKEOVER_MS; waitedMs += POLL_MS) {
+    await clock.sleep(POLL_MS, signal);
+    const bytes = await getIfExists(target, first.name);
     if (isGone(parse(bytes))) return;
-    if (bytes === null) throw refusal(ports, folder, null);
-    if (Buffer.compare(bytes, first.bytes) !== 0) throw refusal(ports, folder, parse(bytes));
+    if (bytes === null) throw claimConflictError(ports, folder, null);
+    if (Buffer.compare(bytes, first.bytes) !== 0) {
+      throw claimConflictError(ports, folder, parse(bytes));
+    }
   }
 }
 
@@ -183,7 +191,7 @@ function parse(bytes: Uint8Array | null): ClaimRecord | null {
   }
 }
 
-function notesIn(bytes: Uint8Array | null): WriterNotes {
+function parseWriterState(bytes: Uint8Array | null): WriterState {
   return parse(bytes)?.notes ?? { seen: null, ageMs: 0, marks: [] };
 }
 
@@ -192,7 +200,7 @@ function describe(record: ClaimRecord | null): string {
   return `another archiver (process ${record.process.pid} on ${record.process.host})`;
 }
 
-export function refusal(
+export function claimConflictError(
   ports: ArchiverPorts,
   folder: string,
   record: ClaimRecord | null,

@@ -33,20 +33,20 @@ interface Causes<T> {
  * cannot have happened later.
  */
 export function inCausalOrder<T extends Occurrence>(occurrences: readonly T[]): T[] {
-  const causes = causesOf(occurrences);
+  const causes = findCauses(occurrences);
   const placed = new Set<T>();
-  const waiting = new Set<T>();
+  const visiting = new Set<T>();
   const place = (one: T): boolean => {
     if (placed.has(one)) return true;
-    if (waiting.has(one)) return false;
+    if (visiting.has(one)) return false;
     const { certain = [], likely = [] } = causes.get(one) ?? {};
-    waiting.add(one);
-    const isFree = certain.every(place);
+    visiting.add(one);
+    const areCausesPlaced = certain.every(place);
     // Each likely cause is tried once, which bounds the work.
-    if (isFree) for (const cause of likely.splice(0)) place(cause);
-    waiting.delete(one);
-    if (isFree) placed.add(one);
-    return isFree;
+    if (areCausesPlaced) for (const cause of likely.splice(0)) place(cause);
+    visiting.delete(one);
+    if (areCausesPlaced) placed.add(one);
+    return areCausesPlaced;
   };
   // Only contradictory reports form a cycle of certain causes. They keep their order.
   for (const one of occurrences) if (!place(one)) placed.add(one);
@@ -67,7 +67,7 @@ export function hasAllCauses({ origin }: Occurrence, all: readonly Occurrence[])
   );
 }
 
-function causesOf<T extends Occurrence>(occurrences: readonly T[]): Map<T, Causes<T>> {
+function findCauses<T extends Occurrence>(occurrences: readonly T[]): Map<T, Causes<T>> {
   const sources = new Map<string, T[]>();
   for (const one of occurrences) {
     for (const fact of one.origin?.establishes ?? []) {

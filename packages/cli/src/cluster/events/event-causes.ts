@@ -24,7 +24,7 @@ export const OBSERVED = {
 } as const;
 
 /** The links of an event of `node`. A missing detail, as from an older release, matches nothing. */
-export function linksOf(node: NodeId, event: NodeEvent): CausalLinks {
+export function causalLinks(node: NodeId, event: NodeEvent): CausalLinks {
   return electionLinks(node, event) ?? replicationLinks(node, event) ?? processLinks(node, event);
 }
 

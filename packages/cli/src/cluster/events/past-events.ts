@@ -11,17 +11,17 @@ export async function pastEvents(
 ): Promise<readonly NodeEvent[]> {
   const { promise, resolve } = Promise.withResolvers<readonly NodeEvent[]>();
   const ignore = (): void => undefined;
-  // A node sends its backlog before any of these, so there is none.
-  const none = (): void => resolve([]);
+  // A node sends its backlog before any delta or tick, so these mean that it has no past events.
+  const resolveEmpty = (): void => resolve([]);
   const subscription = client.subscribe(
     address,
     {
       onEvents: resolve,
       onState: ignore,
       onGap: ignore,
-      onDelta: none,
-      onTick: none,
-      onDisconnect: none,
+      onDelta: resolveEmpty,
+      onTick: resolveEmpty,
+      onDisconnect: resolveEmpty,
     },
     { eventBacklogMax: EVENTS_MAX },
   );

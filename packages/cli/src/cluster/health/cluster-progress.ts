@@ -8,7 +8,7 @@ import { isReduced, leaderStatus, statusOf } from "./node-health.ts";
  * behind the cluster's (Raft §5.4.2).
  */
 export function hasCommittedInItsTerm(status: NodeStatus): boolean {
-  // This user cannot tell, and would otherwise wait forever.
+  // A user without the monitor role cannot see this, and would otherwise wait forever.
   if (isReduced(status)) return true;
   const { currentTerm, commitIndex, lastLogIndex, logTail } = status;
   const newestRun = logTail.at(-1);
@@ -60,7 +60,7 @@ export function haveCaughtUp(report: ClusterReport, ids: readonly NodeId[]): boo
  * Tracks, across successive reports, whether nodes have caught up. Clients may keep writing, so the
  * target is fixed: the commit index when a leader was first seen.
  */
-export class CatchUp {
+export class CatchUpTracker {
   #committed: LogIndex | null = null;
 
   /** Whether these nodes follow the leader and have applied the log up to the target. */

@@ -1,13 +1,20 @@
 import type { LogIndex, NodeId, NodeStatus } from "@quorate/wire";
 
 import { hasCommitQuorum } from "./commit-quorum.ts";
-import { reasonsOf } from "./findings.ts";
+import { unhealthyReasons } from "./findings.ts";
 import { identifyNodes } from "./identify-nodes.ts";
 import type { NodeHealth, NodeObservation } from "./node-health.ts";
-import { describeReplay, healthOf, isStuck, noteOf, statusOf, viaOf } from "./node-health.ts";
-import { withLateVolume } from "./late-volumes.ts";
-import { cutsIn, type LinkCut, sidesOf } from "./link-cuts.ts";
-import { afterRecovery, isQuorumLost, withoutReplacement } from "./lost-quorum.ts";
+import {
+  describeReplay,
+  healthOf,
+  isStuck,
+  nodeNote,
+  statusOf,
+  relayEndpoint,
+} from "./node-health.ts";
+import { withVolumeNote } from "./late-volumes.ts";
+import { cutsIn, type LinkCut, partitionSides } from "./link-cuts.ts";
+import { markIfLeftOut, isQuorumLost, withoutReplaceAdvice } from "./lost-quorum.ts";
 import type { ClusterHealth, ClusterReport, NodeReport } from "./report-types.ts";
 import { safeLosses, votingGroups } from "./safe-losses.ts";
 
@@ -39,18 +46,18 @@ function reportNode(node: NodeObservation, facts: ClusterFacts): NodeReport {
   const status = statusOf(node);
   const health = healthInCluster(node, facts);
   const member = leader?.members.find(({ id }) => id === node.id);
-  const cutFrom = cutFromOf(node.id, facts.cuts);
-  const words = [
-    noteOf(node, health, leader),
-    viaOf(node) === null ? "" : `queried through ${viaOf(node)}`,
+  const cutFrom = cutOffPeers(node.id, facts.cuts);
+  const noteParts = [
+    nodeNote(node, health, leader),
+    relayEndpoint(node) === null ? "" : `queried through ${relayEndpoint(node)}`,
     cutFrom.length > 0 ? `cut off from ${cutFrom.join(" ")}` : "",
   ];
-  const note = words.filter((text) => text !== "").join("; ");
-  const known = { health, memberRole: member?.role ?? null, note, cutFrom };
-  if (status === null) return { ...node, ...NO_STATUS, ...known };
+  const note = noteParts.filter((text) => text !== "").join("; ");
+  const common = { health, memberRole: member?.role ?? null, note, cutFrom };
+  if (status === null) return { ...node, ...NO_STATUS, ...common };
   return {
     ...node,
-    ...known,
+    ...common,
     role: status.role,
     term: status.currentTerm,
     commitIndex: status.commitIndex,
@@ -76,13 +83,13 @@ function healthInCluster(
   return health === "ok" && lagging.includes(node.id) ? "lagging" : health;
 }
 
-function cutFromOf(id: NodeId, cuts: readonly LinkCut[]): NodeId[] {
+function cutOffPeers(id: NodeId, cuts: readonly LinkCut[]): NodeId[] {
   const others = cuts.flatMap(({ from, to }) => (from === id ? [to] : to === id ? [from] : []));
   return [...new Set(others)].toSorted((a, b) => a.localeCompare(b, "en", { numeric: true }));
 }
 
 /** The status with the highest term. */
-function newestOf(statuses: readonly NodeStatus[]): NodeStatus | null {
+function withHighestTerm(statuses: readonly NodeStatus[]): NodeStatus | null {
   return statuses.toSorted((left, right) => right.currentTerm - left.currentTerm)[0] ?? null;
 }
 
@@ -95,7 +102,7 @@ function countVoters(
   const size = ids.size;
   const upIds = statuses.map(({ nodeId }) => nodeId).filter((id) => ids.has(id));
   const quorum = Math.floor(size / 2) + 1;
-  const sides = sidesOf(upIds, cuts);
+  const sides = partitionSides(upIds, cuts);
   const together = sides[0]?.length ?? 0;
   const small = cuts.length === 0 ? [] : sides.filter((side) => side.length < quorum);
   const counts = { size, up: upIds.length, quorum, together };
@@ -132,30 +139,30 @@ export function reportCluster(
   const { members, nodes: known, ...mixed } = identifyNodes(observations);
   const statuses = known.map(statusOf).filter((status) => status !== null);
   const leaders = statuses.filter((status) => status.role === "leader");
-  const newest = newestOf(statuses);
+  const newest = withHighestTerm(statuses);
   const voters = members.filter(({ role }) => role === "voter").map(({ id }) => id);
   const voterIds = new Set(members.length === 0 ? known.map(({ id }) => id) : voters);
   const groups = members.length === 0 ? [[...voterIds]] : votingGroups(members);
   const cuts = cutsIn(statuses);
   const { counts, minority } = countVoters(voterIds, statuses, cuts);
-  const leader = newestOf(leaders.filter(({ nodeId }) => !minority.has(nodeId)));
+  const leader = withHighestTerm(leaders.filter(({ nodeId }) => !minority.has(nodeId)));
   const highestCommit = Math.max(0, ...statuses.map((status) => status.commitIndex));
   const lagging = knownLagging ?? laggingVoters(leader);
   const facts = { leader, highestCommit, cuts, minority, lagging };
-  const reported = known.map((node) => afterRecovery(reportNode(node, facts), leader));
+  const reported = known.map((node) => markIfLeftOut(reportNode(node, facts), leader));
   // With a wrong address, a member that looks lost or refused may be sound.
   const isMixed = mixed.mixedClusters !== undefined;
   const isLost = !isMixed && leader === null && isQuorumLost(groups, reported);
-  const advised = reported.map((node) => ({
-    ...(isLost || isMixed ? withoutReplacement(node, isMixed) : node),
+  const adjustedNodes = reported.map((node) => ({
+    ...(isLost || isMixed ? withoutReplaceAdvice(node, isMixed) : node),
     ...(isLost ? { isQuorumLost: true } : {}),
   }));
-  const nodes = advised.map((node) => withLateVolume(node, members, leader !== null));
+  const nodes = adjustedNodes.map((node) => withVolumeNote(node, members, leader !== null));
   const working = workingIds({ nodes, lagging });
   const brokenLinks = missingLinks(
     statuses.filter(({ nodeId }) => working.includes(nodeId) && groups.flat().includes(nodeId)),
-  ).filter(({ from, to }) => !cutFromOf(from, cuts).includes(to));
-  const found = {
+  ).filter(({ from, to }) => !cutOffPeers(from, cuts).includes(to));
+  const partialReport = {
     clusterId: newest?.clusterId ?? null,
     nodes,
     members,
@@ -170,8 +177,8 @@ export function reportCluster(
     brokenLinks,
     cuts,
   };
-  const reasons = reasonsOf(found);
-  const assessed = { ...found, reasons };
+  const reasons = unhealthyReasons(partialReport);
+  const assessed = { ...partialReport, reasons };
   return { ...assessed, health: clusterHealth(assessed) };
 }
 

@@ -5,18 +5,18 @@ import { isStuck, statusOf } from "./node-health.ts";
 import type { ClusterReport, NodeReport } from "./report-types.ts";
 import { safeLosses, votingGroups } from "./safe-losses.ts";
 
-type Facts = Pick<ClusterReport, "members" | "nodes" | "cuts" | "lagging">;
+type QuorumInputs = Pick<ClusterReport, "members" | "nodes" | "cuts" | "lagging">;
 
 /** Such a node reports a full disk, but still stores small entries. */
-export function lacksOnlySnapshotRoom(node: NodeReport): boolean {
+export function lacksOnlySnapshotSpace(node: NodeReport): boolean {
   return node.health === "disk full" && statusOf(node)?.storageShortage === NO_SNAPSHOT_ROOM;
 }
 
 /** Whether a leader could commit a small entry now, such as a delete or a compaction. */
-export function hasCommitQuorum({ members, nodes, cuts, lagging }: Facts): boolean {
+export function hasCommitQuorum({ members, nodes, cuts, lagging }: QuorumInputs): boolean {
   const storing = nodes
     .filter((node) => node.role !== null && !lagging.includes(node.id))
-    .filter((node) => !isStuck(node) || lacksOnlySnapshotRoom(node))
+    .filter((node) => !isStuck(node) || lacksOnlySnapshotSpace(node))
     .map(({ id }) => id);
   return safeLosses(votingGroups(members), storing, cuts) >= 0;
 }

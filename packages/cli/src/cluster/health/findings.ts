@@ -11,12 +11,12 @@ import {
   describeMissing,
   describeNodesAs,
   missingPhrases,
-  namesOf,
+  formatNodeNames,
   repairCommands,
 } from "./missing-nodes.ts";
 import type { ClusterReport, NodeReport } from "./report-types.ts";
-import { hasCommitQuorum, lacksOnlySnapshotRoom } from "./commit-quorum.ts";
-import { describeCuts, sidesOf } from "./link-cuts.ts";
+import { hasCommitQuorum, lacksOnlySnapshotSpace } from "./commit-quorum.ts";
+import { describeCuts, partitionSides } from "./link-cuts.ts";
 import { lateVolumeCauses, mountAdvice } from "./late-volumes.ts";
 import { withoutRemedy } from "./lost-quorum.ts";
 import {
@@ -40,7 +40,10 @@ export interface Cause {
   readonly remedy: string;
 }
 
-/** A problem in its two wordings. It lacks one if only the other command reports it. */
+/**
+ * A problem, with `reasons` for `quorate status` and `cause` for `quorate why`. Either is absent if
+ * that command does not report it.
+ */
 interface Finding {
   /** Why the cluster is not healthy: short, and without final punctuation. */
   readonly reasons?: readonly string[];
@@ -69,28 +72,28 @@ const CAUSE_RANKS = {
 };
 
 /** Peers may not have connected yet to a node that started more recently than this. */
-const SETTLED_MS = 3000;
+const CONNECT_GRACE_MS = 3000;
 
 /** Everything that keeps the cluster from being healthy: its faults, and then warnings. */
-export function reasonsOf(facts: Facts): string[] {
+export function unhealthyReasons(facts: Facts): string[] {
   const snapshots = memberNodes(facts).flatMap(snapshotFailure);
-  return [...faultsOf(facts), ...snapshots, ...fullStore(facts), ...roomAdvice(facts)];
+  return [...findFaults(facts), ...snapshots, ...fullStore(facts), ...diskSpaceAdvice(facts)];
 }
 
 /** The reasons that make a restart unsafe. A warning must not block maintenance. */
-export function faultsOf(facts: Facts): string[] {
-  return findingsOf(facts).flatMap(({ reasons = [] }) => reasons);
+export function findFaults(facts: Facts): string[] {
+  return collectFindings(facts).flatMap(({ reasons = [] }) => reasons);
 }
 
 /**
  * Everything that can cost the cluster its quorum. Missing nodes come first if they alone explain
  * the loss, and otherwise after the causes that are quicker to fix.
  */
-export function obstacles(facts: Facts): Cause[] {
+export function findQuorumRisks(facts: Facts): Cause[] {
   const answering = statusesIn(facts).map(({ nodeId }) => nodeId);
-  const isMissingEnough = safeLosses(votingGroups(facts.members), answering) < 0;
-  const ranks = isMissingEnough ? { ...CAUSE_RANKS, nodesDown: 1, startFailed: 1 } : CAUSE_RANKS;
-  const causes = findingsOf(facts).flatMap(({ cause }) => cause ?? []);
+  const isMajorityMissing = safeLosses(votingGroups(facts.members), answering) < 0;
+  const ranks = isMajorityMissing ? { ...CAUSE_RANKS, nodesDown: 1, startFailed: 1 } : CAUSE_RANKS;
+  const causes = collectFindings(facts).flatMap(({ cause }) => cause ?? []);
   return causes.toSorted((a, b) => ranks[a.code] - ranks[b.code]);
 }
 
@@ -99,10 +102,10 @@ export function statusesIn({ nodes }: Facts): NodeStatus[] {
 }
 
 /** In the order of their reasons. */
-function findingsOf(facts: Facts): Finding[] {
+function collectFindings(facts: Facts): Finding[] {
   const members = memberNodes(facts);
   // A non-member does not affect health, unless it could serve clients from other data.
-  const ofEachNode = (find: (node: NodeReport) => Finding | Finding[]): Finding[] =>
+  const perNode = (find: (node: NodeReport) => Finding | Finding[]): Finding[] =>
     facts.nodes.flatMap((node) =>
       [find(node)].flat().map((one) => (members.includes(node) ? one : { ...one, reasons: [] })),
     );
@@ -111,14 +114,14 @@ function findingsOf(facts: Facts): Finding[] {
     ...formerMembers(facts),
     ...missingNodes(members, facts),
     ...lateVolumeCauses(facts).map((cause) => ({ reasons: [cause.text], cause })),
-    ...ofEachNode(problemOf),
+    ...perNode(findNodeProblem),
     ...stuckDisks(facts),
-    ...statusesIn(facts).map(replaying),
+    ...statusesIn(facts).map(replayFinding),
     { reasons: [...notFollowing(members, facts), ...wrongAddresses(members, facts)] },
     ...brokenLinks(facts),
     ...cutLinks(facts),
     weakLinks(members),
-    ...ofEachNode(injectedFaults),
+    ...perNode(injectedFaults),
     { reasons: stateMismatches(members, facts) },
     lostQuorum(facts),
   ];
@@ -153,19 +156,19 @@ function missingNodes(all: readonly NodeReport[], { members, up, size, quorum }:
   if (nodes.length === 0) return [];
   const commands = repairCommands(nodes);
   // An application's slow commands can keep a node from replying for the whole replay.
-  const unless = nodes.some(({ health }) => health === "silent")
+  const replayHint = nodes.some(({ health }) => health === "silent")
     ? "if a silent node's log says that it is replaying entries, wait; otherwise "
     : "";
   const [, old] = votingGroups(members);
-  const ofOld =
+  const oldVotersHint =
     old === undefined
       ? ""
       : `. A membership change is in progress, so a majority of ${old.join(" ")} is also needed`;
-  const text = `${describeMissing(nodes)}: ${up} of ${size} voters are reachable, and a majority is ${quorum}${ofOld}`;
+  const text = `${describeMissing(nodes)}: ${up} of ${size} voters are reachable, and a majority is ${quorum}${oldVotersHint}`;
   const remedy =
     commands.length > 0
       ? commands.join(" && ")
-      : `${unless}restart each missing node with its data, or restore the network path to it; ` +
+      : `${replayHint}restart each missing node with its data, or restore the network path to it; ` +
         "if one does not start, run this on its machine: quorate data verify DIR";
   const notFormer = nodes.filter(({ replaced }) => replaced !== "running");
   const failed = nodes.filter((node) => node.health === "down" && node.failedOn !== undefined);
@@ -178,7 +181,7 @@ function missingNodes(all: readonly NodeReport[], { members, up, size, quorum }:
 }
 
 /** The problem of a node that replies. */
-function problemOf(node: NodeReport): Finding {
+function findNodeProblem(node: NodeReport): Finding {
   const { id, health, term, note } = node;
   const { storageLoss, storageShortage } = statusOf(node) ?? {};
   switch (health) {
@@ -210,27 +213,27 @@ function stuckDisks(facts: Facts): Finding[] {
   const stuck = statusesIn(facts).filter(
     ({ storageState, storageLoss = null }) => storageState !== "ok" && storageLoss === null,
   );
-  const byTrouble = Map.groupBy(
+  const byProblem = Map.groupBy(
     stuck,
     ({ storageShortage }) => storageShortage ?? "the disk is stalled",
   );
-  return [...byTrouble].map(([trouble, nodes]) => {
+  return [...byProblem].map(([problem, nodes]) => {
     const isFull = nodes[0]?.storageState === "full";
-    const isAimed = nodes.some(({ aimedFaults = [] }) =>
+    const isInjected = nodes.some(({ aimedFaults = [] }) =>
       aimedFaults.some(({ kind }) => kind === "disk"),
     );
     const where = nodes.map(({ dataDirectory }) => dataDirectory).join(", ");
     const reports = facts.nodes.filter(({ id }) => nodes.some(({ nodeId }) => nodeId === id));
     const step = isFull
-      ? `free disk space for ${where}${orShrink(reports, facts)}`
+      ? `free disk space for ${where}${shrinkAdvice(reports, facts)}`
       : `check the disk of ${where}`;
-    const text = `${nodes.map(({ nodeId }) => nodeId).join(", ")} cannot write: ${trouble}. A vote or an entry counts only once it is stored`;
-    const remedy = isAimed ? "quorate heal" : `${step}; the nodes resume automatically`;
+    const text = `${nodes.map(({ nodeId }) => nodeId).join(", ")} cannot write: ${problem}. A vote or an entry counts only once it is stored`;
+    const remedy = isInjected ? "quorate heal" : `${step}; the nodes resume automatically`;
     return { cause: { code: isFull ? "diskFull" : "diskStalled", text, remedy } };
   });
 }
 
-function replaying(status: NodeStatus): Finding {
+function replayFinding(status: NodeStatus): Finding {
   const replay = describeReplay(status);
   if (replay === null) return {};
   const text = `${status.nodeId} is ${replay}, and connects to its peers only afterwards`;
@@ -245,7 +248,7 @@ const REPORTED_ELSEWHERE: ReadonlySet<NodeHealth> = new Set([
   "minority",
 ]);
 
-function missingLeader(followed: readonly NodeReport[]): string {
+function describeMissingLeader(followed: readonly NodeReport[]): string {
   if (followed.some(({ role }) => role === "leader")) return "a leader that is cut off";
   return followed.some(({ health }) => health === "unreachable" || health === "silent")
     ? "a leader that does not reply"
@@ -256,25 +259,26 @@ function missingLeader(followed: readonly NodeReport[]): string {
  * Nodes that reply but do not follow the leader. A cut link that causes this is listed separately.
  */
 function notFollowing(nodes: readonly NodeReport[], { leader }: Facts): string[] {
-  const open = nodes.filter(
+  const unreported = nodes.filter(
     (node) =>
       statusOf(node) !== null && node.role !== "leader" && !REPORTED_ELSEWHERE.has(node.health),
   );
   // A node that is campaigning has given up on its leader, although it may still name it.
-  const isLost = ({ role, leaderId }: NodeReport): boolean =>
+  const isLeaderless = ({ role, leaderId }: NodeReport): boolean =>
     role !== "follower" || leaderId === null;
-  const late = open.filter(
-    (node) => !isLost(node) && (node.leaderId !== leader?.id || node.term !== leader.term),
+  const outdated = unreported.filter(
+    (node) => !isLeaderless(node) && (node.leaderId !== leader?.id || node.term !== leader.term),
   );
-  const lost = open.filter(isLost);
-  const follows = late.length === 1 ? "follows" : "follow";
-  const followed = nodes.filter(({ id }) => late.some(({ leaderId }) => leaderId === id));
-  const whom = leader === null ? missingLeader(followed) : `a leader other than ${leader.id}`;
+  const leaderless = unreported.filter(isLeaderless);
+  const follows = outdated.length === 1 ? "follows" : "follow";
+  const followed = nodes.filter(({ id }) => outdated.some(({ leaderId }) => leaderId === id));
+  const leaderText =
+    leader === null ? describeMissingLeader(followed) : `a leader other than ${leader.id}`;
   return [
-    ...(lost.length === 0
+    ...(leaderless.length === 0
       ? []
-      : [`${namesOf(lost)} ${lost.length === 1 ? "has" : "have"} no leader`]),
-    ...(late.length === 0 ? [] : [`${namesOf(late)} ${follows} ${whom}`]),
+      : [`${formatNodeNames(leaderless)} ${leaderless.length === 1 ? "has" : "have"} no leader`]),
+    ...(outdated.length === 0 ? [] : [`${formatNodeNames(outdated)} ${follows} ${leaderText}`]),
   ];
 }
 
@@ -296,17 +300,17 @@ function isCut({ cuts }: Facts, from: NodeId, to: NodeId): boolean {
 /** Running nodes without a connection. Only those between working voters affect health. */
 function brokenLinks(facts: Facts): Finding[] {
   const settled = statusesIn(facts)
-    .filter(({ uptimeMs, exclusion = null }) => uptimeMs > SETTLED_MS && exclusion === null)
+    .filter(({ uptimeMs, exclusion = null }) => uptimeMs > CONNECT_GRACE_MS && exclusion === null)
     .filter((status) => describeReplay(status) === null);
   const causes = settled.map(({ nodeId, peers }): Finding => {
-    const unheard = peers
+    const disconnected = peers
       .filter(({ connected, refusal }) => !connected && refusal === null)
       .map(({ id }) => id)
       .filter((id) => settled.some((other) => other.nodeId === id))
       .filter((id) => !isCut(facts, id, nodeId) && !isCut(facts, nodeId, id));
-    const text = `${nodeId} has no connection to ${unheard.join(", ")}, which this command can reach`;
+    const text = `${nodeId} has no connection to ${disconnected.join(", ")}, which this command can reach`;
     const remedy = "check firewalls, and the addresses in quorate member list";
-    return unheard.length === 0 ? {} : { cause: { code: "noConnection", text, remedy } };
+    return disconnected.length === 0 ? {} : { cause: { code: "noConnection", text, remedy } };
   });
   const reasons = facts.brokenLinks.map(({ from, to }) => `${from} has no connection to ${to}`);
   return [{ reasons }, ...causes];
@@ -318,7 +322,7 @@ function cutLinks(facts: Facts): Finding[] {
   if (cuts.length === 0) return [];
   const describe = (among: readonly { id: NodeId }[], ifSplit: string, ifNot: string): string => {
     const ids = among.map(({ id }) => id);
-    return `${sidesOf(ids, cuts).length > 1 ? ifSplit : ifNot}: ${describeCuts(ids, cuts)}`;
+    return `${partitionSides(ids, cuts).length > 1 ? ifSplit : ifNot}: ${describeCuts(ids, cuts)}`;
   };
   const remedy = "quorate heal";
   const present = nodes.filter(
@@ -347,7 +351,9 @@ function weakLinks(nodes: readonly NodeReport[]): Finding {
     );
   });
   if (weak.length === 0) return {};
-  return { reasons: [`injected faults drop or delay messages on the links of ${namesOf(weak)}`] };
+  return {
+    reasons: [`injected faults drop or delay messages on the links of ${formatNodeNames(weak)}`],
+  };
 }
 
 /** A fault that has led to a partition or a stuck disk already has that as its cause. */
@@ -372,11 +378,11 @@ function stateMismatches(nodes: readonly NodeReport[], facts: Facts): string[] {
   const reasons = stateSplits(nodes).map((sides) => {
     const majority = sides.find((side) => side.length > nodes.length / 2);
     if (majority === undefined) {
-      const names = sides.map(namesOf).join(" versus ");
+      const names = sides.map(formatNodeNames).join(" versus ");
       return `the states differ (${names}), and no majority shows which is right`;
     }
     const wrong = sides.filter((side) => side !== majority).flat();
-    const fact = `the state of ${namesOf(wrong)} differs from the majority's`;
+    const fact = `the state of ${formatNodeNames(wrong)} differs from the majority's`;
     if (facts.isQuorumLost || facts.mixedClusters !== undefined) return fact;
     const rollout = wrong.some((node) => typeof statusOf(node)?.applicationHash === "string")
       ? ". If a new version of the application hashes differently, change its hashVersion. Otherwise"
@@ -403,17 +409,17 @@ function snapshotFailure(node: NodeReport): string[] {
   return [`${node.id} keeps its log, because ${failure}: see ${runbook}`];
 }
 
-function roomAdvice(facts: Facts): string[] {
+function diskSpaceAdvice(facts: Facts): string[] {
   const full = facts.nodes.filter(
     (node) => node.health === "disk full" && !hasInjectedFaults(node),
   );
-  return full.length === 0 ? [] : [`Free disk space${orShrink(full, facts)}`];
+  return full.length === 0 ? [] : [`Free disk space${shrinkAdvice(full, facts)}`];
 }
 
 /** Deletes and compactions must be committed, and help only a node that needs a smaller snapshot. */
-function orShrink(full: readonly NodeReport[], facts: Facts): string {
+function shrinkAdvice(full: readonly NodeReport[], facts: Facts): string {
   const leader = leaderStatus(facts);
-  if (leader === null || !hasCommitQuorum(facts) || !full.some(lacksOnlySnapshotRoom)) return "";
+  if (leader === null || !hasCommitQuorum(facts) || !full.some(lacksOnlySnapshotSpace)) return "";
   const { revision, compactRevision = 0, historyBytes } = leader;
   return `, or ${shrinkRemedy(revision, compactRevision < revision && historyBytes !== 0)}`;
 }

@@ -21,7 +21,7 @@ export interface IdentifiedNodes {
  * address, the expected node counts as not having replied.
  */
 export function identifyNodes(observations: readonly NodeObservation[]): IdentifiedNodes {
-  const clusters = clustersOf(observations);
+  const clusters = groupByCluster(observations);
   const foreign = new Set(clusters.slice(1).flatMap((group) => group.map(({ node }) => node)));
   const clusterId = clusters[0]?.[0]?.status.clusterId;
   const own = withoutPredecessors(
@@ -29,22 +29,24 @@ export function identifyNodes(observations: readonly NodeObservation[]): Identif
   );
   const members = newestMembers(own);
   const nameOf = new Map(members.map(({ id, address }) => [address, id]));
-  const found = new Map<NodeId, NodeObservation>();
+  const byId = new Map<NodeId, NodeObservation>();
   for (const node of own) {
     const isNamed = node.localState !== null || statusOf(node) !== null;
     const id =
       statusOf(node)?.nodeId ?? (isNamed ? node.id : (nameOf.get(node.address) ?? node.id));
-    const other = found.get(id);
-    if (other === undefined || weightOf(node) > weightOf(other)) found.set(id, { ...node, id });
+    const other = byId.get(id);
+    if (other === undefined || observationRank(node) > observationRank(other)) {
+      byId.set(id, { ...node, id });
+    }
   }
   for (const member of members) {
-    if (!found.has(member.id)) found.set(member.id, missingMember(member, own));
+    if (!byId.has(member.id)) byId.set(member.id, missingMember(member, own));
   }
-  const blank = [...found.values()].flatMap(({ id, waiting }) =>
+  const emptyNodeIds = [...byId.values()].flatMap(({ id, waiting }) =>
     waiting === undefined ? [] : [id],
   );
-  const nodes = [...found.values()]
-    .map((node) => withoutRefusalsBy(blank, node))
+  const nodes = [...byId.values()]
+    .map((node) => withoutRefusalsBy(emptyNodeIds, node))
     .toSorted((left, right) => left.id.localeCompare(right.id, "en", { numeric: true }));
   if (foreign.size === 0) return { members, nodes };
   return {
@@ -55,11 +57,14 @@ export function identifyNodes(observations: readonly NodeObservation[]): Identif
 }
 
 /** A node without data refuses every peer, which says nothing about that peer. */
-function withoutRefusalsBy(blank: readonly NodeId[], node: NodeObservation): NodeObservation {
-  if (blank.length === 0 || node.answer.kind !== "answered") return node;
+function withoutRefusalsBy(
+  emptyNodeIds: readonly NodeId[],
+  node: NodeObservation,
+): NodeObservation {
+  if (emptyNodeIds.length === 0 || node.answer.kind !== "answered") return node;
   const { status } = node.answer;
   const peers = status.peers.map((peer) =>
-    blank.includes(peer.id) ? { ...peer, refusal: null } : peer,
+    emptyNodeIds.includes(peer.id) ? { ...peer, refusal: null } : peer,
   );
   return { ...node, answer: { ...node.answer, status: { ...status, peers } } };
 }
@@ -73,14 +78,19 @@ export function repliesOf(observations: readonly NodeObservation[]): Reply[] {
   });
 }
 
-/** First comes the cluster that most of the given endpoints lead to, or else most of all addresses. */
-function clustersOf(observations: readonly NodeObservation[]): Reply[][] {
+/**
+ * Groups the replies by cluster. The first group is the cluster that most of the given endpoints
+ * lead to, or else most of all addresses.
+ */
+function groupByCluster(observations: readonly NodeObservation[]): Reply[][] {
   const replies = repliesOf(observations);
   // A discovered member has its name as its id, and a given endpoint its address.
-  const givenIn = (group: typeof replies): number =>
+  const countGivenEndpoints = (group: typeof replies): number =>
     group.filter(({ node }) => node.id === node.address).length;
   return distinctClusters(replies).toSorted((a, b) =>
-    givenIn(a) === givenIn(b) ? b.length - a.length : givenIn(b) - givenIn(a),
+    countGivenEndpoints(a) === countGivenEndpoints(b)
+      ? b.length - a.length
+      : countGivenEndpoints(b) - countGivenEndpoints(a),
   );
 }
 
@@ -118,8 +128,11 @@ function newestMembers(nodes: readonly NodeObservation[]): readonly MemberStatus
   return sources.toSorted((a, b) => b.currentTerm - a.currentTerm)[0]?.members ?? [];
 }
 
-/** Ranks observations of one node: the original's reply, a copy's, the state of its local process. */
-function weightOf(node: NodeObservation): number {
+/**
+ * Ranks observations of one node, highest first: its own reply, the reply of an excluded copy of
+ * it, the state of its local process.
+ */
+function observationRank(node: NodeObservation): number {
   const status = statusOf(node);
   if (status === null) return Number(node.localState !== null);
   return typeof status.exclusion === "string" ? 2 : 3;
@@ -130,10 +143,10 @@ function missingMember(
   { id, address }: MemberStatus,
   nodes: readonly NodeObservation[],
 ): NodeObservation {
-  const there = nodes.find((node) => node.address === address);
-  const other = there === undefined ? null : statusOf(there);
+  const atAddress = nodes.find((node) => node.address === address);
+  const other = atAddress === undefined ? null : statusOf(atAddress);
   const detail = other === null ? "it was not queried" : `${other.nodeId} answers at ${address}`;
-  const answer = other === null ? there?.answer : undefined;
+  const answer = other === null ? atAddress?.answer : undefined;
   return {
     id,
     address,

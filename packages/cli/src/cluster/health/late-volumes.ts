@@ -16,7 +16,7 @@ function successorOf(node: NodeReport, members: readonly MemberStatus[]): NodeId
 }
 
 /** Adds a note to a provisional voter, and to a node that runs on its predecessor's data. */
-export function withLateVolume(
+export function withVolumeNote(
   node: NodeReport,
   members: readonly MemberStatus[],
   hasLeader: boolean,

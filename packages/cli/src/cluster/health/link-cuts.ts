@@ -50,18 +50,20 @@ export function setCuts(
   cuts: readonly LinkCut[],
   ttlMs: number,
 ): Promise<CutOutcome[]> {
-  return askEach(nodes, ({ id, address }) => client.setFaults(address, rulesAt(id, cuts), ttlMs));
+  return requestEach(nodes, ({ id, address }) =>
+    client.setFaults(address, rulesAt(id, cuts), ttlMs),
+  );
 }
 
 /** Sends a request to all nodes concurrently, and returns each outcome. */
-export function askEach(
+export function requestEach(
   nodes: readonly NodeAddress[],
-  ask: (node: NodeAddress) => Promise<unknown>,
+  request: (node: NodeAddress) => Promise<unknown>,
 ): Promise<CutOutcome[]> {
   return Promise.all(
     nodes.map(async ({ id, address }) => {
       try {
-        await ask({ id, address });
+        await request({ id, address });
         return { id, address, error: null };
       } catch (error) {
         if (!(error instanceof RequestError)) throw error;
@@ -94,33 +96,33 @@ export function cutsIn(statuses: readonly NodeStatus[]): LinkCut[] {
 }
 
 /** Groups the nodes that are connected, directly or through others. Largest group first. */
-export function sidesOf(ids: readonly NodeId[], cuts: readonly LinkCut[]): NodeId[][] {
+export function partitionSides(ids: readonly NodeId[], cuts: readonly LinkCut[]): NodeId[][] {
   const isCut = (a: NodeId, b: NodeId): boolean =>
     cuts.some(({ from, to }) => (from === a && to === b) || (from === b && to === a));
-  const left = new Set(ids);
+  const unassigned = new Set(ids);
   const sides: NodeId[][] = [];
   for (const first of ids) {
-    if (!left.delete(first)) continue;
+    if (!unassigned.delete(first)) continue;
     const side = [first];
     for (const member of side) {
-      for (const other of left) {
+      for (const other of unassigned) {
         if (isCut(member, other)) continue;
-        left.delete(other);
+        unassigned.delete(other);
         side.push(other);
       }
     }
-    sides.push(side.toSorted(byNumber));
+    sides.push(side.toSorted(compareNatural));
   }
   return sides.toSorted((a, b) => b.length - a.length);
 }
 
 /** `{n1 n4} | {n2 n3 n5}` for a clean partition, otherwise the cut links: `n1-n2, n3→n4`. */
 export function describeCuts(ids: readonly NodeId[], cuts: readonly LinkCut[]): string {
-  const sides = sidesOf(ids, cuts);
+  const sides = partitionSides(ids, cuts);
   const cleanCuts = cutsBetween(sides);
   const known = cuts.filter(({ from, to }) => ids.includes(from) && ids.includes(to));
   if (sides.length > 1 && cleanCuts.length === known.length) {
-    const inOrder = sides.toSorted((a, b) => byNumber(a[0] ?? "", b[0] ?? ""));
+    const inOrder = sides.toSorted((a, b) => compareNatural(a[0] ?? "", b[0] ?? ""));
     return inOrder.map((side) => `{${side.join(" ")}}`).join(" | ");
   }
   return describeLinks(cuts);
@@ -130,12 +132,12 @@ function describeLinks(cuts: readonly LinkCut[]): string {
   const has = (from: NodeId, to: NodeId): boolean =>
     cuts.some((cut) => cut.from === from && cut.to === to);
   return cuts
-    .filter(({ from, to }) => !has(to, from) || byNumber(from, to) < 0)
+    .filter(({ from, to }) => !has(to, from) || compareNatural(from, to) < 0)
     .map(({ from, to }) => `${from}${has(to, from) ? "-" : "→"}${to}`)
-    .toSorted(byNumber)
+    .toSorted(compareNatural)
     .join(", ");
 }
 
-function byNumber(left: string, right: string): number {
+function compareNatural(left: string, right: string): number {
   return left.localeCompare(right, "en", { numeric: true });
 }

@@ -39,7 +39,7 @@ function newestStatus(report: ClusterReport): NodeStatus | null {
   return statuses.toSorted((a, b) => b.configurationIndex - a.configurationIndex)[0] ?? null;
 }
 
-function noteOf(reporter: NodeStatus, id: NodeId, role: MemberRole): string {
+function roleNote(reporter: NodeStatus, id: NodeId, role: MemberRole): string {
   if (role === "staging") return describeCatchUp(reporter, id);
   return role === "leaving" ? "leaves once the change is committed" : "";
 }
@@ -58,7 +58,7 @@ export function findMembers(report: ClusterReport): ReportedMembers | null {
     isLeader: report.leader?.id === id,
     health: report.nodes.find((node) => node.id === id)?.health ?? null,
     peer: reporter.peers.find((peer) => peer.id === id) ?? null,
-    note: provisional === true ? describeProvisional(id) : noteOf(reporter, id, role),
+    note: provisional === true ? describeProvisional(id) : roleNote(reporter, id, role),
   }));
   return {
     configurationIndex: reporter.configurationIndex,
@@ -79,7 +79,7 @@ export type Admission =
   | { readonly kind: "notMember" };
 
 /** The progress of a newly added member; null while there is no leader. */
-export function admissionOf(report: ClusterReport, id: NodeId): Admission | null {
+export function admissionProgress(report: ClusterReport, id: NodeId): Admission | null {
   const leader = leaderStatus(report);
   if (leader === null) return null;
   switch (leader.members.find((member) => member.id === id)?.role) {
@@ -101,6 +101,6 @@ export function admissionOf(report: ClusterReport, id: NodeId): Admission | null
 export function isRemoved(report: ClusterReport, id: NodeId): boolean {
   const leader = leaderStatus(report);
   if (leader === null || leader.nodeId === id) return false;
-  const isNamed = leader.members.some((member) => member.id === id);
-  return !isNamed && isChangeComplete(leader);
+  const isMember = leader.members.some((member) => member.id === id);
+  return !isMember && isChangeComplete(leader);
 }

@@ -1,7 +1,7 @@
 /* Describes the nodes that do not reply, and the commands that bring them back. */
 import { hasInjectedFaults, type NodeHealth } from "./node-health.ts";
 import type { NodeReport } from "./report-types.ts";
-import { listed } from "../../output/listed.ts";
+import { formatList } from "../../output/format-list.ts";
 
 /** How to describe nodes that do not reply, by health. */
 const MISSING_DESCRIPTIONS: readonly (readonly [NodeHealth, string])[] = [
@@ -17,12 +17,14 @@ const MISSING_DESCRIPTIONS: readonly (readonly [NodeHealth, string])[] = [
 
 /** A phrase for each way in which nodes are missing. `isDetailed` adds why each is unreachable. */
 export function missingPhrases(nodes: readonly NodeReport[], isDetailed: boolean): string[] {
-  return MISSING_DESCRIPTIONS.flatMap(([health, words]) => {
+  return MISSING_DESCRIPTIONS.flatMap(([health, description]) => {
     const found = nodes.filter((node) => node.health === health);
     if (found.length === 0) return [];
-    if (!isDetailed || health !== "unreachable") return [describeNodesAs(found, words)];
+    if (!isDetailed || health !== "unreachable") return [describeNodesAs(found, description)];
     return found.map(({ id, answer }) =>
-      answer.kind === "unreachable" ? `${id} is ${words}: ${answer.detail}` : `${id} is ${words}`,
+      answer.kind === "unreachable"
+        ? `${id} is ${description}: ${answer.detail}`
+        : `${id} is ${description}`,
     );
   });
 }
@@ -60,11 +62,11 @@ export function isRecovering(nodes: readonly NodeReport[]): boolean {
 }
 
 /** `n2 and n3 are paused`. */
-export function describeNodesAs(nodes: readonly NodeReport[], words: string): string {
-  return `${namesOf(nodes)} ${nodes.length === 1 ? "is" : "are"} ${words}`;
+export function describeNodesAs(nodes: readonly NodeReport[], description: string): string {
+  return `${formatNodeNames(nodes)} ${nodes.length === 1 ? "is" : "are"} ${description}`;
 }
 
 /** `n1`, `n1 and n2`, `n1, n2 and n3`. */
-export function namesOf(nodes: readonly NodeReport[]): string {
-  return listed(nodes.map(({ id }) => id));
+export function formatNodeNames(nodes: readonly NodeReport[]): string {
+  return formatList(nodes.map(({ id }) => id));
 }

@@ -116,7 +116,7 @@ export function describeReplay(status: NodeStatus | null): string | null {
 }
 
 /** The endpoint through which the node was queried; null if it was queried directly. */
-export function viaOf({ answer }: NodeObservation): string | null {
+export function relayEndpoint({ answer }: NodeObservation): string | null {
   return answer.kind === "answered" ? (answer.via ?? null) : null;
 }
 
@@ -129,7 +129,7 @@ export function hasInjectedFaults(node: NodeObservation): boolean {
  * Why its peers refuse this node, with the remedy; null if they do not. Both ends of a connection
  * report a refusal, so the leader and its followers are never taken for the refused end.
  */
-function refusalOf(node: NodeObservation, leader: NodeStatus | null): string | null {
+function refusalReason(node: NodeObservation, leader: NodeStatus | null): string | null {
   const status = statusOf(node);
   if (typeof status?.exclusion === "string") return status.exclusion;
   if (status === null || (leader !== null && isOrFollows(status, leader))) return null;
@@ -148,7 +148,7 @@ export function healthOf(node: NodeObservation, leader: NodeStatus | null): Node
   if (status !== null) {
     if (status.retired) return "retired";
     if (typeof status.storageLoss === "string") return "lost files";
-    if (refusalOf(node, leader) !== null) return "refused";
+    if (refusalReason(node, leader) !== null) return "refused";
     if (status.storageState !== "ok") return `disk ${status.storageState}`;
     if (status.role === "leader") return healthOfLeader(status, leader);
     return status.leaderId === null ? "no leader" : "ok";
@@ -157,7 +157,10 @@ export function healthOf(node: NodeObservation, leader: NodeStatus | null): Node
   return node.waiting === undefined ? healthWithoutReply(node) : "waiting";
 }
 
-/** A slow cluster's leader does not step down when it hears from no majority, but names no leader. */
+/**
+ * In a cluster that runs in slow motion, a leader without contact to a majority does not step down,
+ * but reports no leader.
+ */
 export function isCutOffLeader(status: NodeStatus): boolean {
   return status.role === "leader" && status.leaderId === null && !isReduced(status);
 }
@@ -182,20 +185,20 @@ function healthWithoutReply({
 }
 
 /** The NOTE column: details about the node, and the command that fixes its problem. */
-export function noteOf(
+export function nodeNote(
   node: NodeObservation,
   health: NodeHealth,
   leader: NodeStatus | null,
 ): string {
   switch (health) {
     case "refused":
-      return refusalOf(node, leader) ?? "";
+      return refusalReason(node, leader) ?? "";
     case "lost data":
       return `its data is gone: quorate member replace ${node.id}`;
     case "lost files":
       return "before you stop it: quorate snapshot save rescue.snap --stale";
     case "replaced":
-      return noteOfReplaced(node);
+      return replacedNote(node);
     case "retired":
       return node.localState === null
         ? "removed: safe to stop"
@@ -205,7 +208,7 @@ export function noteOf(
     case "disk full":
       return `cannot write: ${statusOf(node)?.storageShortage ?? "its disk is full"}`;
     case "down":
-      return noteOfDown(node);
+      return downNote(node);
     case "waiting":
     case "starting":
       return describeStart(node);
@@ -222,18 +225,18 @@ export function noteOf(
     case "minority":
       return statusOf(node)?.role === "leader" ? "cannot commit" : "";
     case "no leader":
-      return noteOfLeaderless(statusOf(node));
+      return leaderlessNote(statusOf(node));
     case "ok":
-      return noteOfWorking(node, leader);
+      return healthyNote(node, leader);
   }
 }
 
-function noteOfLeaderless(status: NodeStatus | null): string {
+function leaderlessNote(status: NodeStatus | null): string {
   const note = status?.role === "follower" ? "waiting for a leader" : "campaigning";
   return describeReplay(status) ?? note;
 }
 
-function noteOfReplaced({ id, localState }: NodeObservation): string {
+function replacedNote({ id, localState }: NodeObservation): string {
   const remedy =
     localState === null
       ? "check which disk is mounted; if it is the right one, stop it, and start it with an empty data directory"
@@ -241,15 +244,15 @@ function noteOfReplaced({ id, localState }: NodeObservation): string {
   return `its data is from before a restore or recovery: ${remedy}`;
 }
 
-function noteOfDown({ id, localState, failedOn }: NodeObservation): string {
+function downNote({ id, localState, failedOn }: NodeObservation): string {
   if (localState === null) return "connection refused";
   if (failedOn === undefined) return `start it: quorate start ${id}`;
   return `its last start failed; check its data: quorate data verify ${quoteForShell(failedOn)}`;
 }
 
-function noteOfWorking(node: NodeObservation, leader: NodeStatus | null): string {
+function healthyNote(node: NodeObservation, leader: NodeStatus | null): string {
   const shortage = statusOf(node)?.storageShortage ?? null;
-  return shortage === null ? noteOfMember(node.id, leader) : `snapshot postponed: ${shortage}`;
+  return shortage === null ? memberNote(node.id, leader) : `snapshot postponed: ${shortage}`;
 }
 
 /** `43 %: loading its snapshot`, or what a node without data waits for. */
@@ -258,7 +261,7 @@ function describeStart({ starting = null, waiting }: NodeObservation): string {
   return starting === null ? "" : `${starting.percent} %: ${starting.doing}`;
 }
 
-function noteOfMember(id: NodeId, leader: NodeStatus | null): string {
+function memberNote(id: NodeId, leader: NodeStatus | null): string {
   if (leader === null) return "";
   const member = leader.members.find((candidate) => candidate.id === id);
   switch (member?.role) {

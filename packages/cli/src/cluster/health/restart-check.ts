@@ -1,7 +1,7 @@
 import { isChangeComplete, type LogIndex, type NodeStatus } from "@quorate/wire";
 
 import { hasCommittedInItsTerm } from "./cluster-progress.ts";
-import { faultsOf } from "./findings.ts";
+import { findFaults } from "./findings.ts";
 import { leaderStatus, statusOf } from "./node-health.ts";
 import type { ClusterReport } from "./report-types.ts";
 
@@ -18,14 +18,16 @@ export class RestartCheck {
   #target: LogIndex | null = null;
 
   /** What makes a restart unsafe now. Empty if it is safe. */
-  obstacles(report: ClusterReport): string[] {
+  blockers(report: ClusterReport): string[] {
     const leader = leaderStatus(report);
     const members = report.nodes
       .filter(({ memberRole }) => memberRole !== null)
       .flatMap((node) => statusOf(node) ?? []);
-    const faults = faultsOf(report);
+    const faults = findFaults(report);
     if (leader === null) faults.push("there is no leader");
-    else if (faults.length === 0) faults.push(...unfinished(leader), ...unlinked(members, leader));
+    else if (faults.length === 0) {
+      faults.push(...pendingLeaderWork(leader), ...missingVoterLinks(members, leader));
+    }
     if (leader === null || faults.length > 0) {
       this.#target = null;
       return faults;
@@ -39,7 +41,7 @@ export class RestartCheck {
   }
 }
 
-function unfinished(leader: NodeStatus): string[] {
+function pendingLeaderWork(leader: NodeStatus): string[] {
   if (!hasCommittedInItsTerm(leader)) {
     return [`${leader.nodeId} has committed nothing since its election`];
   }
@@ -49,10 +51,10 @@ function unfinished(leader: NodeStatus): string[] {
 }
 
 /**
- * A report excuses the missing connections of a node that has just started. The next restart may be the
- * leader's, though, and then the other voters need them at once.
+ * A report ignores the missing connections of a node that has just started. They count here,
+ * because the leader may be restarted next, and then the other voters need them at once.
  */
-function unlinked(members: readonly NodeStatus[], leader: NodeStatus): string[] {
+function missingVoterLinks(members: readonly NodeStatus[], leader: NodeStatus): string[] {
   const voters = new Set(leader.members.filter(({ voter }) => voter).map(({ id }) => id));
   return members
     .filter(({ nodeId }) => voters.has(nodeId))

@@ -1,6 +1,6 @@
 import type { MemberStatus, NodeId } from "@quorate/wire";
 
-import { type LinkCut, sidesOf } from "./link-cuts.ts";
+import { type LinkCut, partitionSides } from "./link-cuts.ts";
 
 /**
  * With more voters than this, a partial partition is too costly to search, and no loss counts as
@@ -29,7 +29,7 @@ export function safeLosses(
   available: readonly NodeId[],
   cuts: readonly LinkCut[] = [],
 ): number {
-  const marginOf = (ids: readonly NodeId[]): number =>
+  const quorumMargin = (ids: readonly NodeId[]): number =>
     Math.min(
       ...groups.map(
         (group) => group.filter((id) => ids.includes(id)).length - Math.floor(group.length / 2) - 1,
@@ -37,25 +37,29 @@ export function safeLosses(
     );
   const areLinked = (a: NodeId, b: NodeId): boolean =>
     !cuts.some(({ from, to }) => (from === a && to === b) || (from === b && to === a));
-  const bestOf = (ids: readonly NodeId[]): number =>
-    Math.max(marginOf([]), ...ids.map((hub) => marginOf(ids.filter((id) => areLinked(hub, id)))));
+  const bestMargin = (ids: readonly NodeId[]): number =>
+    Math.max(
+      quorumMargin([]),
+      ...ids.map((hub) => quorumMargin(ids.filter((id) => areLinked(hub, id)))),
+    );
   const voters = available.filter((id) => groups.some((group) => group.includes(id)));
-  if (cuts.length === 0) return marginOf(voters);
-  const isCleanPartition = sidesOf(voters, cuts).every((side) =>
+  if (cuts.length === 0) return quorumMargin(voters);
+  const isCleanPartition = partitionSides(voters, cuts).every((side) =>
     side.every((a) => side.every((b) => areLinked(a, b))),
   );
-  if (isCleanPartition) return bestOf(voters);
-  if (voters.length > SEARCH_VOTERS_MAX) return Math.min(0, bestOf(voters));
+  if (isCleanPartition) return bestMargin(voters);
+  if (voters.length > SEARCH_VOTERS_MAX) return Math.min(0, bestMargin(voters));
   // In a partial partition it matters which node is lost: it may be the only one linked to the
   // others.
-  const known = new Map<string, number>();
-  const lossesOf = (ids: readonly NodeId[]): number => {
-    let losses = known.get(ids.join()) ?? bestOf(ids);
-    if (losses >= 0 && !known.has(ids.join())) {
-      losses = 1 + Math.max(-1, Math.min(...ids.map((_, at) => lossesOf(ids.toSpliced(at, 1)))));
+  const memo = new Map<string, number>();
+  const tolerableLosses = (ids: readonly NodeId[]): number => {
+    let losses = memo.get(ids.join()) ?? bestMargin(ids);
+    if (losses >= 0 && !memo.has(ids.join())) {
+      losses =
+        1 + Math.max(-1, Math.min(...ids.map((_, at) => tolerableLosses(ids.toSpliced(at, 1)))));
     }
-    known.set(ids.join(), losses);
+    memo.set(ids.join(), losses);
     return losses;
   };
-  return lossesOf(voters);
+  return tolerableLosses(voters);
 }

@@ -3,8 +3,11 @@ import type { NodeId, SecurityStatus } from "@quorate/wire";
 import { isReduced, statusOf } from "./node-health.ts";
 import type { ClusterReport } from "./report-types.ts";
 
-/** Nodes renew their own certificates daily for 30 days, so this one was not renewed in time. */
-const NOTICE_MS: number = 7 * 86_400_000;
+/**
+ * Warn this long before a certificate expires. Nodes renew their own 30-day certificates daily, so
+ * one this close to expiry was not renewed in time.
+ */
+const EXPIRY_WARNING_MS: number = 7 * 86_400_000;
 
 /** Something that an operator should act on, although the cluster works. */
 export interface SecurityWarning {
@@ -32,7 +35,7 @@ export function reportSecurity({ nodes }: ClusterReport, nowMs: number): Securit
   const known = statuses.flatMap(({ nodeId: id, security }) =>
     security === null || security === undefined ? [] : { ...security, id },
   );
-  // Only authentication hides anything, and it requires TLS.
+  // A reduced status implies authentication, which requires TLS.
   if (statuses.some(isReduced)) {
     return { mode: "required", isAuthEnabled: true, isReduced: true, warnings: [] };
   }
@@ -43,11 +46,11 @@ export function reportSecurity({ nodes }: ClusterReport, nowMs: number): Securit
     mode: modes.size === 1 ? only : "optional",
     isAuthEnabled: statuses.every(({ security }) => security?.isAuthEnabled === true),
     isReduced: false,
-    warnings: [...exposureOf(known), ...known.flatMap((node) => expiryOf(node, nowMs))],
+    warnings: [...exposureWarnings(known), ...known.flatMap((node) => expiryWarnings(node, nowMs))],
   };
 }
 
-function exposureOf(nodes: readonly NodeSecurity[]): SecurityWarning[] {
+function exposureWarnings(nodes: readonly NodeSecurity[]): SecurityWarning[] {
   const exposed = nodes.filter(({ listensBeyondLoopback }) => listensBeyondLoopback);
   const plain = exposed.filter(({ mode }) => mode !== "required");
   if (plain.length > 0) {
@@ -62,8 +65,13 @@ function exposureOf(nodes: readonly NodeSecurity[]): SecurityWarning[] {
   return [{ code: "noAuthentication", text, remedy: "quorate auth enable" }];
 }
 
-function expiryOf({ id, certificateExpiresAtMs }: NodeSecurity, nowMs: number): SecurityWarning[] {
-  if (certificateExpiresAtMs === null || certificateExpiresAtMs - nowMs > NOTICE_MS) return [];
+function expiryWarnings(
+  { id, certificateExpiresAtMs }: NodeSecurity,
+  nowMs: number,
+): SecurityWarning[] {
+  if (certificateExpiresAtMs === null || certificateExpiresAtMs - nowMs > EXPIRY_WARNING_MS) {
+    return [];
+  }
   const text = describeExpiry(`the certificate of ${id}`, certificateExpiresAtMs, nowMs);
   const remedy = `renew its tls-cert, or see in its log why it does not renew its own`;
   return [{ code: "certificateExpiry", text, remedy }];

@@ -22,7 +22,7 @@ export function stateSplits(members: readonly NodeReport[]): Split[] {
     .map((nodes) => [...Map.groupBy(nodes, hashOf).values()])
     .filter((sides) => sides.length > 1);
   const byAlarm = members.flatMap((leader) =>
-    alarmsAbout(
+    splitsFromAlarms(
       leader,
       members.filter((node) => !skipsChecks(node, leader)),
     ),
@@ -31,27 +31,33 @@ export function stateSplits(members: readonly NodeReport[]): Split[] {
   return byAlarm.length === 0 || (isIdle && byHash.length > 0) ? byHash : byAlarm;
 }
 
-/** With another `hashVersion`, a member's silence is not agreement, and its alarm is out of date. */
+/**
+ * A member with another `hashVersion` skips the state checks. So the absence of an alarm proves
+ * nothing, and an alarm is out of date.
+ */
 function skipsChecks(node: NodeReport, leader: NodeReport): boolean {
   const [own, leaders] = [statusOf(node), statusOf(leader)];
   return own !== null && leaders !== null && hashVersionOf(own) !== hashVersionOf(leaders);
 }
 
-function alarmsAbout(leader: NodeReport, members: readonly NodeReport[]): Split[] {
-  const isLikeLeader = (node: NodeReport): boolean => node === leader || isSame(node, leader);
-  const alarmed = members.filter((node) => alarmOf(node) === leader.id && !isLikeLeader(node));
+function splitsFromAlarms(leader: NodeReport, members: readonly NodeReport[]): Split[] {
+  const isLikeLeader = (node: NodeReport): boolean =>
+    node === leader || haveSameState(node, leader);
+  const alarmed = members.filter(
+    (node) => mismatchedLeaderId(node) === leader.id && !isLikeLeader(node),
+  );
   if (alarmed.length === 0) return [];
-  const against = members.filter((node) =>
-    alarmed.some((other) => node === other || isSame(node, other)),
+  const disagreeing = members.filter((node) =>
+    alarmed.some((other) => node === other || haveSameState(node, other)),
   );
   const passesChecks = (node: NodeReport): boolean =>
     ["ok", "lagging"].includes(node.health) &&
     node.leaderId === leader.id &&
-    alarmOf(node) === null;
-  const along = members.filter(
-    (node) => !against.includes(node) && (isLikeLeader(node) || passesChecks(node)),
+    mismatchedLeaderId(node) === null;
+  const agreeing = members.filter(
+    (node) => !disagreeing.includes(node) && (isLikeLeader(node) || passesChecks(node)),
   );
-  return [[along, against]];
+  return [[agreeing, disagreeing]];
 }
 
 function comparisonKey(node: NodeReport): string | null {
@@ -59,7 +65,7 @@ function comparisonKey(node: NodeReport): string | null {
   return status === null || node.health === "refused" ? null : hashComparisonKey(status);
 }
 
-function isSame(one: NodeReport, other: NodeReport): boolean {
+function haveSameState(one: NodeReport, other: NodeReport): boolean {
   return (
     comparisonKey(one) !== null &&
     comparisonKey(one) === comparisonKey(other) &&
@@ -72,6 +78,6 @@ function hashOf(node: NodeReport): string | null {
   return status === null ? null : `${status.stateHash}${status.applicationHash ?? ""}`;
 }
 
-function alarmOf(node: NodeReport): string | null {
+function mismatchedLeaderId(node: NodeReport): string | null {
   return statusOf(node)?.differsFrom ?? null;
 }

@@ -28,7 +28,7 @@ export function knowsLeader({
  * settles for another. A balancer without health checks also picks dead nodes, so a connection that
  * is accepted and then fails is retried while `mayRetry` holds.
  */
-export async function statusOfWanted(
+export async function findMatchingStatus(
   client: Pick<QuorateClient, "status">,
   endpoint: string,
   isWanted: (status: NodeStatus) => boolean,
@@ -36,16 +36,16 @@ export async function statusOfWanted(
 ): Promise<NodeStatus> {
   const deadlineMs = performance.now() + SEARCH_MAX_MS;
   let status: NodeStatus | null = null;
-  for (let made = 1; ; made += 1) {
+  for (let attempts = 1; ; attempts += 1) {
     try {
-      status = await client.status(endpoint, { reconnect: made > 1 });
-      if (isWanted(status) || !mayBeBalancer(endpoint, status) || made >= CONNECTIONS_MAX) {
+      status = await client.status(endpoint, { reconnect: attempts > 1 });
+      if (isWanted(status) || !mayBeBalancer(endpoint, status) || attempts >= CONNECTIONS_MAX) {
         return status;
       }
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
-      const isSpent = made >= 2 * CONNECTIONS_MAX || performance.now() >= deadlineMs;
-      if (wasAccepted(error) && !isSpent && mayRetry()) continue;
+      const isExhausted = attempts >= 2 * CONNECTIONS_MAX || performance.now() >= deadlineMs;
+      if (wasAccepted(error) && !isExhausted && mayRetry()) continue;
       if (status === null) throw error;
       return status;
     }
@@ -104,7 +104,7 @@ export async function connectToNode(
   client: Pick<QuorateClient, "status">,
   { id, address }: Pick<NodeObservation, "id" | "address">,
 ): Promise<void> {
-  const found = await statusOfWanted(client, address, ({ nodeId }) => nodeId === id);
+  const found = await findMatchingStatus(client, address, ({ nodeId }) => nodeId === id);
   if (found.nodeId === id) return;
   throw new RequestError("unreachable", "notApplied", {
     message: `only other nodes replied at ${address}`,
@@ -116,7 +116,7 @@ export async function connectToNode(
  *
  * @throws RequestError if a balancer keeps picking other nodes.
  */
-export async function addressOf(
+export async function routeToNode(
   client: Pick<QuorateClient, "status">,
   node: NodeObservation,
 ): Promise<string> {

@@ -1,15 +1,15 @@
 import type { QuorateClient } from "@quorate/client/lib";
-import { denialOf } from "@quorate/client/credentials";
+import { denialCode } from "@quorate/client/credentials";
 
 import { connect } from "../../connection/connect.ts";
 import type { ClusterReport } from "../health/report-types.ts";
 import type { NodeAnswer, NodeObservation } from "../health/node-health.ts";
 import { seenThroughBalancer } from "./balanced-endpoint.ts";
-import { ClusterFollower, type NodeUpdate } from "./cluster-follower.ts";
+import { ClusterSubscriber, type NodeUpdate } from "./cluster-subscriber.ts";
 import { progressFingerprint } from "../health/cluster-progress.ts";
 import { reportCluster } from "../health/cluster-report.ts";
-import { type KnownNode, knownNodes, membersNotAsked, startOf } from "./observe.ts";
-import { answerOfFailure, observeNode } from "./node-answer.ts";
+import { type KnownNode, knownNodes, unqueriedMembers, startOf } from "./observe.ts";
+import { classifyFailure, observeNode } from "./node-answer.ts";
 import {
   type ProgressLimits,
   type ProgressState,
@@ -29,7 +29,7 @@ const PROGRESS_CHECK_INTERVAL_MS = 250;
 export class ClusterMonitor {
   readonly #target: Target;
   readonly #client: QuorateClient;
-  readonly #follower: ClusterFollower;
+  readonly #subscriber: ClusterSubscriber;
   readonly #answers: Map<string, NodeAnswer> = new Map();
   readonly #polls: Map<string, NodeJS.Timeout> = new Map();
   readonly #listeners: Set<() => void> = new Set();
@@ -49,38 +49,39 @@ export class ClusterMonitor {
       timeoutMs: CONNECT_TIMEOUT_MS,
       clientName: "quorate-watch",
     });
-    this.#follower = new ClusterFollower({
+    this.#subscriber = new ClusterSubscriber({
       client: this.#client,
       endpoints: target.cluster === null ? target.endpoints : [],
       stateRateMaxHz: stateRateHz,
       onUpdate: (address, update) => this.#onUpdate(address, update),
       onDisconnect: (address, error) => this.#onDisconnect(address, error),
     });
-    for (const address of addresses) this.#follower.follow(address, null);
+    for (const address of addresses) this.#subscriber.follow(address, null);
   }
 
   /** A report built from each node's latest status. */
   report(): ClusterReport {
     const known = knownNodes(this.#target).map((node) => this.#observe(node));
-    const more = membersNotAsked(known).map((node) => this.#observe(node));
-    const report = reportCluster([...known, ...more]);
+    const discovered = unqueriedMembers(known).map((node) => this.#observe(node));
+    const report = reportCluster([...known, ...discovered]);
     const isDirect =
-      this.#target.cluster !== null || report.members.some(({ address }) => this.replies(address));
-    return isDirect ? report : reportCluster(seenThroughBalancer([...known, ...more]));
+      this.#target.cluster !== null ||
+      report.members.some(({ address }) => this.repliesDirectly(address));
+    return isDirect ? report : reportCluster(seenThroughBalancer([...known, ...discovered]));
   }
 
   /** Whether a node replies at this address itself, and not only through another node. */
-  replies(address: string): boolean {
+  repliesDirectly(address: string): boolean {
     const answer = this.#answers.get(address);
     return answer?.kind === "answered" && answer.via === undefined;
   }
 
   /** Whether every node has replied or is known not to. Until then the counts are incomplete. */
-  hasHeardAll(): boolean {
+  hasObservedAll(): boolean {
     const stopped = knownNodes(this.#target).filter(
       ({ local }) => local !== null && local.state !== "running",
     );
-    return this.#follower.addresses.every(
+    return this.#subscriber.addresses.every(
       (address) => this.#answers.has(address) || stopped.some((node) => node.address === address),
     );
   }
@@ -145,7 +146,7 @@ export class ClusterMonitor {
     this.#isClosed = true;
     if (this.#pendingNotification !== null) clearImmediate(this.#pendingNotification);
     for (const timer of this.#polls.values()) clearTimeout(timer);
-    this.#follower.stop();
+    this.#subscriber.stop();
     await this.#client.close();
   }
 
@@ -166,7 +167,7 @@ export class ClusterMonitor {
     this.#answers.set(address, answer);
     // A polled or forwarded status may list members that no stream does.
     const members = answer.kind === "answered" ? answer.status.members : [];
-    for (const member of members) this.#follower.follow(member.address, member.id);
+    for (const member of members) this.#subscriber.follow(member.address, member.id);
     this.#pendingNotification ??= setImmediate(() => {
       this.#pendingNotification = null;
       for (const listener of this.#listeners) listener();
@@ -174,12 +175,12 @@ export class ClusterMonitor {
   }
 
   #onDisconnect(address: string, error: Error): number | null {
-    const denial = denialOf(error);
+    const denial = denialCode(error);
     if (denial === "permissionDenied") {
       void this.#poll(address);
       return null;
     }
-    this.#record(address, answerOfFailure(error));
+    this.#record(address, classifyFailure(error));
     return denial === null ? RECONNECT_MS : DENIED_RECONNECT_MS;
   }
 
@@ -187,7 +188,7 @@ export class ClusterMonitor {
   async #poll(address: string): Promise<void> {
     const answer = await this.#client
       .status(address)
-      .then((status): NodeAnswer => ({ kind: "answered", status }), answerOfFailure);
+      .then((status): NodeAnswer => ({ kind: "answered", status }), classifyFailure);
     if (this.#isClosed) return;
     this.#record(address, answer);
     const timer = setTimeout(() => void this.#poll(address), POLL_MS);

@@ -28,11 +28,11 @@ export async function statusThrough(
   endpoints: readonly string[],
   { id: member, address }: MemberAddress,
 ): Promise<ForwardedStatus | null> {
-  const listsIt = ({ members }: NodeStatus): boolean =>
+  const listsMember = ({ members }: NodeStatus): boolean =>
     members.some((one) => one.address === address);
   const attempts = endpoints.map(async (via) => {
     const status = await client.status(via, { member });
-    if (listsIt(status) || listsIt(await client.status(via))) return { via, status };
+    if (listsMember(status) || listsMember(await client.status(via))) return { via, status };
     throw new Error(`${via} knows another node named ${member}`);
   });
   return await Promise.any(attempts).catch(() => null);
@@ -74,7 +74,7 @@ export function followNode(
   if (endpoints.includes(address)) return followEndpoint(options, handlers);
   return member === null || endpoints.length === 0
     ? client.subscribe(address, handlers, stream)
-    : new MemberFollower({ ...options, member }, handlers);
+    : new MemberSubscription({ ...options, member }, handlers);
 }
 
 /** If a load balancer has picked a node without a leader, the stream ends so that it can pick another. */
@@ -124,7 +124,7 @@ function followEndpoint(
 
 type MemberOptions = FollowOptions & { readonly member: NodeId };
 
-class MemberFollower {
+class MemberSubscription {
   readonly #options: MemberOptions;
   readonly #handlers: MemberHandlers;
   #direct: Subscription;

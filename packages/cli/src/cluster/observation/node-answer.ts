@@ -1,12 +1,12 @@
 import type { NodeId, NodeStatus } from "@quorate/wire";
 import { RequestError } from "@quorate/client/lib";
-import { denialOf } from "@quorate/client/credentials";
+import { denialCode } from "@quorate/client/credentials";
 import { ConnectionError } from "@quorate/wire/net";
 
 import type { LocalNodeState } from "../../local-cluster/local-cluster.ts";
 import type { RunFile } from "../../local-cluster/folders/run-file.ts";
 import type { StartProgress } from "../../local-cluster/processes/start-progress.ts";
-import { startOfRefusing } from "../../local-cluster/processes/start-progress.ts";
+import { inferStartProgress } from "../../local-cluster/processes/start-progress.ts";
 import type { NodeAnswer, NodeObservation } from "../health/node-health.ts";
 
 /** What is known locally about a node's process. */
@@ -23,7 +23,7 @@ export interface KnownProcess {
 }
 
 /** A node that was queried or subscribed to. */
-export interface AskedNode {
+export interface QueriedNode {
   readonly id: NodeId;
   readonly address: string;
   /** Null if the node is not part of a local cluster. */
@@ -40,7 +40,7 @@ function connectionErrorIn(error: unknown): ConnectionError | null {
 }
 
 function denialIn(error: unknown): RequestError | null {
-  const code = denialOf(error);
+  const code = denialCode(error);
   if (code === null || !(error instanceof Error)) return null;
   if (error instanceof RequestError) return error;
   return new RequestError(code, "notApplied", { message: error.message, cause: error });
@@ -49,11 +49,11 @@ function denialIn(error: unknown): RequestError | null {
 /** Whether something accepted the connection, and then closed it or stayed silent. */
 export function wasAccepted(error: RequestError): boolean {
   const kind = connectionErrorIn(error)?.kind;
-  return kind === "reset" || kind === "closed" || answerOfFailure(error).kind === "silent";
+  return kind === "reset" || kind === "closed" || classifyFailure(error).kind === "silent";
 }
 
 /** Classifies a failed status request, or the error that ended a stream. */
-export function answerOfFailure(error: unknown): Exclude<NodeAnswer, { kind: "answered" }> {
+export function classifyFailure(error: unknown): Exclude<NodeAnswer, { kind: "answered" }> {
   const failure = connectionErrorIn(error);
   const denial = denialIn(error);
   if (denial !== null) {
@@ -90,12 +90,12 @@ export function answerOfFailure(error: unknown): Exclude<NodeAnswer, { kind: "an
  * from the node's own file.
  */
 export function observeNode(
-  { id, address, local }: AskedNode,
+  { id, address, local }: QueriedNode,
   received: NodeAnswer,
   progress: StartProgress | null,
 ): NodeObservation {
-  const blank = observeBlank(address, received);
-  if (blank !== null) return blank;
+  const emptyNode = observeEmptyNode(address, received);
+  if (emptyNode !== null) return emptyNode;
   // An earlier reply is out of date if the process has since been killed or paused.
   const isStopped = local?.state === "down" || local?.state === "paused";
   const answer =
@@ -110,7 +110,7 @@ export function observeNode(
     answer: isStopped ? { kind: "silent" } : answer,
     localState: local?.state ?? null,
     dataLost: local?.dataLost === true,
-    starting: isRefusing ? startOfRefusing(local, progress) : progress,
+    starting: isRefusing ? inferStartProgress(local, progress) : progress,
     ...(local?.state === "down" ? whyDown(local) : {}),
   };
 }
@@ -122,7 +122,7 @@ function whyDown(local: KnownProcess): Pick<NodeObservation, "replaced" | "faile
 }
 
 /** Null unless a node without data has replied. It must not count as a member that is up. */
-function observeBlank(address: string, received: NodeAnswer): NodeObservation | null {
+function observeEmptyNode(address: string, received: NodeAnswer): NodeObservation | null {
   if (received.kind !== "answered") return null;
   const { nodeId: id, waiting = null } = received.status;
   if (waiting === null) return null;

@@ -9,18 +9,18 @@ import {
   isBehindBalancer,
   knowsLeader,
   seenThroughBalancer,
-  statusOfWanted,
+  findMatchingStatus,
 } from "./balanced-endpoint.ts";
 import { statusThrough } from "./follow-member.ts";
 import { identifyNodes, repliesOf } from "../health/identify-nodes.ts";
 import { type NodeAnswer, type NodeObservation, statusOf } from "../health/node-health.ts";
 import type { LocalNodeReport } from "../../local-cluster/local-cluster.ts";
 import type { StartProgress } from "../../local-cluster/processes/start-progress.ts";
-import { startProgressOf } from "../../local-cluster/processes/start-progress.ts";
+import { readStartProgress } from "../../local-cluster/processes/start-progress.ts";
 import { reportCluster } from "../health/cluster-report.ts";
 import type { ClusterReport } from "../health/report-types.ts";
 import type { Target } from "../target.ts";
-import { answerOfFailure, observeNode } from "./node-answer.ts";
+import { classifyFailure, observeNode } from "./node-answer.ts";
 
 /**
  * A node that has not replied by then counts as silent. Loopback and local networks are much
@@ -46,46 +46,51 @@ export function knownNodes(target: Target): KnownNode[] {
 }
 
 /** Requests the status of the node at an address. */
-type AskStatus = (address: string) => Promise<NodeStatus>;
+type RequestStatus = (address: string) => Promise<NodeStatus>;
 
-async function observe(node: KnownNode, ask: AskStatus): Promise<NodeObservation> {
-  return observeNode(node, await answerOf(node, ask), startOf(node));
+async function observe(node: KnownNode, requestStatus: RequestStatus): Promise<NodeObservation> {
+  return observeNode(node, await queryNode(node, requestStatus), startOf(node));
 }
 
 /** A local node's startup progress, from its own file. */
 export function startOf({ local }: KnownNode): StartProgress | null {
-  return local === null ? null : startProgressOf(local);
+  return local === null ? null : readStartProgress(local);
 }
 
-async function answerOf({ address, local }: KnownNode, ask: AskStatus): Promise<NodeAnswer> {
+async function queryNode(
+  { address, local }: KnownNode,
+  requestStatus: RequestStatus,
+): Promise<NodeAnswer> {
   if (local?.state === "paused") return { kind: "silent" };
   try {
-    return { kind: "answered", status: await ask(address) };
+    return { kind: "answered", status: await requestStatus(address) };
   } catch (error) {
-    return answerOfFailure(error);
+    return classifyFailure(error);
   }
 }
 
 /** Members that have not replied yet, and whose addresses have not been queried. */
-export function membersNotAsked(observations: readonly NodeObservation[]): KnownNode[] {
-  const asked = new Set(observations.map(({ address }) => address));
+export function unqueriedMembers(observations: readonly NodeObservation[]): KnownNode[] {
+  const queriedAddresses = new Set(observations.map(({ address }) => address));
   const { members, nodes } = identifyNodes(observations);
-  const heard = new Set(
+  const repliedIds = new Set(
     nodes.filter(({ answer }) => answer.kind === "answered").map((node) => node.id),
   );
   return members
-    .filter(({ id, address }) => !heard.has(id) && !asked.has(address))
+    .filter(({ id, address }) => !repliedIds.has(id) && !queriedAddresses.has(address))
     .map(({ id, address }) => ({ id, address, local: null }));
 }
 
 /** Queries these nodes, then every other member that they list. */
 export async function observeNodes(
   known: readonly KnownNode[],
-  ask: AskStatus,
+  requestStatus: RequestStatus,
 ): Promise<NodeObservation[]> {
-  const first = await Promise.all(known.map((node) => observe(node, ask)));
-  const more = await Promise.all(membersNotAsked(first).map((node) => observe(node, ask)));
-  return [...first, ...more];
+  const first = await Promise.all(known.map((node) => observe(node, requestStatus)));
+  const discovered = await Promise.all(
+    unqueriedMembers(first).map((node) => observe(node, requestStatus)),
+  );
+  return [...first, ...discovered];
 }
 
 /** Requests the status of every node of the target, and of every member that they list. */
@@ -107,7 +112,7 @@ export async function observeCluster(
     await resolveWithin(address, timeoutMs);
     const isGiven = target.cluster === null && target.endpoints.includes(address);
     if (!isGiven) return client.status(address);
-    const status = await statusOfWanted(client, address, knowsLeader, mayRetry);
+    const status = await findMatchingStatus(client, address, knowsLeader, mayRetry);
     hasReply = true;
     return status;
   });
@@ -145,19 +150,21 @@ async function withForwarded(
 ): Promise<NodeObservation[]> {
   const given = direct.filter(({ address }) => endpoints.includes(address));
   const working = given.filter((node) => statusOf(node) !== null);
-  const through = working.map(({ address }) => address);
+  const relays = working.map(({ address }) => address);
   const isBalanced = working.some(isBehindBalancer);
   const { members } = identifyNodes(given);
   const verify = async (node: NodeObservation): Promise<NodeObservation> => {
     const member = members.find(({ address }) => address === node.address);
     const isMissing = node.answer.kind === "refused" || node.answer.kind === "unreachable";
-    const isDoubtful = isBalanced && node.answer.kind === "answered";
+    const mayBeForeign = isBalanced && node.answer.kind === "answered";
     // A given address may be out of date, and the others may reach the member at its new one.
-    const needsRelay = given.includes(node) ? hasNoConnection(node) : isMissing || isDoubtful;
+    const needsRelay = given.includes(node) ? hasNoConnection(node) : isMissing || mayBeForeign;
     if (member === undefined || !needsRelay) return node;
-    const found = await statusThrough(client, through, member);
-    if (found === null || found.status.incarnation === statusOf(node)?.incarnation) return node;
-    return { ...node, id: member.id, answer: { kind: "answered", ...found } };
+    const forwarded = await statusThrough(client, relays, member);
+    if (forwarded === null || forwarded.status.incarnation === statusOf(node)?.incarnation) {
+      return node;
+    }
+    return { ...node, id: member.id, answer: { kind: "answered", ...forwarded } };
   };
   const nodes = await Promise.all(direct.map(verify));
   if (!isBalanced || !nodes.some(hasNoConnection)) return nodes;

@@ -3,7 +3,7 @@ import { type QuorateClient, RequestError } from "@quorate/client/lib";
 import { connect } from "../../connection/connect.ts";
 import { explainDenial, roleNeeded } from "../../connection/denial.ts";
 import type { Target } from "../target.ts";
-import { answerOfFailure } from "./node-answer.ts";
+import { classifyFailure } from "./node-answer.ts";
 
 const CONNECT_TIMEOUT_MS = 1_000;
 
@@ -18,7 +18,7 @@ function openStream(client: QuorateClient, address: string): Promise<void> {
       onTick: ignore,
       onGap: ignore,
       onDisconnect: (error) => {
-        const answer = answerOfFailure(error);
+        const answer = classifyFailure(error);
         reject(answer.kind === "unreachable" ? (answer.denial ?? null) : null);
       },
     });

@@ -7,13 +7,15 @@ import { isRecovering } from "../health/missing-nodes.ts";
 function describeVotes({ up, size, together, members, nodes }: ClusterReport): string {
   const [voters = [], old] = votingGroups(members);
   const stuck = nodes.filter((node) => isStuck(node) && voters.includes(node.id));
-  const lack = stuck.every(({ health }) => health === "disk full") ? "out of space" : "cannot vote";
+  const stuckText = stuck.every(({ health }) => health === "disk full")
+    ? "out of space"
+    : "cannot vote";
   const lagging = nodes.filter(({ health }) => health === "lagging");
   const oldUp = nodes.filter(({ id, role }) => role !== null && old?.includes(id) === true);
   return [
     `${up}/${size} up`,
     ...(together < up ? [`${together} on one side`] : []),
-    ...(stuck.length > 0 ? [`${stuck.length} ${lack}`] : []),
+    ...(stuck.length > 0 ? [`${stuck.length} ${stuckText}`] : []),
     ...(lagging.length > 0 ? [`${lagging.length} lagging`] : []),
     ...(old === undefined ? [] : [`${oldUp.length}/${old.length} of the old voters`]),
   ].join(", ");
@@ -38,12 +40,12 @@ export function describeMargin(report: ClusterReport): string {
 /** A summary of the cluster's health, with a sign that conveys it without colour. */
 export function describeHealth(report: ClusterReport): { sign: "✓" | "!" | "✗"; text: string } {
   const margin = [describeMargin(report), ...report.reasons].map((text) => `${text}.`).join(" ");
-  const led = `leader ${report.leader?.id ?? "-"}, term ${report.term ?? "-"}`;
+  const leaderText = `leader ${report.leader?.id ?? "-"}, term ${report.term ?? "-"}`;
   switch (report.health) {
     case "healthy":
-      return { sign: "✓", text: `healthy: ${led}. ${margin}` };
+      return { sign: "✓", text: `healthy: ${leaderText}. ${margin}` };
     case "degraded":
-      return { sign: "!", text: `degraded: ${led}. ${margin}` };
+      return { sign: "!", text: `degraded: ${leaderText}. ${margin}` };
     case "noLeader":
       return { sign: "!", text: `${describeNoLeader(report)}. ${margin}` };
     case "noQuorum":

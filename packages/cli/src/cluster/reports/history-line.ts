@@ -7,7 +7,7 @@ import type { ClusterReport } from "../health/report-types.ts";
 import { memberStatuses } from "./upgrade-lines.ts";
 
 /** How far back the store's history reaches. */
-interface Reach {
+interface HistoryExtent {
   readonly oldestRevision: number;
   readonly atMs: number | null;
   /** Null if the node runs an older version. */
@@ -23,7 +23,7 @@ const CAUSES: Readonly<Record<string, string>> = {
 };
 
 /** Null if no member shows its store, or nothing has been written. */
-function reachOf(report: ClusterReport): Reach | null {
+function historyExtent(report: ClusterReport): HistoryExtent | null {
   const statuses = memberStatuses(report).filter(({ revision }) => revision > 0);
   const newest = statuses.toSorted((a, b) => b.lastApplied - a.lastApplied)[0];
   if (newest?.compactRevision === undefined || (newest.storeMaxBytes ?? 0) === 0) return null;
@@ -38,9 +38,9 @@ function reachOf(report: ClusterReport): Reach | null {
 
 /** A shortened history is no fault, so it does not affect the cluster's health. */
 export function historyLines(report: ClusterReport, paint: Painter, nowMs: number): string[] {
-  const reach = reachOf(report);
-  if (reach === null) return [];
-  const { oldestRevision, atMs, bytes, shortenedBy } = reach;
+  const extent = historyExtent(report);
+  if (extent === null) return [];
+  const { oldestRevision, atMs, bytes, shortenedBy } = extent;
   const age = atMs === null ? "" : `, ${formatAge(nowMs - atMs)} ago`;
   const size = bytes === null || bytes === 0 ? "" : ` (${formatBytes(bytes, "binary")})`;
   const text = `history reaches back to revision ${oldestRevision}${age}${size}`;
@@ -57,9 +57,9 @@ function formatAge(ageMs: number): string {
 }
 
 export function historyFields(report: ClusterReport): JsonValue {
-  const reach = reachOf(report);
-  if (reach === null) return null;
-  const { oldestRevision, atMs, bytes, shortenedBy } = reach;
+  const extent = historyExtent(report);
+  if (extent === null) return null;
+  const { oldestRevision, atMs, bytes, shortenedBy } = extent;
   return {
     oldestRevision: jsonCount(oldestRevision),
     oldestRevisionAtMs: atMs,

@@ -2,7 +2,7 @@ import type { NodeReport } from "../health/report-types.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import type { Hints } from "../../shell/hints.ts";
 import type { LocalCluster, LocalNodeReport } from "../../local-cluster/local-cluster.ts";
-import { startProgressOf } from "../../local-cluster/processes/start-progress.ts";
+import { readStartProgress } from "../../local-cluster/processes/start-progress.ts";
 import type { Tone } from "../../output/colors.ts";
 import { jsonCount, type JsonValue } from "../../output/json.ts";
 import type { Printer } from "../../output/printer.ts";
@@ -17,7 +17,7 @@ const STATE_TONES: Readonly<Record<LocalNodeReport["state"], Tone>> = {
 
 /** The process's state and, if it is down, the locally known reason. */
 function describeState(cluster: LocalCluster, node: LocalNodeReport, hints: Hints): string {
-  const progress = startProgressOf(node);
+  const progress = readStartProgress(node);
   if (progress !== null) {
     const starts = `starting, ${progress.percent} %`;
     return node.state === "paused" ? `paused (${starts})` : starts;
@@ -28,7 +28,7 @@ function describeState(cluster: LocalCluster, node: LocalNodeReport, hints: Hint
     const nodes = cluster.nodes();
     const hasMajority = 2 * nodes.filter(({ dataLost }) => !dataLost).length > nodes.length;
     const command = hasMajority ? `member replace ${node.id}` : "status";
-    const remedy = hints.in(`quorate ${command} --name ${cluster.name}`);
+    const remedy = hints.rewrite(`quorate ${command} --name ${cluster.name}`);
     return `down (its data is gone: ${remedy})`;
   }
   if (node.dataReplaced === true) return "down (its data is from before a restore or recovery)";
@@ -95,7 +95,7 @@ export function startedTable(
       const report = reports.find((candidate) => candidate.id === node.id);
       return [
         node.id,
-        report?.role ?? (startProgressOf(node) === null ? node.state : "starting"),
+        report?.role ?? (readStartProgress(node) === null ? node.state : "starting"),
         jsonCount(report?.term ?? null) ?? "-",
         jsonCount(report?.commitIndex ?? null) ?? "-",
         node.address,
@@ -125,7 +125,7 @@ export function processFields(node: LocalNodeReport): JsonValue {
     dataLost: node.dataLost,
     dataDirectory: node.dataDirectory,
     logPath: node.logPath,
-    starting: startFields(startProgressOf(node)),
+    starting: startFields(readStartProgress(node)),
     trouble: node.trouble,
   };
 }

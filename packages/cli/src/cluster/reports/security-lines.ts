@@ -1,4 +1,4 @@
-import { certificatesIn } from "@quorate/client/credentials";
+import { parsePemCertificates } from "@quorate/client/credentials";
 import { readCredentials } from "@quorate/client/lib";
 
 import { connectionSettings } from "../../connection/connection-settings.ts";
@@ -18,13 +18,13 @@ import type { JsonValue } from "../../output/json.ts";
 const DAY_MS = 86_400_000;
 
 /** Replacing a CA means new credentials for every application, which takes time. */
-const NOTICE_MS = { ca: 180 * DAY_MS, certificate: 30 * DAY_MS };
+const EXPIRY_WARNING_MS = { ca: 180 * DAY_MS, certificate: 30 * DAY_MS };
 
-const HIDDEN =
+const REDUCED_STATUS_NOTE =
   "Without the role monitor, this user cannot see logs, links, faults, sizes or warnings, so the health may be worse than shown.";
 
 /** The nodes' security, with the warnings about the command's own credentials. */
-export function securityNow(report: ClusterReport): SecurityReport | null {
+export function currentSecurity(report: ClusterReport): SecurityReport | null {
   const nowMs = Date.now();
   const security = reportSecurity(report, nowMs);
   if (security === null) return null;
@@ -41,11 +41,12 @@ export function securityLines(
     return [];
   }
   const warnings = security.warnings.map(
-    ({ text, remedy }) => `${paint("warning", "!")} warning: ${text}.   Next: ${hints.in(remedy)}`,
+    ({ text, remedy }) =>
+      `${paint("warning", "!")} warning: ${text}.   Next: ${hints.rewrite(remedy)}`,
   );
   return [
     `Security: ${describeSecurity(security)}.`,
-    ...(security.isReduced ? [HIDDEN] : []),
+    ...(security.isReduced ? [REDUCED_STATUS_NOTE] : []),
     ...warnings,
   ];
 }
@@ -55,7 +56,7 @@ export function securityFields(security: SecurityReport | null, hints: Hints): J
   const warnings = security.warnings.map(({ code, text, remedy }) => ({
     code,
     text,
-    try: hints.in(remedy),
+    try: hints.rewrite(remedy),
   }));
   return { ...security, warnings };
 }
@@ -68,9 +69,9 @@ export function ownExpiryWarnings(nowMs: number): SecurityWarning[] {
   const [own] =
     certificate === undefined || password !== undefined
       ? []
-      : certificatesIn(certificate, "the certificate");
+      : parsePemCertificates(certificate, "the certificate");
   // During a rotation the old CA may run out, as long as the new one lasts.
-  const [authority] = certificatesIn(ca, "the CA").toSorted(
+  const [authority] = parsePemCertificates(ca, "the CA").toSorted(
     (a, b) => Date.parse(b.validTo) - Date.parse(a.validTo),
   );
   return [own?.ca === false ? own : undefined, authority].flatMap((each) => {
@@ -78,7 +79,7 @@ export function ownExpiryWarnings(nowMs: number): SecurityWarning[] {
     const isCa = each === authority;
     const [fromMs, toMs] = [Date.parse(each.validFrom), Date.parse(each.validTo)];
     // Tools renew short-lived certificates after two thirds of their life, which is no cause for alarm.
-    const noticeMs = Math.min(NOTICE_MS[isCa ? "ca" : "certificate"], (toMs - fromMs) / 4);
+    const noticeMs = Math.min(EXPIRY_WARNING_MS[isCa ? "ca" : "certificate"], (toMs - fromMs) / 4);
     if (toMs - nowMs > noticeMs) return [];
     const subject = isCa ? "the cluster's CA" : "the certificate in these credentials";
     const remedy = isCa ? "quorate key rotate --help" : NEW_CREDENTIALS;

@@ -1,7 +1,7 @@
 import type { NodeStatus } from "@quorate/wire";
 
 import type { ClusterReport, NodeReport } from "../health/report-types.ts";
-import { isReduced, type NodeHealth, viaOf } from "../health/node-health.ts";
+import { isReduced, type NodeHealth, relayEndpoint } from "../health/node-health.ts";
 import { describeHealth } from "./cluster-wording.ts";
 import { repairCommands } from "../health/missing-nodes.ts";
 import { mountAdvice } from "../health/late-volumes.ts";
@@ -66,7 +66,7 @@ function statusRow(node: NodeReport, { paint, hints }: Printer): string[] {
     numberCell(node.behind),
     numberCell(isHidden ? null : node.snapshotIndex),
     node.leaderId ?? "-",
-    hints.in(node.note),
+    hints.rewrite(node.note),
   ];
 }
 
@@ -81,12 +81,12 @@ const SIGN_TONES = { "✓": "good", "!": "warning", "✗": "bad" } as const;
 export function healthLine(report: ClusterReport, paint: Painter, hints: Hints): string {
   const { sign, text } = describeHealth(report);
   const repairs = repairCommands(report.nodes);
-  const repair = repairs.length === 0 ? "" : `   Repair: ${hints.in(repairs.join("; "))}`;
+  const repair = repairs.length === 0 ? "" : `   Repair: ${hints.rewrite(repairs.join("; "))}`;
   const advice = mountAdvice(report.nodes);
   const first = advice === null ? "" : `${advice}. `;
   const lastResort =
     report.isQuorumLost && !repairs.includes("quorate recover")
-      ? hints.in(`\n  ${first}If the missing members are gone for good: quorate recover`)
+      ? hints.rewrite(`\n  ${first}If the missing members are gone for good: quorate recover`)
       : "";
   return `${paint(SIGN_TONES[sign], sign)} ${text}${repair}${lastResort}`;
 }
@@ -105,7 +105,7 @@ function nodeFields(node: NodeReport): JsonValue {
     snapshotIndex: jsonCount(node.snapshotIndex),
     leader: node.leaderId,
     note: node.note,
-    via: viaOf(node),
+    via: relayEndpoint(node),
     process: node.localState,
     status: node.answer.kind === "answered" ? statusFields(node) : null,
     starting: startFields(node.starting ?? null),

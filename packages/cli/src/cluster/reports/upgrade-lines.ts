@@ -16,29 +16,32 @@ export function memberStatuses({ nodes, members }: ClusterReport): NodeStatus[] 
 }
 
 /** Builds can share a version number, so the newest format that a node supports is part of it. */
-function versionOf({ softwareVersion, newestFormat = null }: NodeStatus): string {
+function describeVersion({ softwareVersion, newestFormat = null }: NodeStatus): string {
   return `${softwareVersion} (${newestFormat === null ? "reads only older formats" : `reads up to format ${newestFormat}`})`;
 }
 
 /** The format that the cluster holds, or null if no upgrade is unfinished. */
 function heldFormat(statuses: readonly NodeStatus[]): number | null {
-  // A member that lags may not have applied the finish yet, or even received it.
+  // A lagging member may not have applied `finish-upgrade` yet, or even received it.
   const format = Math.max(0, ...statuses.map((status) => status.format ?? 0));
   const ahead = statuses.filter((status) => status.format === format);
   const isHolding = (status: NodeStatus): boolean => status.isUpgradeHeld === true;
-  const isHeld = ahead.some(hasBegunFinish) ? ahead.every(isHolding) : ahead.some(isHolding);
+  const isHeld = ahead.some(isFinishingUpgrade) ? ahead.every(isHolding) : ahead.some(isHolding);
   return isHeld ? format : null;
 }
 
-/** Its directory has the new format, but its store does not. */
-function hasBegunFinish({ isUpgradeHeld, format, newestFormat }: NodeStatus): boolean {
+/**
+ * Whether `finish-upgrade` has begun on the node: its data directory has the new format, but its
+ * store does not.
+ */
+function isFinishingUpgrade({ isUpgradeHeld, format, newestFormat }: NodeStatus): boolean {
   return isUpgradeHeld === true && format === newestFormat;
 }
 
 /** Mixed versions and an unfinished upgrade. Neither affects the cluster's health. */
 export function upgradeLines(report: ClusterReport, paint: Painter, hints: Hints): string[] {
   const statuses = memberStatuses(report);
-  const versions = [...Map.groupBy(statuses, versionOf)].map(
+  const versions = [...Map.groupBy(statuses, describeVersion)].map(
     ([version, nodes]) => `${version} on ${nodes.map(({ nodeId }) => nodeId).join(", ")}`,
   );
   const isMixed = versions.length > 1;
@@ -46,17 +49,19 @@ export function upgradeLines(report: ClusterReport, paint: Painter, hints: Hints
   const held = heldFormat(statuses);
   if (held !== null) {
     const next = isMixed ? "When all run the new version" : "Next";
-    const begun = statuses.filter(hasBegunFinish).map(({ nodeId }) => nodeId);
-    // A member that is down may have begun a finish.
-    const back =
+    const finishingIds = statuses.filter(isFinishingUpgrade).map(({ nodeId }) => nodeId);
+    // `finish-upgrade` may have begun on a member that is down.
+    const rollbackText =
       statuses.length < report.members.length
         ? "the nodes that replied can go back, unless a finish was attempted"
         : "every node can go back";
     const state =
-      begun.length > 0
-        ? `a finish has begun, so ${begun.join(", ")} cannot go back`
-        : `format ${held} is held, so ${back}`;
-    lines.push(`Unfinished upgrade: ${state}.   ${next}: ${hints.in("quorate finish-upgrade")}`);
+      finishingIds.length > 0
+        ? `a finish has begun, so ${finishingIds.join(", ")} cannot go back`
+        : `format ${held} is held, so ${rollbackText}`;
+    lines.push(
+      `Unfinished upgrade: ${state}.   ${next}: ${hints.rewrite("quorate finish-upgrade")}`,
+    );
   } else if (isMixed && hasFormatToEnable(statuses)) {
     lines.push(
       "The upgrade is not held: it becomes final when the last member is upgraded. See docs/guides/upgrading.md.",
@@ -74,7 +79,7 @@ function hasFormatToEnable(statuses: readonly NodeStatus[]): boolean {
 export function upgradeFields(report: ClusterReport): Record<string, JsonValue> {
   const statuses = memberStatuses(report);
   return {
-    hasMixedVersions: new Set(statuses.map(versionOf)).size > 1,
+    hasMixedVersions: new Set(statuses.map(describeVersion)).size > 1,
     isUpgradeHeld: heldFormat(statuses) !== null,
   };
 }

@@ -28,13 +28,13 @@ async function printStatus(context: CommandContext): Promise<void> {
 }
 
 async function printAuthority(context: CommandContext): Promise<void> {
-  const { clusterKeyOf } = await import("../../access/new-credentials.ts");
-  const { id, certificate } = clusterKeyOf(resolveTarget(context)).signer;
+  const { requireClusterKey } = await import("../../access/new-credentials.ts");
+  const { id, certificate } = requireClusterKey(resolveTarget(context)).signer;
   if (context.printer.format !== "json") context.printer.bytes(certificate);
   context.printer.document("Authority", { id, certificate });
 }
 
-export function addAuthCommand({ program, act }: CommandLine): void {
+export function addAuthCommand({ program, runAction }: CommandLine): void {
   const auth = program
     .command("auth")
     .summary("turn authentication on or off")
@@ -44,26 +44,26 @@ export function addAuthCommand({ program, act }: CommandLine): void {
   auth
     .command("status")
     .summary("show whether authentication and TLS are required")
-    .action(() => act(printStatus));
-  for (const [name, kind, summary, done] of [
+    .action(() => runAction(printStatus));
+  for (const [name, kind, summary, message] of [
     ["enable", "enableAuth", "refuse every request without permission", "Authentication Enabled"],
     ["disable", "disableAuth", "let every client do everything", "Authentication Disabled"],
   ] as const) {
     auth
       .command(name)
       .summary(summary)
-      .action(() => act((context) => changeAccess(context, [{ kind }], done)));
+      .action(() => runAction((context) => changeAccess(context, [{ kind }], message)));
   }
   auth
     .command("ca")
     .summary("print the cluster's CA certificate, which is not secret")
-    .action(() => act(printAuthority));
+    .action(() => runAction(printAuthority));
   auth
     .command("pem")
     .summary("write the credentials as PEM files, for etcd's clients")
     .argument("<folder>", "gets ca.pem, cert.pem and key.pem")
     .action((folder: string) =>
-      act(async (context) => {
+      runAction(async (context) => {
         const { writePemFiles } = await import("../../access/pem-files.ts");
         writePemFiles(context, folder);
       }),

@@ -11,7 +11,11 @@ import { BUILT_IN_ROLE_TEXTS, permissionJson, permissionText } from "../../acces
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { addRangeArguments, keysOf, type RangeFlags } from "../../keys/range-argument.ts";
+import {
+  addRangeArguments,
+  parseKeySelection,
+  type RangeFlags,
+} from "../../keys/range-argument.ts";
 
 const EXAMPLES = `
 Examples:
@@ -71,7 +75,7 @@ async function listRoles(context: CommandContext): Promise<void> {
   });
 }
 
-export function addRoleCommand({ program, act }: CommandLine): void {
+export function addRoleCommand({ program, runAction }: CommandLine): void {
   const roles = program
     .command("role")
     .summary("manage roles, which hold permissions on keys")
@@ -84,36 +88,40 @@ export function addRoleCommand({ program, act }: CommandLine): void {
       .summary(summary)
       .argument("<role>", "the role's name", accessNameArgument("role"));
   withRole("add", "add a role without permissions").action((role: string) =>
-    act((context) => changeAccess(context, [{ kind: "addRole", role }], `Role ${role} created`)),
+    runAction((context) =>
+      changeAccess(context, [{ kind: "addRole", role }], `Role ${role} created`),
+    ),
   );
   roles
     .command("list")
     .summary("list the roles")
-    .action(() => act(listRoles));
+    .action(() => runAction(listRoles));
   withRole("get", "show a role's permissions and users").action((role: string) =>
-    act((context) => getRole(context, role)),
+    runAction((context) => getRole(context, role)),
   );
   const grant = withRole("grant-permission", "let a role read or write a key, a prefix or a range");
   addRangeArguments(grant.argument("<type>", "read, write or readwrite", typeArgument)).action(
     (role: string, type: PermissionType, key: string, end: string | undefined) =>
-      act((context) => {
-        const { keys } = keysOf(key, end, grant.opts<RangeFlags>());
+      runAction((context) => {
+        const { keys } = parseKeySelection(key, end, grant.opts<RangeFlags>());
         const change = { kind: "grantPermission", role, type, keys } as const;
         return changeAccess(context, [change], `Role ${role} updated`);
       }),
   );
   addRangeArguments(withRole("revoke-permission", "take a permission from a role")).action(
     (role: string, key: string, end: string | undefined, flags: RangeFlags) =>
-      act((context) => {
+      runAction((context) => {
         const change = {
           kind: "revokePermission",
           role,
-          keys: keysOf(key, end, flags).keys,
+          keys: parseKeySelection(key, end, flags).keys,
         } as const;
         return changeAccess(context, [change], `Permission is revoked from role ${role}`);
       }),
   );
   withRole("delete", "delete a role, and take it from its users").action((role: string) =>
-    act((context) => changeAccess(context, [{ kind: "deleteRole", role }], `Role ${role} deleted`)),
+    runAction((context) =>
+      changeAccess(context, [{ kind: "deleteRole", role }], `Role ${role} deleted`),
+    ),
   );
 }

@@ -22,10 +22,10 @@ import {
   requestChanges,
 } from "../../access/access-requests.ts";
 import {
-  certificatesOf,
+  recordedCertificates,
   dayText,
   isoTime,
-  periodsOf,
+  unrecordedPeriods,
   permissionText,
   unrecordedText,
   userJson,
@@ -66,8 +66,8 @@ async function setPassword(
   flags: PasswordFlags,
 ): Promise<void> {
   const password = await newPassword(context, flags, { isOptional: false });
-  const done = password === null ? "Password removed" : "Password updated";
-  await changeAccess(context, [{ kind: "setPassword", user, password }], done);
+  const message = password === null ? "Password removed" : "Password updated";
+  await changeAccess(context, [{ kind: "setPassword", user, password }], message);
 }
 
 /** The cluster takes an unknown serial for one of an outside CA, so a typo would revoke nothing. */
@@ -79,23 +79,23 @@ async function revokeCertificate(
 ): Promise<void> {
   const info = findUser(await readAccess(context), user);
   const plain = plainSerial(serial) ?? serial;
-  const standing = certificateStanding(info, serial);
-  if (!ownCa && standing === "unknown") {
+  const certificateState = certificateStanding(info, serial);
+  if (!ownCa && certificateState === "unknown") {
     throw new CommandError("notFound", `user ${user} has no certificate ${serial}`, {
       try: [`quorate user get ${user}`, "add --own-ca   (if your own CA issued it)"],
     });
   }
   const note =
-    ownCa || standing === "recorded"
+    ownCa || certificateState === "recorded"
       ? ""
       : " (it has no record, so check that the serial is right)";
-  const done = `Certificate ${plain} of user ${user} revoked${note}`;
-  await changeAccess(context, [{ kind: "revokeCertificate", user, serial }], done);
+  const message = `Certificate ${plain} of user ${user} revoked${note}`;
+  await changeAccess(context, [{ kind: "revokeCertificate", user, serial }], message);
 }
 
 function userLines(user: UserInfo, { roles }: AccessInfo): string[] {
   const own = roles.filter(({ name }) => user.roles.includes(name));
-  const certificates = certificatesOf(user).map(({ serial, issuer, expiresAtMs }) => {
+  const certificates = recordedCertificates(user).map(({ serial, issuer, expiresAtMs }) => {
     const verb = expiresAtMs < Date.now() ? "expired" : "expires";
     return `Certificate: ${serial}, ${verb} on ${dayText(expiresAtMs)}, signed by CA ${issuer}`;
   });
@@ -107,7 +107,7 @@ function userLines(user: UserInfo, { roles }: AccessInfo): string[] {
     ),
     `Password: ${user.hasPassword ? "set" : "none"}`,
     ...certificates,
-    ...periodsOf(user).map((period) => unrecordedText(user, period)),
+    ...unrecordedPeriods(user).map((period) => unrecordedText(user, period)),
     ...user.revokedSerials.map((serial) => `Revoked: ${serial}`),
   ];
 }
@@ -126,9 +126,9 @@ async function listUsers(context: CommandContext): Promise<void> {
     columns: headings.map((heading) => ({ heading })),
     rows: users.map((user) => {
       const { name, roles, hasPassword } = user;
-      const certificates = certificatesOf(user);
+      const certificates = recordedCertificates(user);
       const endMs = Math.max(0, ...certificates.map(({ expiresAtMs }) => expiresAtMs));
-      const unrecorded = periodsOf(user).length === 0 ? "" : " + unrecorded";
+      const unrecorded = unrecordedPeriods(user).length === 0 ? "" : " + unrecorded";
       const login = [hasPassword ? "yes" : "no", `${certificates.length}${unrecorded}`];
       return [
         name,
@@ -141,7 +141,7 @@ async function listUsers(context: CommandContext): Promise<void> {
   context.printer.document("UserList", { users: users.map(userJson) });
 }
 
-function addAddCommands(user: Command, { act }: CommandLine): void {
+function addCreationCommands(user: Command, { runAction }: CommandLine): void {
   const out = "write the credentials to this file; - is standard output";
   const withDays = (command: Command): Command =>
     command.option(
@@ -158,7 +158,7 @@ function addAddCommands(user: Command, { act }: CommandLine): void {
   }
   add.option("--role <role>", "grant this role; repeatable", collect).option("--out <file>", out);
   addPasswordFlags(withDays(add), "do not ask for a password; implied by --out").action(
-    (name: string, flags: AddFlags) => act((context) => addUser(context, name, flags)),
+    (name: string, flags: AddFlags) => runAction((context) => addUser(context, name, flags)),
   );
   const renew = user
     .command("credentials")
@@ -166,12 +166,12 @@ function addAddCommands(user: Command, { act }: CommandLine): void {
     .argument("<user>", "the user's name", userName)
     .requiredOption("--out <file>", out);
   withDays(renew).action((name: string, flags: CredentialsFlags) =>
-    act((context) => renewCredentials(context, name, flags)),
+    runAction((context) => renewCredentials(context, name, flags)),
   );
 }
 
 export function addUserCommand(line: CommandLine): void {
-  const { program, act } = line;
+  const { program, runAction } = line;
   const user = program
     .command("user")
     .summary("manage users and their credentials")
@@ -182,36 +182,37 @@ export function addUserCommand(line: CommandLine): void {
     .helpCommand(false);
   const withUser = (name: string, summary: string): Command =>
     user.command(name).summary(summary).argument("<user>", "the user's name", userName);
-  addAddCommands(user, line);
+  addCreationCommands(user, line);
   user
     .command("list")
     .summary("list the users")
-    .action(() => act(listUsers));
+    .action(() => runAction(listUsers));
   withUser("get", "show a user's roles, permissions and certificates")
     .option("--detail", "accepted for etcdctl; the details are always shown")
-    .action((name: string) => act((context) => getUser(context, name)));
+    .action((name: string) => runAction((context) => getUser(context, name)));
   addPasswordFlags(withUser("passwd", "change a user's password"), "remove the password").action(
-    (name: string, flags: PasswordFlags) => act((context) => setPassword(context, name, flags)),
+    (name: string, flags: PasswordFlags) =>
+      runAction((context) => setPassword(context, name, flags)),
   );
-  for (const [command, kind, summary, done] of [
+  for (const [command, kind, summary, verb] of [
     ["grant-role", "grantRole", "give a role to a user", "granted to"],
     ["revoke-role", "revokeRole", "take a role from a user", "revoked from"],
   ] as const) {
     withUser(command, summary)
       .argument("<role>", "the role's name", accessNameArgument("role"))
       .action((name: string, role: string) => {
-        const text = `Role ${role} is ${done} user ${name}`;
-        return act((context) => changeAccess(context, [{ kind, user: name, role }], text));
+        const text = `Role ${role} is ${verb} user ${name}`;
+        return runAction((context) => changeAccess(context, [{ kind, user: name, role }], text));
       });
   }
   withUser("revoke-certificate", "make one of a user's certificates invalid")
     .argument("<serial>", "its serial number, as `user get` shows it")
     .option("--own-ca", "your own CA issued it, so the cluster has no record of it", false)
     .action((name: string, serial: string, flags: { readonly ownCa: boolean }) =>
-      act((context) => revokeCertificate(context, name, serial, flags)),
+      runAction((context) => revokeCertificate(context, name, serial, flags)),
     );
   withUser("delete", "delete a user, and end its watches").action((name: string) =>
-    act((context) => deleteUser(context, name)),
+    runAction((context) => deleteUser(context, name)),
   );
 }
 
@@ -227,7 +228,7 @@ interface AddFlags
     Readonly<Partial<Record<PermissionType | "role", readonly string[]>>> {}
 
 /** The type of each prefix. A second grant of a prefix would replace the first, so they are merged. */
-function prefixesOf(flags: AddFlags): Map<string, PermissionType> {
+function permissionsByPrefix(flags: AddFlags): Map<string, PermissionType> {
   const types = new Map<string, PermissionType>();
   for (const type of ["read", "write", "readwrite"] as const) {
     for (const prefix of flags[type] ?? []) {
@@ -264,12 +265,12 @@ async function newCredentials(
   context: CommandContext,
   user: string,
   flags: CredentialsFlags,
-): Promise<Outcome["credentials"]> {
+): Promise<UserUpdate["credentials"]> {
   const { prepareCredentials } = await import("../../access/new-credentials.ts");
   return { ...(await prepareCredentials(context, user, flags)), out: flags.out };
 }
 
-interface Outcome {
+interface UserUpdate {
   readonly user: string;
   readonly changes: readonly AuthChange[];
   readonly credentials: (NewCredentials & { readonly out: string }) | null;
@@ -277,9 +278,9 @@ interface Outcome {
 }
 
 /** Commits the changes with the certificate's record, then writes the file and reports. */
-async function commit(context: CommandContext, outcome: Outcome): Promise<void> {
+async function commit(context: CommandContext, update: UserUpdate): Promise<void> {
   const { printer } = context;
-  const { user, changes, credentials, lines } = outcome;
+  const { user, changes, credentials, lines } = update;
   const records: AuthChange[] =
     credentials === null ? [] : [{ kind: "addCertificate", user, certificate: credentials.record }];
   const accessRevision = await requestChanges(context, [...changes, ...records]);
@@ -291,13 +292,13 @@ async function commit(context: CommandContext, outcome: Outcome): Promise<void> 
   }
   credentials.write();
   const { out, record } = credentials;
-  const facts = `Certificate ${record.serial} expires on ${dayText(record.expiresAtMs)}`;
+  const expiryText = `Certificate ${record.serial} expires on ${dayText(record.expiresAtMs)}`;
   if (out === "-") {
-    printer.note([...lines, facts].join("\n"));
+    printer.note([...lines, expiryText].join("\n"));
     return;
   }
   const next = `Keep ${out} secret, and start the program with QUORATE_CREDENTIALS=${quoteForShell(out)}`;
-  printer.line([...lines, facts, next].join("\n"));
+  printer.line([...lines, expiryText, next].join("\n"));
   const expiresAt = isoTime(record.expiresAtMs);
   printer.document("UserCredentials", { ...fields, file: out, serial: record.serial, expiresAt });
 }
@@ -310,7 +311,7 @@ async function addUser(context: CommandContext, argument: string, flags: AddFlag
   if (out === undefined && flags.days !== undefined) {
     throw new CommandError("usage", "--days is for a certificate, which needs --out FILE");
   }
-  const prefixes = prefixesOf(flags);
+  const prefixes = permissionsByPrefix(flags);
   const own = ownRoleChanges(user, prefixes);
   const roles = (flags.role ?? []).map(accessNameArgument("role"));
   const inline = rest.length === 0 ? {} : { inline: rest.join(":") };
@@ -328,7 +329,7 @@ async function addUser(context: CommandContext, argument: string, flags: AddFlag
   const { printer } = context;
   if (own.length + grants.length === 0) {
     printer.note(
-      printer.hints.in(`It has no permissions yet: quorate user grant-role ${user} ROLE`),
+      printer.hints.rewrite(`It has no permissions yet: quorate user grant-role ${user} ROLE`),
     );
   }
   if (!isAuthEnabled) {
@@ -344,15 +345,17 @@ async function renewCredentials(
   const info = findUser(await readAccess(context), user);
   const credentials = await newCredentials(context, user, flags);
   await commit(context, { user, changes: [], credentials, lines: [] });
-  for (const { serial, expiresAtMs } of certificatesOf(info)) {
+  for (const { serial, expiresAtMs } of recordedCertificates(info)) {
     if (expiresAtMs < Date.now()) continue;
     const revoke = `quorate user revoke-certificate ${user} ${serial}`;
-    context.printer.note(context.printer.hints.in(`An older one stays valid until: ${revoke}`));
+    context.printer.note(
+      context.printer.hints.rewrite(`An older one stays valid until: ${revoke}`),
+    );
   }
-  if (periodsOf(info).length === 0) return;
+  if (unrecordedPeriods(info).length === 0) return;
   const revoke = `quorate user revoke-certificate ${user} ${UNRECORDED_SERIAL}`;
   const text = `Those issued between a backup and its restore stay valid until: ${revoke}`;
-  context.printer.note(context.printer.hints.in(text));
+  context.printer.note(context.printer.hints.rewrite(text));
 }
 
 interface PasswordFlags {
@@ -364,10 +367,10 @@ interface PasswordFlags {
 }
 
 /** The hidden flags are etcdctl's. A password on a command line is visible to other processes. */
-function addPasswordFlags(command: Command, withoutOne: string): Command {
+function addPasswordFlags(command: Command, noPasswordHelp: string): Command {
   return command
     .option("--password-stdin", "read the password from standard input", false)
-    .option("--no-password", withoutOne)
+    .option("--no-password", noPasswordHelp)
     .addOption(new Option("--new-user-password <password>").hideHelp())
     .addOption(new Option("--interactive <bool>").choices(["true", "false"]).hideHelp());
 }

@@ -5,7 +5,7 @@ import { jsonCount, type JsonValue } from "../../output/json.ts";
 import { runArchiveJob } from "../../restore/archive-job.ts";
 import {
   endFlags,
-  noArchive,
+  noArchiveError,
   pathIn,
   pointText,
   problemText,
@@ -19,7 +19,7 @@ import { quoteForShell } from "../../shell/shell-word.ts";
 export async function printArchiveStatus(context: CommandContext, location: string): Promise<void> {
   const { printer } = context;
   const lineages = await runArchiveJob<CheckedLineage[]>(context, location, null);
-  if (lineages.length === 0) throw noArchive(location);
+  if (lineages.length === 0) throw noArchiveError(location);
   const damage = lineages.flatMap(({ problems }) => problems.filter(({ isGap }) => isGap !== true));
   if (damage.length === 0) printer.line(`✓ ${location} is an intact archive.`);
   for (const { folder, isReplaced, spans, problems } of lineages) {

@@ -16,11 +16,11 @@ import { metricsText, serveMetrics } from "../../archive/writer/metrics-server.t
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { withHome } from "../../input/input-file.ts";
-import { ageOf, refuseMonths } from "../../input/typed-time.ts";
-import { observeProcess, pidSpace, stateOfProcess } from "../../process/process-identity.ts";
+import { parseAge, rejectMonthUnit } from "../../input/typed-time.ts";
+import { observeProcess, pidNamespaceId, stateOfProcess } from "../../process/process-identity.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { requestKeys } from "../../target/request.ts";
+import { sendRequest } from "../../target/request.ts";
 
 interface ArchiveFlags {
   readonly retention?: number;
@@ -73,7 +73,7 @@ async function archive(context: CommandContext, text: string, flags: ArchiveFlag
   };
   ports.log("info", `the retention is ${formatRetention(ports.retentionMs)}`);
   try {
-    await requestKeys(context, { isWrite: false }, (client) =>
+    await sendRequest(context, { isWrite: false }, (client) =>
       runArchiver(
         { ...ports, source: clusterSource(client, context.options.timeoutMs) },
         { stop, abandon },
@@ -96,7 +96,12 @@ function log({ printer }: CommandContext, level: "info" | "warning", message: st
 function thisProcess(): Pick<ArchiverPorts, "process" | "hasExited"> {
   const { pid } = process;
   const startTime = observeProcess(pid)?.startTime ?? "";
-  const own: WriterProcess = { host: hostname(), pidSpace: pidSpace(startTime), pid, startTime };
+  const own: WriterProcess = {
+    host: hostname(),
+    pidSpace: pidNamespaceId(startTime),
+    pid,
+    startTime,
+  };
   return {
     process: own,
     hasExited: (other) =>
@@ -108,8 +113,8 @@ function thisProcess(): Pick<ArchiverPorts, "process" | "hasExited"> {
 }
 
 function retentionArgument(text: string): number {
-  refuseMonths(text);
-  const retentionMs = ageOf(text.toLowerCase());
+  rejectMonthUnit(text);
+  const retentionMs = parseAge(text.toLowerCase());
   if (retentionMs !== null && retentionMs >= RETENTION_MIN_MS) return retentionMs;
   throw new CommandError("usage", `"${text}" is not a duration of 10s or more`, {
     try: ["12h", "30d"],
@@ -129,7 +134,7 @@ function listenArgument(text: string): Address {
   });
 }
 
-export function addArchiveCommand({ program, act }: CommandLine): void {
+export function addArchiveCommand({ program, runAction }: CommandLine): void {
   program
     .command("archive")
     .summary("keep a continuous backup in a directory or in S3")
@@ -149,6 +154,6 @@ export function addArchiveCommand({ program, act }: CommandLine): void {
     )
     .addHelpText("after", EXAMPLES)
     .action((target: string, flags: ArchiveFlags) =>
-      act((context) => archive(context, target, flags)),
+      runAction((context) => archive(context, target, flags)),
     );
 }

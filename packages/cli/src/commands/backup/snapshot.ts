@@ -16,15 +16,15 @@ import { CommandError, withNextStep } from "../../shell/errors.ts";
 import { openInput, withHome } from "../../input/input-file.ts";
 import { throwIfInterrupted } from "../../process/interrupts.ts";
 import { quoteForShell } from "../../shell/shell-word.ts";
-import { archiveAt } from "../../restore/archive-job.ts";
+import { resolveArchive } from "../../restore/archive-job.ts";
 import { printArchiveStatus } from "./archive-status.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { exitCodeOf } from "../../shell/exit-codes.ts";
-import { requestKeys } from "../../target/request.ts";
+import { sendRequest } from "../../target/request.ts";
 import { jsonCount, type JsonValue } from "../../output/json.ts";
 
 /** As packages/node/src/lab/main.ts defines it. */
-type Verdict = { summary: BackupSummary } | { code: BackupErrorCode; message: string };
+type CheckResult = { summary: BackupSummary } | { code: BackupErrorCode; message: string };
 
 const EXAMPLES = `
 Examples:
@@ -56,7 +56,7 @@ async function readBackup(context: CommandContext, file: string): Promise<Backup
 
 async function printStatus(context: CommandContext, file: string): Promise<void> {
   const { printer } = context;
-  const archive = archiveAt(file);
+  const archive = resolveArchive(file);
   if (archive !== null) return printArchiveStatus(context, archive);
   const backup = await readBackup(context, file);
   printer.line(`✓ ${file === "-" ? "The input" : file} is a complete, intact backup.`);
@@ -74,7 +74,7 @@ function explainRestore(file: string): never {
   });
 }
 
-export function addSnapshotCommand({ program, act }: CommandLine): void {
+export function addSnapshotCommand({ program, runAction }: CommandLine): void {
   const snapshot = program
     .command("snapshot")
     .summary("back up a running cluster, and check backups")
@@ -88,19 +88,19 @@ export function addSnapshotCommand({ program, act }: CommandLine): void {
     .option("--stale", "need no quorum, and use the node that has applied the most", false)
     .addHelpText("after", EXAMPLES)
     .action((file: string, flags: SaveFlags) =>
-      act((context) => saveSnapshot(context, file, flags)),
+      runAction((context) => saveSnapshot(context, file, flags)),
     );
   snapshot
     .command("status")
     .summary("verify a backup or an archive, and describe it; needs no cluster")
     .argument("<file>", "the backup, - for standard input, or the target of quorate archive")
-    .action((file: string) => act((context) => printStatus(context, file)));
+    .action((file: string) => runAction((context) => printStatus(context, file)));
   snapshot
     .command("restore", { hidden: true })
     .argument("[file]", "the backup", "backup.snap")
     .allowUnknownOption()
     .allowExcessArguments()
-    .action((file: string) => act(() => explainRestore(file)));
+    .action((file: string) => runAction(() => explainRestore(file)));
 }
 
 /**
@@ -132,9 +132,9 @@ async function checkBackup(
     const why = [child.signalCode === null ? stderr : `the check was ended by ${child.signalCode}`];
     throw new CommandError("failed", "the backup could not be checked", { why });
   }
-  const verdict = JSON.parse(stdout) as Verdict;
-  if ("summary" in verdict) return verdict.summary;
-  throw new BackupError(verdict.code, verdict.message);
+  const result = JSON.parse(stdout) as CheckResult;
+  if ("summary" in result) return result.summary;
+  throw new BackupError(result.code, result.message);
 }
 
 interface SaveFlags {
@@ -182,27 +182,27 @@ async function receive(
   const { interrupts, printer, stderr, options } = context;
   const signal = interrupts.claim();
   using line = new ProgressLine(stderr, options.quiet);
-  const seen: { progress: BackupProgress | null } = { progress: null };
+  const latest: { progress: BackupProgress | null } = { progress: null };
   const onProgress = (progress: BackupProgress): void => {
-    const before = seen.progress?.endpoint ?? progress.endpoint;
+    const before = latest.progress?.endpoint ?? progress.endpoint;
     if (before !== progress.endpoint) {
       line.above(() => printer.note(`${before} failed; starting again from ${progress.endpoint}`));
     }
-    if (progress.isDisputed === true && seen.progress?.isDisputed !== true) {
+    if (progress.isDisputed === true && latest.progress?.isDisputed !== true) {
       const warning =
         "warning: the members' states differ, and no majority shows which is right, so the backup may lack acknowledged writes: see quorate status";
       line.above(() => printer.note(warning));
     }
-    seen.progress = progress;
+    latest.progress = progress;
   };
-  line.show(() => describeProgress(seen.progress));
+  line.show(() => describeProgress(latest.progress));
   const target = file === "-" ? (chunk: Uint8Array) => writeOut(context, chunk) : withHome(file);
   const consistency = flags.stale ? "stale" : "linearizable";
   try {
-    return await requestKeys(context, { isWrite: false }, (client) =>
+    return await sendRequest(context, { isWrite: false }, (client) =>
       client.saveBackup(target, { consistency, signal, onProgress }).catch((error: unknown) => {
         signal.throwIfAborted();
-        throw saveFailure(error, file, seen.progress);
+        throw saveFailure(error, file, latest.progress);
       }),
     );
   } catch (error) {
@@ -216,7 +216,7 @@ async function receive(
 
 /** Resolves once the system has taken the chunk, so that success covers the last one too. */
 function writeOut({ stdout, printer }: CommandContext, chunk: Uint8Array): Promise<void> {
-  if (!(stdout instanceof Writable)) return printer.flow(chunk);
+  if (!(stdout instanceof Writable)) return printer.writeAndDrain(chunk);
   return new Promise((resolve) => {
     stdout.write(chunk, (error) => {
       if (error === null || error === undefined) resolve();
@@ -235,14 +235,15 @@ function lacksQuorum(error: unknown): boolean {
 function describeProgress(progress: BackupProgress | null): string {
   if (progress === null) return "choosing a node";
   const { stage, endpoint, bytes, totalBytes } = progress;
-  const doing = stage === "receiving" ? `receiving from ${endpoint}` : "verifying";
-  return `${doing}: ${progressText(bytes, totalBytes)}`;
+  const activity = stage === "receiving" ? `receiving from ${endpoint}` : "verifying";
+  return `${activity}: ${progressText(bytes, totalBytes)}`;
 }
 
-/** Leaves other errors to `requestKeys`, which asks the nodes why they failed. */
+/** Leaves other errors to `sendRequest`, which asks the nodes why they failed. */
 function saveFailure(error: unknown, file: string, progress: BackupProgress | null): unknown {
-  const again = `quorate snapshot save ${quoteForShell(file)}`;
-  const kept = file === "-" ? "the output is incomplete: discard it" : `${file} was not changed`;
+  const retryCommand = `quorate snapshot save ${quoteForShell(file)}`;
+  const outputState =
+    file === "-" ? "the output is incomplete: discard it" : `${file} was not changed`;
   if (error instanceof BackupError && error.code === "file") {
     return new CommandError("failed", `${file} cannot be written: ${error.message}`, {
       try: ["name a file in a folder that exists, is writable and has enough free space"],
@@ -251,16 +252,19 @@ function saveFailure(error: unknown, file: string, progress: BackupProgress | nu
   }
   if (error instanceof BackupError) {
     return new CommandError("checkFailed", `the backup failed its check: ${error.message}`, {
-      why: [kept],
-      try: [again],
+      why: [outputState],
+      try: [retryCommand],
       cause: error,
     });
   }
   if (!(error instanceof RequestError) || progress === null) return error;
   if (error.code === "permissionDenied" || error.code === "unauthenticated") return error;
   return new CommandError("failed", `the backup from ${progress.endpoint} did not finish`, {
-    why: [error.message, kept],
-    try: ["quorate status", error.code === "timeout" ? `${again} --timeout 1m` : again],
+    why: [error.message, outputState],
+    try: [
+      "quorate status",
+      error.code === "timeout" ? `${retryCommand} --timeout 1m` : retryCommand,
+    ],
     cause: error,
   });
 }

@@ -34,13 +34,13 @@ const INTACT: Readonly<Record<Job, string>> = {
   verify: "✓ The directory is intact.",
 };
 
-async function examine(context: CommandContext, job: Job, named: string): Promise<number> {
-  const directory = resolve(withHome(named));
+async function examine(context: CommandContext, job: Job, path: string): Promise<number> {
+  const directory = resolve(withHome(path));
   const progress = new ProgressLine(context.stderr, context.options.quiet);
-  let doing = "reading the log";
-  progress.show(() => doing);
+  let activity = "reading the log";
+  progress.show(() => activity);
   const report = await examineDirectory(job, directory, context.interrupts.claim(), (percent) => {
-    doing = `loading the store: ${percent} %`;
+    activity = `loading the store: ${percent} %`;
   }).finally(() => progress.end());
   print(context.printer, job, directory, report);
   return exitCodeOf(report.verdict === "intact" ? "done" : "checkFailed");
@@ -58,7 +58,7 @@ function print(printer: Printer, job: Job, directory: string, report: DirectoryR
   printer.document(kind, { directory, verdict, problem, ...fields, advice });
 }
 
-export function addDataCommand({ program, act }: CommandLine): void {
+export function addDataCommand({ program, runAction }: CommandLine): void {
   const data = program
     .command("data")
     .summary("examine the data directory of a stopped node")
@@ -71,7 +71,7 @@ export function addDataCommand({ program, act }: CommandLine): void {
       .summary(summary)
       .argument("<directory>", "the node's data-dir")
       .addHelpText("after", EXAMPLES)
-      .action((directory: string) => act((context) => examine(context, job, directory)));
+      .action((directory: string) => runAction((context) => examine(context, job, directory)));
   add("inspect", "show the node's identity, members, term and log");
   add("verify", "check every checksum, and rebuild the store in memory");
 }

@@ -5,7 +5,7 @@ import type { CommandLine } from "../../input/command-line.ts";
 import { confirm } from "../../input/confirm.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { requestFrom } from "../../target/request.ts";
+import { sendRequestTo } from "../../target/request.ts";
 import { resolveTarget } from "../../target/resolve-target.ts";
 
 const EXAMPLES = `
@@ -18,7 +18,7 @@ See docs/guides/upgrading.md.
 `;
 
 /** The leader checks the members too, but a leader of 0.2.0 or earlier does not know the request. */
-async function refuseEarlyVersions(context: CommandContext, target: Target): Promise<void> {
+async function requireUpgradedMembers(context: CommandContext, target: Target): Promise<void> {
   const report = await observeCluster(target, context.options.timeoutMs);
   const statuses = memberStatuses(report);
   const older = statuses.filter(({ newestFormat = null }) => newestFormat === null);
@@ -36,9 +36,9 @@ async function refuseEarlyVersions(context: CommandContext, target: Target): Pro
 async function finishUpgrade(context: CommandContext, isConfirmed: boolean): Promise<void> {
   const { printer } = context;
   const target = resolveTarget(context);
-  await refuseEarlyVersions(context, target);
+  await requireUpgradedMembers(context, target);
   const send = (dryRun: boolean) =>
-    requestFrom(context, target, { isWrite: !dryRun }, (client) =>
+    sendRequestTo(context, target, { isWrite: !dryRun }, (client) =>
       client.finishUpgrade({ dryRun }),
     );
   let result = await send(true);
@@ -57,7 +57,7 @@ async function finishUpgrade(context: CommandContext, isConfirmed: boolean): Pro
   printer.document("FinishUpgradeResult", { isChanged, previousFormat, format });
 }
 
-export function addFinishUpgradeCommand({ program, act }: CommandLine): void {
+export function addFinishUpgradeCommand({ program, runAction }: CommandLine): void {
   program
     .command("finish-upgrade")
     .summary("make an upgrade final, and enable its features")
@@ -66,5 +66,5 @@ export function addFinishUpgradeCommand({ program, act }: CommandLine): void {
     )
     .option("-y, --yes", "do not ask for confirmation", false)
     .addHelpText("after", EXAMPLES)
-    .action(({ yes }: { yes: boolean }) => act((context) => finishUpgrade(context, yes)));
+    .action(({ yes }: { yes: boolean }) => runAction((context) => finishUpgrade(context, yes)));
 }

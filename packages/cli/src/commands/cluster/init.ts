@@ -13,11 +13,11 @@ import { printRestore, restoreFields } from "../../restore/restore-report.ts";
 import { runRestore } from "../../restore/run-restore.ts";
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
-import { addPastPointOptions, type PastPointFlags } from "../../input/past-point.ts";
+import { addPointInTimeOptions, type PointInTimeFlags } from "../../input/point-in-time.ts";
 import { quoteForShell } from "../../shell/shell-word.ts";
 import { CommandError } from "../../shell/errors.ts";
 import type { ExitReason } from "../../shell/exit-codes.ts";
-import { pacedTimeout } from "../../connection/connection-settings.ts";
+import { resolveTimeout } from "../../connection/connection-settings.ts";
 
 type Failures = Readonly<Record<InitError["code"], readonly [ExitReason, ...string[]]>>;
 
@@ -42,16 +42,16 @@ empty cluster without anyone noticing.
 /** Nodes that were started a moment ago must come up, found the cluster and elect a leader. */
 const TIMEOUT_DEFAULT_MS = 30_000;
 
-type Job = Pick<InitOptions, "endpoints" | "members" | "timeoutMs" | "extraMs"> & {
+type InitSettings = Pick<InitOptions, "endpoints" | "members" | "timeoutMs" | "extraMs"> & {
   readonly clusterId: string | null;
 };
 
-function jobOf(context: CommandContext): Job {
+function resolveInitSettings(context: CommandContext): InitSettings {
   const { endpoints, members, clusterId = null } = resolveTarget(context);
   return {
     endpoints,
     members: members?.map(({ name, address }) => ({ id: name, address })),
-    ...pacedTimeout(context.options.givenTimeoutMs, TIMEOUT_DEFAULT_MS),
+    ...resolveTimeout(context.options.givenTimeoutMs, TIMEOUT_DEFAULT_MS),
     clusterId,
   };
 }
@@ -79,10 +79,13 @@ function printResult(
   });
 }
 
-async function init(context: CommandContext, job: Job): Promise<void> {
-  const hello = { ...clientHello("quorate-init", String(process.pid)), clusterId: job.clusterId };
+async function init(context: CommandContext, settings: InitSettings): Promise<void> {
+  const hello = {
+    ...clientHello("quorate-init", String(process.pid)),
+    clusterId: settings.clusterId,
+  };
   try {
-    const result = await initCluster({ ...job, dialer, stack: systemStack, hello });
+    const result = await initCluster({ ...settings, dialer, stack: systemStack, hello });
     const what = result.isNew
       ? "is initialized"
       : "was already initialized, and nothing was changed";
@@ -94,12 +97,12 @@ async function init(context: CommandContext, job: Job): Promise<void> {
 
 async function restore(
   context: CommandContext,
-  job: Job,
+  settings: InitSettings,
   backup: BackupArgument,
   path: string,
 ): Promise<void> {
   try {
-    const result = await runRestore(context, { ...job, backup });
+    const result = await runRestore(context, { ...settings, backup });
     const what = result.isNew
       ? "is restored"
       : "was restored from this backup before, and nothing was changed";
@@ -119,26 +122,26 @@ async function restore(
   }
 }
 
-export function addInitCommand({ program, act }: CommandLine): void {
+export function addInitCommand({ program, runAction }: CommandLine): void {
   const command = program
     .command("init")
     .summary("form a cluster from newly started nodes")
     .description(DESCRIPTION)
     .option("--from <source>", "restore this backup file or archive; - is standard input");
-  addPastPointOptions(command, "restore the archive's state")
+  addPointInTimeOptions(command, "restore the archive's state")
     .addHelpText("after", EXAMPLES)
-    .action((flags: PastPointFlags & { readonly from?: string }) =>
-      act(async (context) => {
-        const job = jobOf(context);
+    .action((flags: PointInTimeFlags & { readonly from?: string }) =>
+      runAction(async (context) => {
+        const settings = resolveInitSettings(context);
         const backup = await openBackupArgument(context, flags);
         await (backup === null
-          ? init(context, job)
-          : restore(context, job, backup, flags.from ?? ""));
+          ? init(context, settings)
+          : restore(context, settings, backup, flags.from ?? ""));
       }),
     );
 }
 
-function failuresOf(command: string): Failures {
+function failureAdvice(command: string): Failures {
   const replace = `stop every node, move the files out of its data directory, start it with auto-join, and run ${command} again`;
   return {
     unreachable: ["unreachable", `start every node of initial-cluster, then run ${command} again`],
@@ -172,6 +175,6 @@ function failuresOf(command: string): Failures {
 /** The error to show for a failed founding. `command` repeats it. Returns other errors unchanged. */
 function initFailure(error: unknown, command: string): unknown {
   if (!(error instanceof InitError)) return error;
-  const [reason, ...remedies] = failuresOf(command)[error.code];
+  const [reason, ...remedies] = failureAdvice(command)[error.code];
   return new CommandError(reason, error.message, { why: error.why, try: remedies, cause: error });
 }

@@ -9,7 +9,7 @@ import {
   GITIGNORE,
   KEY_FILE,
   type PlannedNode,
-  settingsOf,
+  daemonSettings,
   UNTIL_HEALTHY,
 } from "../../deploy/deployment.ts";
 import { layoutWarnings } from "../../deploy/host-list.ts";
@@ -18,7 +18,7 @@ import { KUBERNETES_FILE } from "../../deploy/kubernetes.ts";
 import {
   addsEtcd,
   type Platform,
-  platformIn,
+  detectPlatform,
   type PlatformName,
   PLATFORMS,
   type Request,
@@ -78,16 +78,16 @@ function checkFlags({ clusterId }: Request, options: NewOptions): void {
 }
 
 /**
- * @param remembered the platform of the folder, with `--update`.
+ * @param previous the platform that the folder was written for, with `--update`.
  * @throws CommandError `usage` unless there are either hosts or containers.
  */
-function platformOf(
+function choosePlatform(
   { clusterId, hosts }: Request,
   options: NewOptions,
-  remembered: PlatformName | null,
+  previous: PlatformName | null,
 ): PlatformName {
   const flagged = (["compose", "kubernetes"] as const).find((flag) => options[flag]);
-  const platform = flagged ?? remembered ?? "hosts";
+  const platform = flagged ?? previous ?? "hosts";
   if (platform !== "kubernetes" && (options.namespace ?? options.image) !== undefined) {
     throw usage("--namespace and --image need --kubernetes");
   }
@@ -95,7 +95,7 @@ function platformOf(
     if (hosts.length === 0) return platform;
     throw usage(`--${platform} takes no hosts`, `quorate new ${clusterId} --${platform} -n 3`);
   }
-  const hasHosts = hosts.length > 0 || remembered !== null;
+  const hasHosts = hosts.length > 0 || previous !== null;
   if (hasHosts && options.nodes === undefined) return "hosts";
   throw usage(
     hasHosts ? "-n needs --compose or --kubernetes" : "name the hosts of the cluster",
@@ -128,9 +128,9 @@ function checkFolder(folder: DeploymentFolder, platform: Platform, isUpdate: boo
 }
 
 /** The user's settings, with those that the command line changes. */
-function configurationOf(folder: DeploymentFolder, platform: Platform): string {
+function formatConfiguration(folder: DeploymentFolder, platform: Platform): string {
   const { deployment } = platform;
-  const fresh = settingsOf(deployment, platform.dataDirectory);
+  const fresh = daemonSettings(deployment, platform.dataDirectory);
   const settings: Record<string, unknown> = { ...(folder.settings ?? fresh) };
   if (describe(folder.nodes) !== describe(deployment.nodes)) {
     settings["initial-cluster"] = fresh["initial-cluster"];
@@ -139,8 +139,11 @@ function configurationOf(folder: DeploymentFolder, platform: Platform): string {
   return `${JSON.stringify(settings, null, 2)}\n`;
 }
 
-/** The other files and the steps would describe another cluster than the edited files do. */
-function refuseConflicts(folder: DeploymentFolder, conflicts: readonly WrittenFile[]): void {
+/**
+ * Fails if edited files conflict with the update, because the other files and the printed steps
+ * would describe a different cluster.
+ */
+function requireNoConflicts(folder: DeploymentFolder, conflicts: readonly WrittenFile[]): void {
   if (conflicts.length === 0) return;
   const paths = conflicts.map(({ path }) => join(folder.path, path));
   const what = `nothing was updated, to keep your edits in ${paths.join(", ")}`;
@@ -162,16 +165,17 @@ async function writeFiles(
   platform: Platform,
   isUpdate: boolean,
 ): Promise<WrittenFile[]> {
-  const files = [GITIGNORE, ...platform.files(configurationOf(folder, platform))];
+  const files = [GITIGNORE, ...platform.files(formatConfiguration(folder, platform))];
   const mayReplace = isUpdate || folder.settings === null;
   const conflicts = files.filter(
     (file) => mayReplace && file.mustBeCurrent && folder.conflictsWith(file),
   );
-  // They may take over values from an edited file, which the user is about to replace.
+  // Create the user's own files before failing: they may copy values from an edited file that the
+  // user is about to replace.
   if (conflicts.length > 0) {
     for (const file of files) if (file.belongsToUser === true) folder.write(file, false);
   }
-  refuseConflicts(
+  requireNoConflicts(
     folder,
     conflicts.map((file) => folder.write(file, true)),
   );
@@ -194,8 +198,8 @@ function openFolder(request: Request, options: NewOptions): [DeploymentFolder, P
       try: ["--dir FOLDER", "the same command without --update, for a new cluster"],
     });
   }
-  const before = platformIn(folder);
-  const name = platformOf(request, options, options.update ? before : null);
+  const before = detectPlatform(folder);
+  const name = choosePlatform(request, options, options.update ? before : null);
   if (before === "kubernetes" && (options.image ?? folder.read(KUBERNETES_FILE)) === null) {
     const what = `${join(folder.path, KUBERNETES_FILE)} is missing, and with it the name of the image`;
     throw usage(what, "--image NAME");
@@ -206,7 +210,7 @@ function openFolder(request: Request, options: NewOptions): [DeploymentFolder, P
   });
 }
 
-function keptWarnings(files: readonly WrittenFile[]): string[] {
+function editedFileWarnings(files: readonly WrittenFile[]): string[] {
   return files.flatMap(({ path, newPath }) =>
     newPath === undefined
       ? []
@@ -250,12 +254,12 @@ function nextLines(name: PlatformName, steps: readonly string[], keepsOthers: bo
     "\nThe other nodes keep running as they are. To restart them with this folder's",
     "files afterwards, run --update once more.",
   ];
-  // A paste would skip these.
+  // Manual steps are shell comments, which pasting would skip, so they are listed first.
   const manual = name === "kubernetes" ? steps.filter((step) => step.startsWith("# ")) : [];
   return [
     ...(manual.length === 0 ? [] : ["\nFirst:", ...manual.map((step) => `  - ${step.slice(2)}`)]),
     `\nNext${prepare}:`,
-    ...chained(steps.filter((step) => !manual.includes(step))).map((step) => `  ${step}`),
+    ...chainSteps(steps.filter((step) => !manual.includes(step))).map((step) => `  ${step}`),
     ...(keepsOthers && name !== "kubernetes" ? note : []),
   ];
 }
@@ -278,16 +282,17 @@ async function create(
   };
   // An update ends with the configuration: until then, a repeated command prints the same steps.
   if (options.update) await pack();
-  files.push(folder.writeSettings(configurationOf(folder, platform)));
+  files.push(folder.writeSettings(formatConfiguration(folder, platform)));
   if (!options.update) await pack();
   const lines = [...files.map(fileLine), ...packageLines(folder, name, packs)];
   const { nodes } = platform.deployment;
   const warnings = [
     ...layoutWarnings(nodes),
     ...(platform.warnings?.() ?? []),
-    ...keptWarnings(files),
+    ...editedFileWarnings(files),
   ];
-  // Not from the outcomes of this run, or a repeated command would print no restarts.
+  // This does not depend on which files this run changed, or a repeated command would print no
+  // restarts.
   const mustRestart =
     describe(folder.nodes) === describe(nodes) || addsEtcd(platform.deployment, folder);
   const next = nextSteps(platform, options.update ? folder.nodes : [], mustRestart);
@@ -318,7 +323,7 @@ async function create(
   });
 }
 
-export function addNewCommand({ program, act }: CommandLine): void {
+export function addNewCommand({ program, runAction }: CommandLine): void {
   program
     .command("new")
     .summary("write the files for a secure cluster on hosts or in containers")
@@ -350,7 +355,7 @@ export function addNewCommand({ program, act }: CommandLine): void {
     )
     .addHelpText("after", EXAMPLES)
     .action((clusterId: string, hosts: string[], options: NewOptions) =>
-      act((context) => create(context, { ...options, clusterId, hosts }, options)),
+      runAction((context) => create(context, { ...options, clusterId, hosts }, options)),
     );
 }
 
@@ -372,7 +377,7 @@ function nextSteps(
     ...(platform.stop === undefined ? [] : [platform.stop(node)]),
   ]);
   const added = deployment.nodes.filter((node) => running.every(({ name }) => name !== node.name));
-  const joins = removed.length === 0 ? [] : added.map((node) => untilVoter(admin, node));
+  const joins = removed.length === 0 ? [] : added.map((node) => waitForVoterStep(admin, node));
   const starts = platform.start(running);
   // Hosts are replaced by adding first. A smaller StatefulSet stops pods, which must have left by then.
   const removesFirst = platform.stop === undefined && added.length === 0;
@@ -393,13 +398,13 @@ function nextSteps(
 }
 
 /** A wait for a healthy cluster would never end if the member to be removed is down. */
-function untilVoter(admin: string, { name }: PlannedNode): string {
+function waitForVoterStep(admin: string, { name }: PlannedNode): string {
   const votes = `${admin} member list | cut -f 1,3 | grep -q '^${name}[.[:space:]].*voter'`;
   return `(for try in $(seq 150); do if ${votes}; then exit; fi; sleep 2; done; echo 'error: ${name} is not a voter yet: see quorate status'; exit 1)`;
 }
 
 /** The lines to print, which stop at the first failure when they are pasted. */
-function chained(steps: readonly string[]): string[] {
+function chainSteps(steps: readonly string[]): string[] {
   // Nodes on this machine start in the background. In a subshell, they would not be the user's jobs.
   if (steps.some((step) => step.endsWith("&"))) {
     return steps

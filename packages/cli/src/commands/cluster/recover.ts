@@ -15,7 +15,7 @@ import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import type { ExitReason } from "../../shell/exit-codes.ts";
-import { paced, pacedTimeout, type Timeout } from "../../connection/connection-settings.ts";
+import { scaleIfSlow, resolveTimeout, type Timeout } from "../../connection/connection-settings.ts";
 
 const DESCRIPTION =
   "Plans the recovery of a cluster that has lost its majority for good. Without flags it changes " +
@@ -45,13 +45,13 @@ interface RecoverFlags {
 
 const PLAN_AGAIN = "quorate recover   (prints the plan for the cluster as it is now)";
 
-/** `again` is the command that has failed. */
-function failureOf(error: RecoveryError, again: string): CommandError {
+/** `retryCommand` repeats the command that failed. */
+function toCommandError(error: RecoveryError, retryCommand: string): CommandError {
   const failures: Readonly<Record<RecoveryError["code"], readonly [ExitReason, ...string[]]>> = {
     unreachable: [
       "unreachable",
       "start every node that still has its data",
-      again,
+      retryCommand,
       "quorate init --from FILE   (if no node has its data: restores a backup)",
     ],
     denied: [
@@ -70,7 +70,7 @@ function failureOf(error: RecoveryError, again: string): CommandError {
     moved: ["failed", PLAN_AGAIN],
     refused: ["failed", PLAN_AGAIN, "quorate recover --cancel"],
     reserved: ["failed", PLAN_AGAIN],
-    unfinished: ["checkFailed", "quorate status", again],
+    unfinished: ["checkFailed", "quorate status", retryCommand],
   };
   const [reason, ...remedies] = failures[error.code];
   return new CommandError(reason, error.message, { why: error.why, try: remedies, cause: error });
@@ -86,7 +86,7 @@ function recoveryTarget(target: Target, timeout: Timeout): RecoveryTarget {
     hello: { ...hello, clusterId: target.clusterId ?? null },
     endpoints: [...target.endpoints, ...local],
     ...timeout,
-    paced,
+    paced: scaleIfSlow,
   };
 }
 
@@ -155,7 +155,7 @@ async function recover(context: CommandContext, flags: RecoverFlags): Promise<vo
     throw new CommandError("usage", "--lost and --save need --apply", { try: [PLAN_AGAIN] });
   }
   const target = resolveTarget(context);
-  const timeout = pacedTimeout(context.options.givenTimeoutMs, TIMEOUT_DEFAULT_MS);
+  const timeout = resolveTimeout(context.options.givenTimeoutMs, TIMEOUT_DEFAULT_MS);
   try {
     if (flags.apply !== undefined) await apply(context, target, timeout, flags);
     else if (flags.cancel === true) await cancel(context, recoveryTarget(target, timeout));
@@ -163,11 +163,11 @@ async function recover(context: CommandContext, flags: RecoverFlags): Promise<vo
   } catch (error) {
     if (!(error instanceof RecoveryError)) throw error;
     const isPlanning = flags.apply === undefined && flags.cancel !== true;
-    throw failureOf(error, isPlanning ? "quorate recover" : "repeat this command");
+    throw toCommandError(error, isPlanning ? "quorate recover" : "repeat this command");
   }
 }
 
-export function addRecoverCommand({ program, act }: CommandLine): void {
+export function addRecoverCommand({ program, runAction }: CommandLine): void {
   program
     .command("recover")
     .summary("recover a cluster that has lost its majority")
@@ -182,5 +182,5 @@ export function addRecoverCommand({ program, act }: CommandLine): void {
       ).conflicts("apply"),
     )
     .addHelpText("after", EXAMPLES)
-    .action((flags: RecoverFlags) => act((context) => recover(context, flags)));
+    .action((flags: RecoverFlags) => runAction((context) => recover(context, flags)));
 }

@@ -17,14 +17,14 @@ import type { Painter } from "../../output/colors.ts";
 import {
   securityFields,
   securityLines,
-  securityNow,
+  currentSecurity,
 } from "../../cluster/reports/security-lines.ts";
 import { historyFields, historyLines } from "../../cluster/reports/history-line.ts";
 import { healthLine, reportFields, statusTable } from "../../cluster/reports/status-table.ts";
 import { upgradeFields, upgradeLines } from "../../cluster/reports/upgrade-lines.ts";
 import type { Target } from "../../cluster/target.ts";
 import { resolveTarget } from "../../target/resolve-target.ts";
-import { hasDenied, noNodeAnswers, refuseIfDenied } from "../../target/unreachable.ts";
+import { hasDenied, noReplyError, throwIfDenied } from "../../target/unreachable.ts";
 
 const EXAMPLES = `
 Examples:
@@ -41,34 +41,38 @@ Needs no quorum: one reachable node is enough. Exits 4 if no node is reachable, 
 nodes do not accept the credentials.
 `;
 
-type Awaited = "healthy" | "leader";
+type WaitCondition = "healthy" | "leader";
 
 interface StatusOptions {
-  readonly wait?: Awaited;
+  readonly wait?: WaitCondition;
   readonly plan: boolean;
 }
 
-const UNMET: Readonly<Record<Awaited, string>> = {
+const UNMET: Readonly<Record<WaitCondition, string>> = {
   healthy: "the cluster is not healthy",
   leader: "the cluster has no leader with a quorum",
 };
 
-async function waitFor(context: CommandContext, target: Target, wait: Awaited): Promise<void> {
+async function waitFor(
+  context: CommandContext,
+  target: Target,
+  wait: WaitCondition,
+): Promise<void> {
   const { options } = context;
   await using monitor = new ClusterMonitor(target);
   const check = new RestartCheck();
-  const obstacles = (report: ClusterReport): string[] => {
+  const blockers = (report: ClusterReport): string[] => {
     if (wait === "leader") {
       return report.leader !== null && report.lossesSafe >= 0 ? [] : [describeHealth(report).text];
     }
-    const found = check.obstacles(report);
+    const restartBlockers = check.blockers(report);
     const isServing = report.health === "healthy" || report.health === "degraded";
     return [
-      ...(isServing ? found : [describeHealth(report).text]),
-      ...pendingHosts(target, report, (address) => monitor.replies(address)),
+      ...(isServing ? restartBlockers : [describeHealth(report).text]),
+      ...pendingHosts(target, report, (address) => monitor.repliesDirectly(address)),
     ];
   };
-  const isMet = (report: ClusterReport): boolean => obstacles(report).length === 0;
+  const isMet = (report: ClusterReport): boolean => blockers(report).length === 0;
   // One misconfigured node must not end the wait for the others.
   const isOver = (now: ClusterReport): boolean => isMet(now) || now.nodes.every(hasDenied);
   const until = (waitMs: number): Promise<ClusterReport | null> =>
@@ -79,10 +83,10 @@ async function waitFor(context: CommandContext, target: Target, wait: Awaited): 
   const { timeoutMs } = options;
   const report = ended ?? monitor.report();
   if (isMet(report)) return;
-  refuseIfDenied(target, report);
+  throwIfDenied(target, report);
   printReport(context, target, report);
   throw new CommandError("checkFailed", `${UNMET[wait]} after ${formatDuration(timeoutMs)}`, {
-    why: obstacles(report),
+    why: blockers(report),
     try: [...repairCommands(report.nodes), "quorate status"],
   });
 }
@@ -105,7 +109,7 @@ function printReport(
   const { printer } = context;
   const etcdEndpoints = etcdUrlsOf(target, report);
   printer.table(statusTable(report, printer));
-  const security = securityNow(report);
+  const security = currentSecurity(report);
   const summary = (paint: Painter): string[] => [
     healthLine(report, paint, printer.hints),
     ...absentHosts(target, report).map((text) => `${paint("warning", "!")} ${text}`),
@@ -134,7 +138,7 @@ async function status(context: CommandContext, options: StatusOptions): Promise<
   const target = resolveTarget(context);
   if (options.wait !== undefined) await waitFor(context, target, options.wait);
   const report = await observeCluster(target, context.options.timeoutMs);
-  refuseIfDenied(target, report);
+  throwIfDenied(target, report);
   printReport(context, target, report, options.plan);
   if (report.health !== "unreachable") return;
   const isStarting = report.nodes.some(({ health }) => health === "starting");
@@ -144,10 +148,10 @@ async function status(context: CommandContext, options: StatusOptions): Promise<
       try: ["quorate status --wait healthy --timeout 5m", ...repairCommands(report.nodes)],
     });
   }
-  throw noNodeAnswers(target, report);
+  throw noReplyError(target, report);
 }
 
-export function addStatusCommand({ program, act }: CommandLine): void {
+export function addStatusCommand({ program, runAction }: CommandLine): void {
   program
     .command("status")
     .summary("show each node's health, role and log position")
@@ -160,5 +164,5 @@ export function addStatusCommand({ program, act }: CommandLine): void {
     )
     .option("--plan", "also show the voters, the quorum, and the effect of losing each node", false)
     .addHelpText("after", EXAMPLES)
-    .action((options: StatusOptions) => act((context) => status(context, options)));
+    .action((options: StatusOptions) => runAction((context) => status(context, options)));
 }

@@ -50,7 +50,7 @@ async function disk(
   );
 }
 
-export function addDiskCommand({ program, act }: CommandLine): void {
+export function addDiskCommand({ program, runAction }: CommandLine): void {
   program
     .command("disk")
     .summary("simulate a slow, full or failing disk")
@@ -61,5 +61,7 @@ export function addDiskCommand({ program, act }: CommandLine): void {
     .option("--fail", "fail the next write, which makes the node exit", false)
     .addOption(forOption("fault"))
     .addHelpText("after", EXAMPLES)
-    .action((names: string[], flags: DiskFlags) => act((context) => disk(context, names, flags)));
+    .action((names: string[], flags: DiskFlags) =>
+      runAction((context) => disk(context, names, flags)),
+    );
 }

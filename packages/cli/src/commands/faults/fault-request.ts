@@ -2,12 +2,16 @@ import { type AimedFault, describeFault, type NodeId } from "@quorate/wire";
 import { RequestError } from "@quorate/client/lib";
 import { Option } from "commander";
 
-import { addressOf } from "../../cluster/observation/balanced-endpoint.ts";
+import { routeToNode } from "../../cluster/observation/balanced-endpoint.ts";
 import { explainDenial } from "../../connection/denial.ts";
 import { durationArgument } from "../../input/command-line.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { type ObservedCluster, clientOf, reportsOf } from "../../target/observed-cluster.ts";
+import {
+  type ObservedCluster,
+  createNodeClient,
+  reportsOf,
+} from "../../target/observed-cluster.ts";
 
 /** A fault and the node to inject it into. */
 export interface FaultInjection {
@@ -44,10 +48,12 @@ export async function injectFaults(
   ttlMs: number,
 ): Promise<void> {
   // The command fails without each confirmation, so a busy node gets the whole of --timeout.
-  await using client = await clientOf(observed, Infinity);
+  await using client = await createNodeClient(observed, Infinity);
   const inject = async ({ id, fault }: FaultInjection, forMs: number): Promise<void> => {
     const [node] = reportsOf(observed, [{ id }]);
-    await client.inspect(node === undefined ? "" : await addressOf(client, node)).aim(fault, forMs);
+    await client
+      .inspect(node === undefined ? "" : await routeToNode(client, node))
+      .aim(fault, forMs);
   };
   for (const [at, injection] of injections.entries()) {
     try {
@@ -79,7 +85,7 @@ export async function injectFaults(
   const crashing = injections.filter(({ fault }) => endsProcess(fault)).map(({ id }) => id);
   const start =
     crashing.length === 0 ? "" : `\nAfter the crash: quorate start ${crashing.join(" ")}`;
-  const undo = printer.paint("dim", printer.hints.in(`Undo: quorate heal${start}`));
+  const undo = printer.paint("dim", printer.hints.rewrite(`Undo: quorate heal${start}`));
   printer.line(
     `The fault expires after ${formatDuration(ttlMs)}, or when the node exits.   ${undo}`,
   );

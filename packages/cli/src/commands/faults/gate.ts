@@ -60,7 +60,7 @@ async function gate(
   await injectFaults(observed, [{ id, fault }], flags.for);
 }
 
-export function addGateCommand({ program, act }: CommandLine): void {
+export function addGateCommand({ program, runAction }: CommandLine): void {
   const count = (name: string) => wholeNumberArgument(name, 1, Number.MAX_SAFE_INTEGER);
   program
     .command("gate")
@@ -95,6 +95,6 @@ export function addGateCommand({ program, act }: CommandLine): void {
     .addOption(forOption("fault"))
     .addHelpText("after", EXAMPLES)
     .action((node: string, action: Gate["action"], flags: GateFlags) =>
-      act((context) => gate(context, node, action, flags)),
+      runAction((context) => gate(context, node, action, flags)),
     );
 }

@@ -14,13 +14,13 @@ import type { NodeAddress } from "../../cluster/health/link-cuts.ts";
 import { hasInjectedFaults, type NodeHealth } from "../../cluster/health/node-health.ts";
 import type { ObservedCluster } from "../../target/observed-cluster.ts";
 import {
-  askNodes,
-  failureOf,
+  sendToNodes,
+  exitReasonForOutcomes,
   observeForFaults,
-  refuseDenied,
+  throwIfAllDenied,
   reportsOf,
 } from "../../target/observed-cluster.ts";
-import { paced } from "../../connection/connection-settings.ts";
+import { scaleIfSlow } from "../../connection/connection-settings.ts";
 
 const HEAL_EXAMPLES = `
 Examples:
@@ -63,8 +63,8 @@ async function reportAfter(
   if (healed.length === 0) return report;
   await using monitor = new ClusterMonitor(target);
   const found = await monitor.until(
-    (now) => (monitor.hasHeardAll() && haveRejoined(now, healed) ? now : null),
-    Math.min(paced(REJOIN_MAX_MS), context.options.timeoutMs),
+    (now) => (monitor.hasObservedAll() && haveRejoined(now, healed) ? now : null),
+    Math.min(scaleIfSlow(REJOIN_MAX_MS), context.options.timeoutMs),
     null,
   );
   return found ?? monitor.report();
@@ -72,10 +72,10 @@ async function reportAfter(
 
 async function heal(context: CommandContext): Promise<void> {
   const observed = await observeForFaults(context);
-  const outcomes = await askNodes(observed, toHeal(observed), (client, { address }) =>
+  const outcomes = await sendToNodes(observed, toHeal(observed), (client, { address }) =>
     clearFaults(client, address),
   );
-  refuseDenied(observed, outcomes);
+  throwIfAllDenied(observed, outcomes);
   const healed = outcomes.filter(({ error }) => error === null).map(({ id }) => id);
   // A node that does not allow faults has none.
   const failed = outcomes.filter(
@@ -85,7 +85,7 @@ async function heal(context: CommandContext): Promise<void> {
     const nodes = reportsOf(observed, failed);
     const isOne = failed.length === 1;
     throw new CommandError(
-      failureOf(outcomes),
+      exitReasonForOutcomes(outcomes),
       `${failed.map(({ id }) => id).join(", ")}: ${isOne ? "its" : "their"} links may still be cut`,
       {
         why: [
@@ -108,11 +108,11 @@ async function heal(context: CommandContext): Promise<void> {
   printer.document("HealResult", { healed });
 }
 
-export function addHealCommand({ program, act }: CommandLine): void {
+export function addHealCommand({ program, runAction }: CommandLine): void {
   program
     .command("heal")
     .summary("undo partition, link, disk and gate")
     .description("Restores every link between nodes, and clears all disk faults and gates.")
     .addHelpText("after", HEAL_EXAMPLES)
-    .action(() => act((context) => heal(context)));
+    .action(() => runAction((context) => heal(context)));
 }

@@ -67,18 +67,18 @@ async function link(
       ],
     });
   }
-  const sent = (id: string, peer: string): FaultInjection => ({
+  const outboundFault = (id: string, peer: string): FaultInjection => ({
     id,
     fault: { kind: "link", direction: "to", peer, ...impairment },
   });
   await injectFaults(
     observed,
-    [sent(first, second), ...(flags.oneWay ? [] : [sent(second, first)])],
+    [outboundFault(first, second), ...(flags.oneWay ? [] : [outboundFault(second, first)])],
     flags.for,
   );
 }
 
-export function addLinkCommand({ program, act }: CommandLine): void {
+export function addLinkCommand({ program, runAction }: CommandLine): void {
   program
     .command("link")
     .summary("drop or delay messages between two nodes")
@@ -95,6 +95,6 @@ export function addLinkCommand({ program, act }: CommandLine): void {
     .addOption(forOption("fault"))
     .addHelpText("after", EXAMPLES)
     .action((node: string, peer: string, flags: LinkFlags) =>
-      act((context) => link(context, [node, peer], flags)),
+      runAction((context) => link(context, [node, peer], flags)),
     );
 }

@@ -17,10 +17,10 @@ import type { JsonValue } from "../../output/json.ts";
 import { forOption } from "./fault-request.ts";
 import type { ObservedCluster } from "../../target/observed-cluster.ts";
 import {
-  failureOf,
+  exitReasonForOutcomes,
   observeForFaults,
   reachable,
-  refuseDenied,
+  throwIfAllDenied,
   resolveMembers,
   sendCuts,
 } from "../../target/observed-cluster.ts";
@@ -47,14 +47,14 @@ interface PartitionOptions {
 }
 
 /** The sides that the arguments name. All other nodes form one more side. */
-function sidesFrom(args: readonly string[], observed: ObservedCluster): NodeId[][] {
+function parseSides(args: readonly string[], observed: ObservedCluster): NodeId[][] {
   const groups = args.map((group) => group.split(",").filter((name) => name !== ""));
   const named = resolveMembers(groups.flat(), observed);
   const unplaced = [...named];
   const sides = groups.map(({ length }) => unplaced.splice(0, length));
-  const twice = named.find((id, at) => named.indexOf(id) !== at);
-  if (twice !== undefined) {
-    throw new CommandError("usage", `${twice} cannot be on two sides`, {
+  const duplicate = named.find((id, at) => named.indexOf(id) !== at);
+  if (duplicate !== undefined) {
+    throw new CommandError("usage", `${duplicate} cannot be on two sides`, {
       try: ["quorate partition n1,n2 n3"],
     });
   }
@@ -81,23 +81,23 @@ async function cutLinks(
   ttlMs: number,
 ): Promise<CutOutcome[]> {
   const outcomes = await sendCuts(observed, reachable(observed), cuts, ttlMs);
-  refuseDenied(observed, outcomes);
+  throwIfAllDenied(observed, outcomes);
   const refused = outcomes.find(({ error }) => error !== null && isRefusal(error.code));
   const uncut = uncutLinks(cuts, outcomes);
   if (refused === undefined && uncut.length === 0) return outcomes;
-  const undone = await rollBackCuts(observed);
+  const rollbackNote = await rollBackCuts(observed);
   if (refused?.error !== undefined && refused.error !== null) {
     throw new CommandError("failed", `${refused.id}: ${refused.error.message}`, {
-      why: [whyRefused(refused.error.code), undone],
+      why: [whyRefused(refused.error.code), rollbackNote],
       try: ["quorate up   (a local cluster: its nodes allow faults)", "quorate status -o json"],
       cause: refused.error,
     });
   }
   const links = describeCuts([], uncut);
-  throw new CommandError(failureOf(outcomes), `could not cut ${links}`, {
+  throw new CommandError(exitReasonForOutcomes(outcomes), `could not cut ${links}`, {
     why: [
       `neither end of ${uncut.length === 1 ? "this link" : "these links"} confirmed the cut`,
-      undone,
+      rollbackNote,
     ],
     try: [
       ...repairCommands(observed.report.nodes.filter(({ answer }) => answer.kind !== "answered")),
@@ -129,13 +129,13 @@ function whyRefused(code: string): string {
 
 /** Fails before changing anything if a node does not allow faults. */
 function checkAllowed({ report }: ObservedCluster): void {
-  const not = report.nodes.filter(
+  const disallowing = report.nodes.filter(
     ({ answer }) => answer.kind === "answered" && !answer.status.faultsAllowed,
   );
-  if (not.length === 0) return;
-  const names = not.map(({ id }) => id).join(", ");
+  if (disallowing.length === 0) return;
+  const names = disallowing.map(({ id }) => id).join(", ");
   throw new CommandError("failed", `the links of ${names} cannot be cut`, {
-    why: [`${not.length === 1 ? "it was" : "they were"} not started with --allow-faults`],
+    why: [`${disallowing.length === 1 ? "it was" : "they were"} not started with --allow-faults`],
     try: ["quorate restart   (restarts a local cluster's nodes with that flag)"],
   });
 }
@@ -152,13 +152,13 @@ async function partition(
     });
   }
   const observed = await observeForFaults(context);
-  const sides = sidesFrom(groups, observed);
+  const sides = parseSides(groups, observed);
   const cuts = cutsFor(sides, options.oneWay);
   checkAllowed(observed);
   const outcomes = await cutLinks(observed, cuts, options.for);
   const ids = observed.nodes.map(({ id }) => id);
   const { printer } = context;
-  const undo = printer.paint("dim", printer.hints.in("Undo: quorate heal"));
+  const undo = printer.paint("dim", printer.hints.rewrite("Undo: quorate heal"));
   const limit = `It heals automatically after ${formatDuration(options.for)}.`;
   printer.line(`Partition set: ${describeCuts(ids, cuts)}. ${limit}   ${undo}`);
   const silent = ids.filter((id) => !hasAccepted(outcomes, id));
@@ -179,7 +179,7 @@ function cutFields(cuts: readonly LinkCut[]): JsonValue {
   return cuts.map(({ from, to }) => ({ from, to }));
 }
 
-export function addPartitionCommand({ program, act }: CommandLine): void {
+export function addPartitionCommand({ program, runAction }: CommandLine): void {
   program
     .command("partition")
     .summary("partition the network between nodes")
@@ -192,6 +192,6 @@ export function addPartitionCommand({ program, act }: CommandLine): void {
     .addOption(forOption("partition"))
     .addHelpText("after", PARTITION_EXAMPLES)
     .action((groups: string[], options: PartitionOptions) =>
-      act((context) => partition(context, groups, options)),
+      runAction((context) => partition(context, groups, options)),
     );
 }

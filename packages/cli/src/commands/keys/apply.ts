@@ -3,7 +3,7 @@ import type { CommandContext } from "../../input/context.ts";
 import { exactBytes } from "../../keys/key-argument.ts";
 import { ARGUMENT_HELP, joinCall, printReply } from "../../keys/application-call.ts";
 import { jsonBytes } from "../../output/json.ts";
-import { requestKeys } from "../../target/request.ts";
+import { sendRequest } from "../../target/request.ts";
 
 const EXAMPLES = `
 Examples:
@@ -12,12 +12,12 @@ Examples:
 
 async function apply(context: CommandContext, commandText: string): Promise<void> {
   const command = exactBytes(commandText, "command");
-  const reply = await requestKeys(context, { isWrite: true }, (client) => client.apply(command));
+  const reply = await sendRequest(context, { isWrite: true }, (client) => client.apply(command));
   const typed = await printReply(context, reply);
   context.printer.document("ApplyResult", { reply: jsonBytes(reply), ...typed });
 }
 
-export function addApplyCommand({ program, act }: CommandLine): void {
+export function addApplyCommand({ program, runAction }: CommandLine): void {
   program
     .command("apply")
     .summary("send a command to your own state machine")
@@ -26,6 +26,6 @@ export function addApplyCommand({ program, act }: CommandLine): void {
     .argument("[argument]", ARGUMENT_HELP)
     .addHelpText("after", EXAMPLES)
     .action((command: string, json: string | undefined) =>
-      act((context) => apply(context, joinCall(command, json))),
+      runAction((context) => apply(context, joinCall(command, json))),
     );
 }

@@ -4,7 +4,7 @@ import { type CommandLine, wholeNumberArgument } from "../../input/command-line.
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { jsonCount } from "../../output/json.ts";
-import { requestKeys } from "../../target/request.ts";
+import { sendRequest } from "../../target/request.ts";
 
 const EXAMPLES = `
 Examples:
@@ -12,7 +12,7 @@ Examples:
 `;
 
 async function compact(context: CommandContext, compactRevision: number): Promise<void> {
-  const { revision } = await requestKeys(context, { isWrite: true }, async (client) => {
+  const { revision } = await sendRequest(context, { isWrite: true }, async (client) => {
     try {
       return await client.compact(compactRevision);
     } catch (error) {
@@ -30,7 +30,7 @@ async function compact(context: CommandContext, compactRevision: number): Promis
   });
 }
 
-export function addCompactCommand({ program, act }: CommandLine): void {
+export function addCompactCommand({ program, runAction }: CommandLine): void {
   program
     .command("compact")
     .alias("compaction")
@@ -44,5 +44,5 @@ export function addCompactCommand({ program, act }: CommandLine): void {
     // Compaction is always complete by the time of the reply.
     .option("--physical", "no effect; accepted for compatibility with etcdctl", false)
     .addHelpText("after", EXAMPLES)
-    .action((revision: number) => act((context) => compact(context, revision)));
+    .action((revision: number) => runAction((context) => compact(context, revision)));
 }

@@ -7,14 +7,22 @@ import { CommandError } from "../../shell/errors.ts";
 import type { Hints } from "../../shell/hints.ts";
 import { jsonBytes, jsonCount } from "../../output/json.ts";
 import type { Printer } from "../../output/printer.ts";
-import { formerFields, recordFields } from "../../keys/record-json.ts";
+import { previousRecordFields, recordFields } from "../../keys/record-json.ts";
 import { RecordText } from "../../keys/record-text.ts";
 import { deleteInParts } from "../../keys/delete-in-parts.ts";
-import { bytesOfKey, keyWords } from "../../keys/key-argument.ts";
+import { parseKeyOrEmpty, formatKeyArguments } from "../../keys/key-argument.ts";
 import { isSoonCompacted } from "../../keys/soon-compacted.ts";
-import { requestKeys } from "../../target/request.ts";
-import { addRangeArguments, keysOf, type RangeFlags } from "../../keys/range-argument.ts";
-import { addIfRevision, type ConditionFlags, ifRevisionOf } from "../../keys/write-condition.ts";
+import { sendRequest } from "../../target/request.ts";
+import {
+  addRangeArguments,
+  parseKeySelection,
+  type RangeFlags,
+} from "../../keys/range-argument.ts";
+import {
+  addIfRevision,
+  type ConditionFlags,
+  requiredRevision,
+} from "../../keys/write-condition.ts";
 
 const EXAMPLES = `
 Examples:
@@ -47,23 +55,23 @@ async function del(
   [keyText, endText]: readonly [string, string | undefined],
   flags: DelFlags,
 ): Promise<void> {
-  const named = keysOf(keyText, endText, flags);
-  const ifRevision = ifRevisionOf(flags);
-  if (named.kind === "range") {
+  const keySpec = parseKeySelection(keyText, endText, flags);
+  const ifRevision = requiredRevision(flags);
+  if (keySpec.kind === "range") {
     if (ifRevision === null) {
-      const to = endText === undefined ? null : bytesOfKey(endText, flags);
-      return deleteRange(context, named.keys, flags, [bytesOfKey(keyText, flags), to]);
+      const to = endText === undefined ? null : parseKeyOrEmpty(endText, flags);
+      return deleteRange(context, keySpec.keys, flags, [parseKeyOrEmpty(keyText, flags), to]);
     }
     throw new CommandError("usage", "--if-rev applies to a single key, not to a range");
   }
-  const { keys: key } = named;
+  const { keys: key } = keySpec;
   const { prevKv } = flags;
   const { printer } = context;
-  const result = await requestKeys(context, { isWrite: true }, (client) =>
+  const result = await sendRequest(context, { isWrite: true }, (client) =>
     client.delete(key, { ifRevision, prevKv }),
   );
-  const former = result.prevKv ?? null;
-  if (prevKv) await printDeleted(printer, former === null ? [] : [former]);
+  const previous = result.prevKv ?? null;
+  if (prevKv) await printDeleted(printer, previous === null ? [] : [previous]);
   else printer.line(`deleted ${result.deleted ? 1 : 0}`);
   printer.document("DeleteResult", {
     key: jsonBytes(key),
@@ -71,7 +79,7 @@ async function del(
     revision: jsonCount(result.revision),
     index: jsonCount(result.index),
     term: jsonCount(result.term),
-    ...(prevKv ? { prevKv: formerFields(former) } : {}),
+    ...(prevKv ? { prevKv: previousRecordFields(previous) } : {}),
   });
 }
 
@@ -86,8 +94,10 @@ async function deleteRange(
   if (prevKv && inParts) {
     throw new CommandError("usage", "--prev-kv and --in-parts cannot be combined");
   }
-  if (isAttended(context) && isEveryKey(bounds, flags)) await confirmEveryKey(context, flags.yes);
-  const result = await requestKeys(context, { isWrite: true }, async (client) => {
+  if (isInteractive(context) && isEveryKey(bounds, flags)) {
+    await confirmEveryKey(context, flags.yes);
+  }
+  const result = await sendRequest(context, { isWrite: true }, async (client) => {
     if (inParts) return deleteInParts(client, keys);
     try {
       const change = await client.deleteRange(keys, { prevKv });
@@ -104,7 +114,12 @@ async function deleteRange(
   });
   const { deleted, prevKvs, revision, firstRevision, index, term } = result;
   await printDeleted(printer, prevKvs, deleted);
-  if (isAttended(context) && !options.quiet && printer.format !== "json" && deleted >= MANY_KEYS) {
+  if (
+    isInteractive(context) &&
+    !options.quiet &&
+    printer.format !== "json" &&
+    deleted >= MANY_KEYS
+  ) {
     const at = inParts
       ? `from revision ${firstRevision} to ${revision}`
       : `at revision ${revision}`;
@@ -125,18 +140,18 @@ async function deleteRange(
   });
 }
 
-/** A person is there even if one of the outputs is piped or saved. */
-function isAttended({ stdin, printer, stderr }: CommandContext): boolean {
+/** Whether a person is at the terminal, even if one of the outputs is piped or redirected. */
+function isInteractive({ stdin, printer, stderr }: CommandContext): boolean {
   return stdin.isTTY === true && (printer.isTerminal || stderr.isTTY === true);
 }
 
-async function confirmEveryKey(context: CommandContext, isAnswered: boolean): Promise<void> {
-  if (context.stderr.isTTY !== true && !isAnswered) {
+async function confirmEveryKey(context: CommandContext, isConfirmed: boolean): Promise<void> {
+  if (context.stderr.isTTY !== true && !isConfirmed) {
     throw new CommandError("usage", "this would delete every key: add -y to confirm", {
       why: ["stderr is not a terminal, so the command cannot prompt"],
     });
   }
-  await confirm(context, "Delete every key in the cluster?", isAnswered);
+  await confirm(context, "Delete every key in the cluster?", isConfirmed);
 }
 
 /** As in etcd, a NUL byte stands for the first key, and as a range_end for no end. */
@@ -148,9 +163,9 @@ function isEveryKey([from, to]: Bounds, { prefix }: RangeFlags): boolean {
 /** `revert` takes a prefix, so for another range it is the longest one that covers it. */
 function undoAdvice(hints: Hints, before: number, [from, to]: Bounds, isPrefix: boolean): string {
   const differsAt = isPrefix ? -1 : from.findIndex((byte, at) => byte !== to?.[at]);
-  const prefix = keyWords(differsAt === -1 ? from : from.subarray(0, differsAt));
+  const prefix = formatKeyArguments(differsAt === -1 ? from : from.subarray(0, differsAt));
   const scope = isPrefix ? "" : " (with all later changes under this prefix)";
-  return `to undo${scope}: ${hints.in(`quorate revert --to-rev ${before}`)} --prefix ${prefix}`;
+  return `to undo${scope}: ${hints.rewrite(`quorate revert --to-rev ${before}`)} --prefix ${prefix}`;
 }
 
 /** Prints the number of deleted keys, and their previous records if requested. */
@@ -166,7 +181,7 @@ async function printDeleted(
   await text.end();
 }
 
-export function addDelCommand({ program, act }: CommandLine): void {
+export function addDelCommand({ program, runAction }: CommandLine): void {
   const command = program
     .command("del")
     .summary("delete keys")
@@ -177,6 +192,6 @@ export function addDelCommand({ program, act }: CommandLine): void {
     .option("-y, --yes", "do not ask before deleting every key", false)
     .addHelpText("after", EXAMPLES)
     .action((key: string, rangeEnd: string | undefined, flags: DelFlags) =>
-      act((context) => del(context, [key, rangeEnd], flags)),
+      runAction((context) => del(context, [key, rangeEnd], flags)),
     );
 }

@@ -6,9 +6,9 @@ import { CommandError } from "../../shell/errors.ts";
 import { jsonBytes, jsonCount } from "../../output/json.ts";
 import { RecordText } from "../../keys/record-text.ts";
 import { exactBytes } from "../../keys/key-argument.ts";
-import { requestKeys } from "../../target/request.ts";
+import { sendRequest } from "../../target/request.ts";
 import { holderTtlOption, holderTtlMs } from "../../keys/lease-arguments.ts";
-import { heldUntil, requireCluster } from "./lock.ts";
+import { holdUntilInterrupted, requireCluster } from "./lock.ts";
 
 const EXAMPLES = `
 Examples:
@@ -24,7 +24,7 @@ interface ElectFlags {
   readonly ttl: number | null;
 }
 
-interface LeaderFacts {
+interface LeaderInfo {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
   /** The fencing token, which increases with each leader. */
@@ -33,7 +33,7 @@ interface LeaderFacts {
 
 async function printLeader(
   { printer }: CommandContext,
-  { key, value, token }: LeaderFacts,
+  { key, value, token }: LeaderInfo,
 ): Promise<void> {
   if (printer.format === "json") {
     const fields = { key: jsonBytes(key), value: jsonBytes(value), token: jsonCount(token) };
@@ -53,14 +53,14 @@ function lead(
   ttl: number | null,
 ): Promise<void> {
   const interrupted = context.interrupts.claim();
-  return requestKeys(context, { isWrite: true }, async (client) => {
+  return sendRequest(context, { isWrite: true }, async (client) => {
     try {
       await requireCluster(client, name, interrupted);
       const ttlMs = holderTtlMs(ttl);
       await using leadership = await client.campaign(name, value, { ttlMs, signal: interrupted });
       const { key, token, signal } = leadership;
       await printLeader(context, { key, value, token });
-      await heldUntil(`leadership of "${textOfBytes(name)}"`, signal, interrupted);
+      await holdUntilInterrupted(`leadership of "${textOfBytes(name)}"`, signal, interrupted);
     } catch (error) {
       interrupted.throwIfAborted();
       throw error;
@@ -69,7 +69,7 @@ function lead(
 }
 
 function listen(context: CommandContext, name: Uint8Array): Promise<void> {
-  return requestKeys(context, { isWrite: false }, async (client) => {
+  return sendRequest(context, { isWrite: false }, async (client) => {
     // An observer retries forever. This read fails instead, which reports a mistyped endpoint.
     await client.leader(name);
     const onDisconnect = denialNotice(context.printer);
@@ -94,7 +94,7 @@ function elect(
   });
 }
 
-export function addElectCommand({ program, act }: CommandLine): void {
+export function addElectCommand({ program, runAction }: CommandLine): void {
   program
     .command("elect")
     .summary("join or observe an application's leader election")
@@ -107,6 +107,6 @@ export function addElectCommand({ program, act }: CommandLine): void {
     .addOption(holderTtlOption())
     .addHelpText("after", EXAMPLES)
     .action((name: string, value: string | undefined, flags: ElectFlags) =>
-      act((context) => elect(context, [name, value], flags)),
+      runAction((context) => elect(context, [name, value], flags)),
     );
 }

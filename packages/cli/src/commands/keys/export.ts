@@ -9,8 +9,13 @@ import { ProgressLine } from "../../output/progress-line.ts";
 import { ExportFile, type ExportSink } from "../../transfer/export-file.ts";
 import { endLine, headLine, keyLine } from "../../transfer/record-line.ts";
 import { quoteForShell } from "../../shell/shell-word.ts";
-import { addKeyBase64, bytesOfKey, type KeyFlags, startsWith } from "../../keys/key-argument.ts";
-import { requestKeys } from "../../target/request.ts";
+import {
+  addKeyBase64,
+  parseKeyOrEmpty,
+  type KeyFlags,
+  startsWith,
+} from "../../keys/key-argument.ts";
+import { sendRequest } from "../../target/request.ts";
 
 const EXAMPLES = `
 Examples:
@@ -32,7 +37,7 @@ interface ExportFlags extends KeyFlags {
 }
 
 /** Where an export starts or resumes. */
-interface Start {
+interface ExportPosition {
   readonly prefix: Uint8Array;
   /** 0 means the current revision. */
   readonly revision: number;
@@ -56,13 +61,13 @@ async function exportKeys(
         try: ["quorate export FILE --resume"],
       });
     }
-    const sink: ExportSink = { write: (text) => context.printer.flow(text) };
-    await new ExportRun(context, sink, startOf(flags)).run();
+    const sink: ExportSink = { write: (text) => context.printer.writeAndDrain(text) };
+    await new ExportRun(context, sink, initialPosition(flags)).run();
     return;
   }
   const target = await (flags.resume ? ExportFile.resume(file) : ExportFile.create(file));
   try {
-    const run = new ExportRun(context, target, resumedStart(target, flags));
+    const run = new ExportRun(context, target, resumePosition(target, flags));
     await exportToFile(context, file, target, run);
   } finally {
     await target.close();
@@ -91,22 +96,22 @@ async function exportToFile(
   printer.document("ExportResult", fields);
 }
 
-function startOf(flags: ExportFlags): Start {
-  const prefix = bytesOfKey(flags.prefix, flags);
+function initialPosition(flags: ExportFlags): ExportPosition {
+  const prefix = parseKeyOrEmpty(flags.prefix, flags);
   return { prefix, revision: flags.rev ?? 0, after: null, isHeadWritten: false, count: 0 };
 }
 
 /**
  * Takes the prefix and revision from the file. @throws CommandError `usage` if the flags differ.
  */
-function resumedStart({ existing }: ExportFile, flags: ExportFlags): Start {
-  const start = startOf(flags);
+function resumePosition({ existing }: ExportFile, flags: ExportFlags): ExportPosition {
+  const start = initialPosition(flags);
   if (existing === null) return start;
   const { prefix, revision, lastKey, count } = existing;
-  const isOther =
+  const isMismatch =
     (start.revision !== 0 && start.revision !== revision) ||
     (start.prefix.length > 0 && Buffer.compare(start.prefix, prefix) !== 0);
-  if (isOther) {
+  if (isMismatch) {
     throw new CommandError("usage", "the export was started with a different --prefix or --rev", {
       try: ["--resume without those flags"],
     });
@@ -122,20 +127,20 @@ function explain(
   { revision, count }: ExportRun,
 ): unknown {
   if (count === 0) return error;
-  const again = `quorate export ${quoteForShell(file)}`;
+  const retryCommand = `quorate export ${quoteForShell(file)}`;
   if (isCompacted(error)) {
     return new CommandError("failed", `revision ${revision} was compacted during the export`, {
       why: [
         "an export reads all keys at one revision, so it cannot be resumed",
         "history is kept for 10 minutes by default; heavy writes or a compaction shorten that",
       ],
-      try: [`${again}   (starts over)`],
+      try: [`${retryCommand}   (starts over)`],
       cause: error,
     });
   }
   return withNextStep(error, {
     why: `${count} keys are in ${path}`,
-    try: [`${again} --resume`],
+    try: [`${retryCommand} --resume`],
   });
 }
 
@@ -151,10 +156,10 @@ class ExportRun {
   revision: number;
   readonly #context: CommandContext;
   readonly #sink: ExportSink;
-  readonly #start: Start;
+  readonly #start: ExportPosition;
   #chunk = "";
 
-  constructor(context: CommandContext, sink: ExportSink, start: Start) {
+  constructor(context: CommandContext, sink: ExportSink, start: ExportPosition) {
     this.#context = context;
     this.#sink = sink;
     this.#start = start;
@@ -170,7 +175,7 @@ class ExportRun {
     progress.show(
       () => `exporting: ${this.count} keys in ${formatDuration(performance.now() - began)}`,
     );
-    await requestKeys(this.#context, { isWrite: false }, (client) => this.#read(client, signal));
+    await sendRequest(this.#context, { isWrite: false }, (client) => this.#read(client, signal));
   }
 
   async #read(client: QuorateClient, signal: AbortSignal): Promise<void> {
@@ -212,7 +217,7 @@ class ExportRun {
   }
 }
 
-export function addExportCommand({ program, act }: CommandLine): void {
+export function addExportCommand({ program, runAction }: CommandLine): void {
   const command = program
     .command("export")
     .summary("write keys to a file")
@@ -228,6 +233,6 @@ export function addExportCommand({ program, act }: CommandLine): void {
   addKeyBase64(command)
     .addHelpText("after", EXAMPLES)
     .action((file: string, flags: ExportFlags) =>
-      act((context) => exportKeys(context, file, flags)),
+      runAction((context) => exportKeys(context, file, flags)),
     );
 }

@@ -15,10 +15,14 @@ import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { jsonBytes, jsonCount, jsonDocumentChunks } from "../../output/json.ts";
 import { hexText, RecordText } from "../../keys/record-text.ts";
-import { describeKey, keyWords } from "../../keys/key-argument.ts";
-import { requestKeys } from "../../target/request.ts";
-import { addRangeArguments, keysOf, type RangeFlags } from "../../keys/range-argument.ts";
-import { addSelectFlags, type SelectFlags, selectionOf } from "../../keys/select-flags.ts";
+import { describeKey, formatKeyArguments } from "../../keys/key-argument.ts";
+import { sendRequest } from "../../target/request.ts";
+import {
+  addRangeArguments,
+  parseKeySelection,
+  type RangeFlags,
+} from "../../keys/range-argument.ts";
+import { addSelectFlags, type SelectFlags, parseSelectFlags } from "../../keys/select-flags.ts";
 import { recordFields } from "../../keys/record-json.ts";
 import { orderedRange, PAGE_KEYS } from "../../keys/ordered-range.ts";
 
@@ -70,7 +74,7 @@ function notFound(key: Uint8Array, revision: number, staleMs: number | null): Co
       staleMs === null
         ? []
         : [`this was a stale read of one node's state, ${describeAge(staleMs)}`],
-    try: [`quorate put ${keyWords(key)} VALUE`],
+    try: [`quorate put ${formatKeyArguments(key)} VALUE`],
   });
 }
 
@@ -84,28 +88,28 @@ function get(
   [keyText, endText]: readonly [string, string | undefined],
   flags: GetFlags,
 ): Promise<void> {
-  const named = keysOf(keyText, endText, flags);
-  const selection = selectionOf(flags);
+  const keySpec = parseKeySelection(keyText, endText, flags);
+  const selection = parseSelectFlags(flags);
   const { maxStaleness, valueOnly, printValueOnly, keysOnly, countOnly } = flags;
   const freshness: Freshness =
     maxStaleness === undefined
       ? { consistency: flags.consistency }
       : { consistency: "stale", maxStalenessMs: Math.round(maxStaleness) };
-  if (named.kind === "key" && !keysOnly && !countOnly) {
-    return getKey(context, named.keys, { selection, freshness, valueOnly });
+  if (keySpec.kind === "key" && !keysOnly && !countOnly) {
+    return getKey(context, keySpec.keys, { selection, freshness, valueOnly });
   }
-  const reading = { selection, freshness, valueOnly: valueOnly || printValueOnly };
-  return getRange(context, named.keys, reading);
+  const settings = { selection, freshness, valueOnly: valueOnly || printValueOnly };
+  return getRange(context, keySpec.keys, settings);
 }
 
-interface Reading {
+interface ReadSettings {
   readonly freshness: Freshness;
   readonly selection: SelectOptions;
   /** Print only one value's exact bytes, or a range's values without their keys. */
   readonly valueOnly: boolean;
 }
 
-interface FoundKey {
+interface KeyReadResult {
   readonly found: KeyValue | null;
   readonly revision: number;
   readonly appliedIndex: number | null;
@@ -115,20 +119,24 @@ interface FoundKey {
 async function readKey(
   client: QuorateClient,
   key: Uint8Array,
-  { freshness, selection: { revision = 0 } }: Reading,
-): Promise<FoundKey> {
+  { freshness, selection: { revision = 0 } }: ReadSettings,
+): Promise<KeyReadResult> {
   if (revision === 0) return client.get(key, freshness);
   const { kvs, ageMs } = await client.list(key, { revision, ...freshness });
   return { found: kvs[0] ?? null, revision, appliedIndex: null, ageMs };
 }
 
-async function getKey(context: CommandContext, key: Uint8Array, reading: Reading): Promise<void> {
-  const { valueOnly, freshness } = reading;
+async function getKey(
+  context: CommandContext,
+  key: Uint8Array,
+  settings: ReadSettings,
+): Promise<void> {
+  const { valueOnly, freshness } = settings;
   const { consistency } = freshness;
-  const { found, revision, appliedIndex, ageMs } = await requestKeys(
+  const { found, revision, appliedIndex, ageMs } = await sendRequest(
     context,
     { isWrite: false },
-    (client) => readKey(client, key, reading),
+    (client) => readKey(client, key, settings),
   );
   if (found === null) throw notFound(key, revision, consistency === "stale" ? ageMs : null);
   const { printer } = context;
@@ -154,7 +162,7 @@ async function getKey(context: CommandContext, key: Uint8Array, reading: Reading
   });
 }
 
-export function addGetCommand({ program, act }: CommandLine): void {
+export function addGetCommand({ program, runAction }: CommandLine): void {
   const command = program
     .command("get")
     .summary("read keys")
@@ -175,7 +183,7 @@ export function addGetCommand({ program, act }: CommandLine): void {
     .option("--print-value-only", "print values without their keys, one per line", false)
     .addHelpText("after", EXAMPLES)
     .action((key: string, rangeEnd: string | undefined, flags: GetFlags) =>
-      act((context) => get(context, [key, rangeEnd], flags)),
+      runAction((context) => get(context, [key, rangeEnd], flags)),
     );
 }
 
@@ -188,11 +196,15 @@ interface Freshness {
 type Records = AsyncIterable<StoredRecord> | Iterable<StoredRecord>;
 
 /** Prints keys as etcdctl does: the key on one line, its value on the next. */
-async function getRange(context: CommandContext, keys: Keys, reading: Reading): Promise<void> {
+async function getRange(
+  context: CommandContext,
+  keys: Keys,
+  settings: ReadSettings,
+): Promise<void> {
   const { printer } = context;
-  const options = { ...reading.selection, ...reading.freshness };
+  const options = { ...settings.selection, ...settings.freshness };
   const { keysOnly = false, countOnly = false } = options;
-  await requestKeys(context, { isWrite: false }, async (client) => {
+  await sendRequest(context, { isWrite: false }, async (client) => {
     if (printer.format === "json") {
       const { revision, count, more, kvs, ageMs } = await readCounted(client, keys, options);
       const fields = { revision: jsonCount(revision), count, more, kvs: [], ageMs };
@@ -201,12 +213,12 @@ async function getRange(context: CommandContext, keys: Keys, reading: Reading): 
         items: kvs,
         toJson: (record) => recordFields(record, { keysOnly }),
       });
-      for await (const chunk of chunks) await printer.flow(chunk);
+      for await (const chunk of chunks) await printer.writeAndDrain(chunk);
     } else if (countOnly) printer.bytes(`${(await client.list(keys, options)).count}\n`);
     else {
       const text = new RecordText(printer);
       for await (const { key, value } of await readRange(client, keys, options)) {
-        if (!reading.valueOnly) await text.key(key);
+        if (!settings.valueOnly) await text.key(key);
         // With `keysOnly`, values may still have been read for sorting.
         await (keysOnly ? text.line("") : text.value(value));
       }
@@ -237,10 +249,10 @@ async function readCounted(
   options: SelectOptions & Freshness,
 ): Promise<Omit<ListResult, "kvs"> & { readonly kvs: Records }> {
   if (isSmallResult(options)) return client.list(keys, options);
-  const { limit = 0, revision: asked = 0 } = options;
+  const { limit = 0, revision: requestedRevision = 0 } = options;
   const counted = await client.list(keys, { ...options, countOnly: true });
   if (counted.count === 0) return counted;
-  const revision = asked === 0 ? counted.revision : asked;
+  const revision = requestedRevision === 0 ? counted.revision : requestedRevision;
   const kvs = orderedRange(client, keys, { ...options, revision });
   return { ...counted, more: limit > 0 && counted.count > limit, kvs };
 }

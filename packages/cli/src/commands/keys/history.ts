@@ -10,14 +10,14 @@ import { type CommandLine, wholeNumberArgument } from "../../input/command-line.
 import type { CommandContext } from "../../input/context.ts";
 import { formatTime } from "../../input/typed-time.ts";
 import { lineDiff } from "../../keys/line-diff.ts";
-import type { NamedKeys, RangeFlags } from "../../keys/range-argument.ts";
-import { addRangeArguments, keysOf } from "../../keys/range-argument.ts";
-import { formerFields, recordFields } from "../../keys/record-json.ts";
+import type { KeySelection, RangeFlags } from "../../keys/range-argument.ts";
+import { addRangeArguments, parseKeySelection } from "../../keys/range-argument.ts";
+import { previousRecordFields, recordFields } from "../../keys/record-json.ts";
 import { hexText } from "../../keys/record-text.ts";
 import { jsonBytes, jsonCount } from "../../output/json.ts";
 import type { Printer } from "../../output/printer.ts";
 import type { TableColumn } from "../../output/table.ts";
-import { requestKeys } from "../../target/request.ts";
+import { sendRequest } from "../../target/request.ts";
 
 const EXAMPLES = `
 Examples:
@@ -46,7 +46,7 @@ const COLUMNS: readonly TableColumn[] = [
   { heading: "VALUE" },
 ];
 
-/** The list is printed as tables of at most this size, so that its length needs no memory. */
+/** The list is printed as tables of at most this size, which bounds the memory for a long history. */
 const TABLE_ROWS = 500;
 const TABLE_CHARACTERS: number = 1024 * 1024;
 const SHOWN_VALUE_BYTES = 80;
@@ -58,11 +58,11 @@ type Previous = StoredRecord | null | "compacted";
 
 async function history(
   context: CommandContext,
-  { keys, kind }: NamedKeys,
+  { keys, kind }: KeySelection,
   { diff, limit = 0 }: HistoryFlags,
 ): Promise<void> {
   const { printer } = context;
-  await requestKeys(context, { isWrite: false }, async (client) => {
+  await sendRequest(context, { isWrite: false }, async (client) => {
     const changes = client.history(keys, { limit });
     const count =
       diff || printer.format === "json"
@@ -86,19 +86,19 @@ async function printTables(printer: Printer, changes: Changes): Promise<number> 
     [rows, characters] = [[], 0];
   };
   for await (const change of changes) {
-    const isCut = printer.isTerminal && change.value.length > SHOWN_VALUE_BYTES;
-    const value = shown(
+    const isTruncated = printer.isTerminal && change.value.length > SHOWN_VALUE_BYTES;
+    const value = displayBytes(
       printer,
-      isCut ? startOfBytes(change.value, SHOWN_VALUE_BYTES) : change.value,
+      isTruncated ? startOfBytes(change.value, SHOWN_VALUE_BYTES) : change.value,
     );
-    const row = [...cellsOf(printer, change), isCut ? `${value}…` : value];
+    const row = [...changeCells(printer, change), isTruncated ? `${value}…` : value];
     rows.push(row);
     count += 1;
     characters += value.length + change.key.length;
     if (rows.length < TABLE_ROWS && characters < TABLE_CHARACTERS) continue;
     flush();
     // Waits for a slow reader.
-    await printer.flow("");
+    await printer.writeAndDrain("");
   }
   flush();
   return count;
@@ -116,7 +116,7 @@ async function printEach(
     count += 1;
     const previous = await previousOf(change);
     if (printer.format !== "json") {
-      await printer.flow(`${diffLines(printer, change, previous).join("\n")}\n`);
+      await printer.writeAndDrain(`${diffLines(printer, change, previous).join("\n")}\n`);
       continue;
     }
     const isPrevCompacted = previous === "compacted";
@@ -128,7 +128,7 @@ async function printEach(
       kv: change.type === "put" ? recordFields(change) : { key: jsonBytes(change.key) },
       ...(client === null
         ? {}
-        : { prevKv: formerFields(isPrevCompacted ? null : previous), isPrevCompacted }),
+        : { prevKv: previousRecordFields(isPrevCompacted ? null : previous), isPrevCompacted }),
     });
   }
   return count;
@@ -139,11 +139,11 @@ async function printEach(
  * range before and after that. A delete after the put removes the value of its own revision.
  */
 function previousReader(client: QuorateClient): (change: HistoryChange) => Promise<Previous> {
-  let listed = { revision: 0, puts: new Set<string>() };
+  let current = { revision: 0, puts: new Set<string>() };
   return async ({ type, key, revision, version }) => {
-    if (listed.revision !== revision) listed = { revision, puts: new Set() };
-    if (type === "put") listed.puts.add(hexText(key));
-    if (!listed.puts.has(hexText(key))) {
+    if (current.revision !== revision) current = { revision, puts: new Set() };
+    if (type === "put") current.puts.add(hexText(key));
+    if (!current.puts.has(hexText(key))) {
       const own = client.history(key, { fromRevision: revision, toRevision: revision });
       for await (const change of own) if (change.type === "put") return change;
     }
@@ -166,7 +166,7 @@ async function recordAt(
 
 function diffLines(printer: Printer, change: HistoryChange, previous: Previous): string[] {
   const { paint, isHex } = printer;
-  const heading = paint("strong", cellsOf(printer, change).join("  "));
+  const heading = paint("strong", changeCells(printer, change).join("  "));
   const linesOf = (value: Uint8Array): string[] =>
     isHex ? [hexText(value)] : textOfBytes(value).split("\n");
   const after = change.type === "put" ? linesOf(change.value) : [];
@@ -180,16 +180,19 @@ function diffLines(printer: Printer, change: HistoryChange, previous: Previous):
   return lines.length === 0 ? [heading, paint("dim", "(the same value)")] : [heading, ...lines];
 }
 
-function cellsOf(printer: Printer, { revision, time, user, type, key }: HistoryChange): string[] {
+function changeCells(
+  printer: Printer,
+  { revision, time, user, type, key }: HistoryChange,
+): string[] {
   const when = time === null ? "-" : formatTime(time);
-  return [String(revision), when, visibleText(user ?? "-"), type, shown(printer, key)];
+  return [String(revision), when, visibleText(user ?? "-"), type, displayBytes(printer, key)];
 }
 
-function shown({ isHex }: Printer, bytes: Uint8Array): string {
+function displayBytes({ isHex }: Printer, bytes: Uint8Array): string {
   return isHex ? hexText(bytes) : visibleText(textOfBytes(bytes));
 }
 
-export function addHistoryCommand({ program, act }: CommandLine): void {
+export function addHistoryCommand({ program, runAction }: CommandLine): void {
   const command = program
     .command("history")
     .summary("list the changes to keys, with time and user")
@@ -203,6 +206,6 @@ export function addHistoryCommand({ program, act }: CommandLine): void {
     )
     .addHelpText("after", EXAMPLES)
     .action((key: string, rangeEnd: string | undefined, flags: HistoryFlags) =>
-      act((context) => history(context, keysOf(key, rangeEnd, flags), flags)),
+      runAction((context) => history(context, parseKeySelection(key, rangeEnd, flags), flags)),
     );
 }

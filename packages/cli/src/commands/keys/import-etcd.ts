@@ -17,16 +17,16 @@ import {
   type SourceSettings,
 } from "../../transfer/etcd/etcd-source.ts";
 import { LeaseCopier } from "../../transfer/etcd/lease-copier.ts";
-import { counted } from "../../transfer/import-formats.ts";
+import { formatCount } from "../../transfer/import-formats.ts";
 import type { InputFlags } from "../../transfer/import-input.ts";
 import { printPlan } from "../../transfer/import-plan.ts";
-import { KeyWriter, type Outcome } from "../../transfer/key-writer.ts";
+import { KeyWriter, type ImportOutcome } from "../../transfer/key-writer.ts";
 import type { NumberedKey } from "../../transfer/read-keys.ts";
-import { bytesOfKey, describeKey } from "../../keys/key-argument.ts";
-import { requestKeys } from "../../target/request.ts";
-import { onFile } from "../../shell/file-failure.ts";
-import { pathOf } from "../../input/input-file.ts";
-import { passwordOf } from "../../input/password.ts";
+import { parseKeyOrEmpty, describeKey } from "../../keys/key-argument.ts";
+import { sendRequest } from "../../target/request.ts";
+import { withFileErrors } from "../../shell/file-failure.ts";
+import { toFsPath } from "../../input/input-file.ts";
+import { resolvePassword } from "../../input/password.ts";
 
 export interface ImportFlags extends InputFlags, SourceFlags {
   readonly ifAbsent: boolean;
@@ -43,7 +43,7 @@ class EtcdImport {
   readonly #flags: ImportFlags;
   readonly #source: EtcdSource;
   readonly #progress: ProgressLine;
-  #read = 0;
+  #keysRead = 0;
   /** Keys whose lease had ended before they were written. */
   #expired = 0;
   #tooLarge = 0;
@@ -58,29 +58,29 @@ class EtcdImport {
 
   async run(): Promise<void> {
     const isWrite = !this.#flags.dryRun;
-    let result: Outcome;
+    let result: ImportOutcome;
     try {
-      result = await requestKeys(this.#context, { isWrite }, (client) => this.#copy(client));
+      result = await sendRequest(this.#context, { isWrite }, (client) => this.#copy(client));
     } catch (error) {
-      if (this.#read === 0 || !isWrite) throw explainRefusal(error);
+      if (this.#keysRead === 0 || !isWrite) throw explainRefusal(error);
       const why = "some keys may have been imported; running the command again skips them";
       throw withNextStep(explainRefusal(error), { why, try: [] });
     } finally {
       this.#progress.end();
     }
-    this.#refuseIncomplete();
+    this.#failIfIncomplete();
     this.#context.printer.document(result.kind, result.fields);
   }
 
-  async #copy(client: QuorateClient): Promise<Outcome> {
+  async #copy(client: QuorateClient): Promise<ImportOutcome> {
     const { printer } = this.#context;
     const flags = this.#flags;
-    const pages = await EtcdPages.open(this.#source, bytesOfKey(flags.prefix, flags));
+    const pages = await EtcdPages.open(this.#source, parseKeyOrEmpty(flags.prefix, flags));
     // Read first, so that a missing permission on either side is found before anything is written.
     const access = flags.users
       ? planAccess(await readEtcdAccess(this.#source), await client.auth.info())
       : NO_ACCESS;
-    printer.line(`etcd has ${counted(pages.keyCount, "key")} at revision ${pages.revision}`);
+    printer.line(`etcd has ${formatCount(pages.keyCount, "key")} at revision ${pages.revision}`);
     for (const changes of flags.dryRun ? [] : [...access.roles, ...access.users]) {
       await client.auth.change(changes);
     }
@@ -90,10 +90,16 @@ class EtcdImport {
       ? await printPlan(printer, client, keys, flags)
       : await this.#write(client, keys, pages.keyCount);
     printer.line(summary);
-    const made = { leases: leases.granted, roles: access.roles.length, users: access.users.length };
-    if (made.leases > 0) printer.line(`granted ${counted(made.leases, "lease")}`);
+    const createdCounts = {
+      leases: leases.granted,
+      roles: access.roles.length,
+      users: access.users.length,
+    };
+    if (createdCounts.leases > 0) {
+      printer.line(`granted ${formatCount(createdCounts.leases, "lease")}`);
+    }
     if (flags.users) {
-      const what = `${counted(made.roles, "role")} and ${counted(made.users, "user")}`;
+      const what = `${formatCount(createdCounts.roles, "role")} and ${formatCount(createdCounts.users, "user")}`;
       printer.line(`${flags.dryRun ? "would add" : "added"} ${what}`);
     }
     const notes = this.#notes(access);
@@ -102,7 +108,7 @@ class EtcdImport {
     return {
       summary,
       kind,
-      fields: { ...fields, leftOut: this.#expired, ...source, notes, ...made },
+      fields: { ...fields, leftOut: this.#expired, ...source, notes, ...createdCounts },
     };
   }
 
@@ -110,11 +116,11 @@ class EtcdImport {
     client: QuorateClient,
     keys: AsyncIterable<NumberedKey>,
     total: number,
-  ): Promise<Outcome> {
+  ): Promise<ImportOutcome> {
     const began = performance.now();
     this.#progress.show(
       () =>
-        `importing: ${this.#read} of ${total} keys in ${formatDuration(performance.now() - began)}`,
+        `importing: ${this.#keysRead} of ${total} keys in ${formatDuration(performance.now() - began)}`,
     );
     const writer = new KeyWriter(client, this.#flags);
     try {
@@ -131,35 +137,35 @@ class EtcdImport {
   /** The keys under their names in the store. Their leases have been granted. */
   async *#keys(pages: EtcdPages, leases: LeaseCopier): AsyncGenerator<NumberedKey> {
     const keepsLeases = !this.#flags.leased;
-    const into = bytesOfKey(this.#flags.into, this.#flags);
+    const into = parseKeyOrEmpty(this.#flags.into, this.#flags);
     for await (const page of pages) {
       if (keepsLeases) await leases.copy(page.flatMap(({ lease }) => lease ?? []));
       for (const record of page) {
-        this.#read += 1;
+        this.#keysRead += 1;
         const key = Buffer.concat([into, record.key]);
         const lease = keepsLeases ? record.lease : null;
         if (lease !== null && !leases.isAlive(lease)) this.#expired += 1;
         else if (key.length > KEY_MAX_BYTES || record.value.length > VALUE_MAX_BYTES) {
-          this.#noteTooLarge(key, record.value);
+          this.#recordTooLarge(key, record.value);
         } else {
           const value = Buffer.from(record.value);
-          yield { kind: "key", key, value, isLeased: lease !== null, lease, line: this.#read };
+          yield { kind: "key", key, value, isLeased: lease !== null, lease, line: this.#keysRead };
         }
       }
     }
   }
 
-  #noteTooLarge(key: Uint8Array, value: Uint8Array): void {
+  #recordTooLarge(key: Uint8Array, value: Uint8Array): void {
     this.#tooLarge += 1;
     if (this.#tooLarge > 1) return;
     const name = describeKey(startOfBytes(key, NAMED_KEY_BYTES));
-    const sizes = `a key of ${key.length} bytes with a value of ${counted(value.length, "byte")}`;
+    const sizes = `a key of ${key.length} bytes with a value of ${formatCount(value.length, "byte")}`;
     this.#firstTooLarge = `the first is ${name}${key.length > NAMED_KEY_BYTES ? "…" : ""}: ${sizes}`;
   }
 
-  #refuseIncomplete(): void {
+  #failIfIncomplete(): void {
     if (this.#tooLarge === 0) return;
-    throw new CommandError("failed", `left out ${counted(this.#tooLarge, "key")}: too large`, {
+    throw new CommandError("failed", `left out ${formatCount(this.#tooLarge, "key")}: too large`, {
       why: [
         this.#firstTooLarge,
         `a key has at most ${KEY_MAX_BYTES} bytes, and a value ${VALUE_MAX_BYTES}`,
@@ -168,8 +174,8 @@ class EtcdImport {
   }
 
   #notes({ notes, users }: AccessPlan): string[] {
-    const expired = `skipped ${counted(this.#expired, "key")} whose lease has ended meanwhile`;
-    const passwords = this.#context.printer.hints.in(
+    const expired = `skipped ${formatCount(this.#expired, "key")} whose lease has ended meanwhile`;
+    const passwords = this.#context.printer.hints.rewrite(
       "etcd does not reveal passwords, so the new users have none: quorate user passwd USER",
     );
     return [
@@ -233,7 +239,7 @@ async function sourceSettings(
   if (Object.keys(tls).length > 0 && urls.some((url) => url.startsWith("http:"))) {
     throw new CommandError("usage", "--etcd-cacert and --etcd-cert need https:// in every URL");
   }
-  const password = await passwordOf(flags.etcdUser, context, LOGIN);
+  const password = await resolvePassword(flags.etcdUser, context, LOGIN);
   const login = password === null ? null : { user: flags.etcdUser?.split(":")[0] ?? "", password };
   return { urls, tls, login, timeoutMs: context.options.timeoutMs };
 }
@@ -260,7 +266,7 @@ function readTls({ etcdCacert, etcdCert, etcdKey }: SourceFlags): SourceSettings
   const tls: Record<string, string> = {};
   for (const [name, file] of Object.entries({ ca: etcdCacert, cert: etcdCert, key: etcdKey })) {
     if (file === undefined) continue;
-    const text = onFile(file, "read", () => readFileSync(pathOf(file), "utf8"));
+    const text = withFileErrors(file, "read", () => readFileSync(toFsPath(file), "utf8"));
     if (!text.includes("-----BEGIN ")) throw new CommandError("usage", `${file} is not a PEM file`);
     tls[name] = text;
   }

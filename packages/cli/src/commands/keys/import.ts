@@ -11,11 +11,11 @@ import { ProgressLine } from "../../output/progress-line.ts";
 import { IMPORT_FORMATS } from "../../transfer/import-formats.ts";
 import { ImportInput } from "../../transfer/import-input.ts";
 import { printPlan } from "../../transfer/import-plan.ts";
-import { KeyWriter, type Outcome } from "../../transfer/key-writer.ts";
+import { KeyWriter, type ImportOutcome } from "../../transfer/key-writer.ts";
 import { quoteForShell } from "../../shell/shell-word.ts";
 import type { ImportFlags } from "./import-etcd.ts";
 import { addKeyBase64 } from "../../keys/key-argument.ts";
-import { requestKeys } from "../../target/request.ts";
+import { sendRequest } from "../../target/request.ts";
 
 const EXAMPLES = `
 Examples:
@@ -75,7 +75,7 @@ class ImportRun {
       await this.#input.open();
       this.#progress.end();
       this.#printFormat();
-      await requestKeys(this.#context, { isWrite: !dryRun }, (client) =>
+      await sendRequest(this.#context, { isWrite: !dryRun }, (client) =>
         dryRun ? this.#plan(client) : this.#import(client),
       );
     } catch (error) {
@@ -119,7 +119,7 @@ class ImportRun {
     this.#report(await printPlan(this.#context.printer, client, this.#input.keys(), this.#flags));
   }
 
-  #report({ summary, kind, fields }: Outcome): void {
+  #report({ summary, kind, fields }: ImportOutcome): void {
     const { printer } = this.#context;
     const { format, leased, notes } = this.#input;
     printer.line(summary);
@@ -180,7 +180,7 @@ async function runImport(
   return new ImportRun(context, input, flags).run();
 }
 
-export function addImportCommand({ program, act }: CommandLine): void {
+export function addImportCommand({ program, runAction }: CommandLine): void {
   const command = program
     .command("import")
     .summary("load keys from a file or a running etcd")
@@ -217,6 +217,6 @@ export function addImportCommand({ program, act }: CommandLine): void {
   addKeyBase64(command)
     .addHelpText("after", EXAMPLES)
     .action((file: string, flags: ImportFlags) =>
-      act((context) => runImport(context, file, flags)),
+      runAction((context) => runImport(context, file, flags)),
     );
 }

@@ -9,7 +9,7 @@ import { CommandError } from "../../shell/errors.ts";
 import { jsonBytes } from "../../output/json.ts";
 import { hexText } from "../../keys/record-text.ts";
 import { textOfBytes } from "@quorate/wire/text";
-import { requestKeys } from "../../target/request.ts";
+import { sendRequest } from "../../target/request.ts";
 import { inSeconds, leaseIdArgument, leaseTtlArgument } from "../../keys/lease-arguments.ts";
 
 /** How a request times out while the cluster cannot commit. */
@@ -40,7 +40,7 @@ const PAUSE_MAX_MS: number = 2 ** 31 - 1;
 
 async function grant(context: CommandContext, ttlMs: number): Promise<void> {
   const { printer } = context;
-  const lease = await requestKeys(context, { isWrite: true }, (client) =>
+  const lease = await sendRequest(context, { isWrite: true }, (client) =>
     client.grantLease(ttlMs, { keepAlive: false }),
   );
   printer.line(`lease ${lease.id} granted with TTL(${inSeconds(lease.ttlMs)}s)`);
@@ -53,7 +53,7 @@ async function keepAlive(
   { once }: { readonly once: boolean },
 ): Promise<void> {
   const { printer } = context;
-  await requestKeys(context, { isWrite: true }, async (client) => {
+  await sendRequest(context, { isWrite: true }, async (client) => {
     let ttlMs = await client.keepLeaseAlive(id);
     if (once && ttlMs === null) throw noLease(id);
     while (ttlMs !== null) {
@@ -63,15 +63,18 @@ async function keepAlive(
       const pauseMs = Math.min(ttlMs * RENEWAL_FRACTION, PAUSE_MAX_MS);
       await sleep(pauseMs);
       const timeoutMs = ttlMs - pauseMs;
-      ttlMs = await outlastOutage(context, () => client.keepLeaseAlive(id, { timeoutMs }));
+      ttlMs = await retryDuringOutage(context, () => client.keepLeaseAlive(id, { timeoutMs }));
     }
     printer.line(`lease ${id} expired or revoked.`);
     await printer.entry("LeaseKeepAlive", { id, ttlMs });
   });
 }
 
-/** An outage is not charged to the lease, so only the cluster can say that it has expired. */
-async function outlastOutage<Result>(
+/**
+ * An outage does not count against the lease's TTL, so only the cluster can say that it has
+ * expired.
+ */
+async function retryDuringOutage<Result>(
   { printer }: CommandContext,
   renew: () => Promise<Result>,
 ): Promise<Result> {
@@ -97,7 +100,7 @@ function noLease(id: LeaseId): CommandError {
 
 async function revoke(context: CommandContext, id: LeaseId): Promise<void> {
   const { printer } = context;
-  await requestKeys(context, { isWrite: true }, async (client) => {
+  await sendRequest(context, { isWrite: true }, async (client) => {
     // Revoking a missing lease succeeds in the library, but a mistyped id must be reported.
     const { ttlMs } = await client.timeToLive(id);
     if (ttlMs === null) throw noLease(id);
@@ -113,7 +116,7 @@ async function timeToLive(
   { keys: isWithKeys }: { readonly keys: boolean },
 ): Promise<void> {
   const { printer } = context;
-  const found = await requestKeys(context, { isWrite: false }, (client) =>
+  const found = await sendRequest(context, { isWrite: false }, (client) =>
     client.timeToLive(id, { keys: isWithKeys }),
   );
   const { ttlMs, grantedTtlMs, keys } = found;
@@ -134,12 +137,12 @@ async function timeToLive(
 
 async function list(context: CommandContext): Promise<void> {
   const { printer } = context;
-  const leases = await requestKeys(context, { isWrite: false }, (client) => client.leases());
+  const leases = await sendRequest(context, { isWrite: false }, (client) => client.leases());
   printer.line([`found ${leases.length} leases`, ...leases].join("\n"));
   printer.document("LeaseList", { leases });
 }
 
-export function addLeaseCommand({ program, act }: CommandLine): void {
+export function addLeaseCommand({ program, runAction }: CommandLine): void {
   const lease = program
     .command("lease")
     .summary("manage leases, which make keys expire")
@@ -152,23 +155,23 @@ export function addLeaseCommand({ program, act }: CommandLine): void {
     .command("grant")
     .summary("create a lease")
     .argument("<ttl>", "seconds, or a duration: 60, 1.5m", leaseTtlArgument)
-    .action((ttlMs: number) => act((context) => grant(context, ttlMs)));
+    .action((ttlMs: number) => runAction((context) => grant(context, ttlMs)));
   withLeaseId("keep-alive", "renew a lease repeatedly, until Ctrl-C")
     .option("--once", "renew once and exit", false)
     .action((id: LeaseId, flags: { readonly once: boolean }) =>
-      act((context) => keepAlive(context, id, flags)),
+      runAction((context) => keepAlive(context, id, flags)),
     );
   withLeaseId("revoke", "end a lease and delete its keys").action((id: LeaseId) =>
-    act((context) => revoke(context, id)),
+    runAction((context) => revoke(context, id)),
   );
   withLeaseId("ttl", "show a lease's remaining time")
     .alias("timetolive")
     .option("--keys", "also list its keys", false)
     .action((id: LeaseId, flags: { readonly keys: boolean }) =>
-      act((context) => timeToLive(context, id, flags)),
+      runAction((context) => timeToLive(context, id, flags)),
     );
   lease
     .command("list")
     .summary("list the ids of all leases")
-    .action(() => act(list));
+    .action(() => runAction(list));
 }

@@ -11,7 +11,7 @@ import { CommandError } from "../../shell/errors.ts";
 import { jsonBytes, jsonCount } from "../../output/json.ts";
 import { RecordText } from "../../keys/record-text.ts";
 import { exactBytes } from "../../keys/key-argument.ts";
-import { requestKeys } from "../../target/request.ts";
+import { sendRequest } from "../../target/request.ts";
 import { holderTtlOption, holderTtlMs } from "../../keys/lease-arguments.ts";
 
 const EXAMPLES = `
@@ -41,11 +41,11 @@ async function lock(
 ): Promise<number | void> {
   const name = exactBytes(nameText, "key");
   const interrupted = context.interrupts.claim();
-  return requestKeys(context, { isWrite: true }, async (client) => {
-    let held: Lock;
+  return sendRequest(context, { isWrite: true }, async (client) => {
+    let heldLock: Lock;
     try {
       await requireCluster(client, name, interrupted);
-      held = await client.lock(name, { ttlMs: holderTtlMs(ttl), signal: interrupted });
+      heldLock = await client.lock(name, { ttlMs: holderTtlMs(ttl), signal: interrupted });
     } catch (error) {
       interrupted.throwIfAborted();
       throw error;
@@ -53,13 +53,13 @@ async function lock(
     const subject = `the lock "${nameText}"`;
     try {
       const options = { subject, grace, interrupted };
-      if (words.length > 0) return await runWith(context, held, words, options);
-      await printLock(context, held);
-      await heldUntil(subject, held.signal, interrupted);
+      if (words.length > 0) return await runWithLock(context, heldLock, words, options);
+      await printLock(context, heldLock);
+      await holdUntilInterrupted(subject, heldLock.signal, interrupted);
       return undefined;
     } finally {
-      const wasHeld = !held.signal.aborted;
-      await held.release().catch(() => {
+      const wasHeld = !heldLock.signal.aborted;
+      await heldLock.release().catch(() => {
         if (wasHeld) {
           context.printer.note(
             "warning: the lock could not be released; it expires after its --ttl",
@@ -94,7 +94,7 @@ async function printLock({ printer }: CommandContext, { key, token }: Lock): Pro
 }
 
 /** Resolves when the user interrupts. @throws CommandError `failed` if the lease is lost first. */
-export async function heldUntil(
+export async function holdUntilInterrupted(
   subject: string,
   lost: AbortSignal,
   interrupted: AbortSignal,
@@ -118,14 +118,14 @@ interface RunOptions {
   readonly interrupted: AbortSignal;
 }
 
-async function runWith(
+async function runWithLock(
   context: CommandContext,
-  held: Lock,
+  heldLock: Lock,
   words: readonly string[],
   { subject, grace, interrupted }: RunOptions,
 ): Promise<number> {
-  const key = textOfBytes(held.key);
-  const token = String(held.token);
+  const key = textOfBytes(heldLock.key);
+  const token = String(heldLock.token);
   // On a terminal, the child must stay in the foreground process group to read input.
   const isDetached = context.stdin.isTTY !== true;
   const environment = {
@@ -147,9 +147,9 @@ async function runWith(
     context.interrupts.leaveToCommand();
     // Forward an interrupt that arrived while the child was starting.
     if (interrupted.aborted) child.signal("SIGTERM");
-    const lost = held.signal;
+    const lost = heldLock.signal;
     if (!lost.aborted) await Promise.race([child.ended, once(lost, "abort")]);
-    if (!held.signal.aborted) return await child.ended;
+    if (!heldLock.signal.aborted) return await child.ended;
     await child.terminate(grace);
     throw lostError(subject, lost);
   } finally {
@@ -157,7 +157,7 @@ async function runWith(
   }
 }
 
-export function addLockCommand({ program, act }: CommandLine): void {
+export function addLockCommand({ program, runAction }: CommandLine): void {
   program
     .command("lock")
     .summary("run a command under a distributed lock")
@@ -172,6 +172,6 @@ export function addLockCommand({ program, act }: CommandLine): void {
     )
     .addHelpText("after", EXAMPLES)
     .action((name: string, words: string[], flags: LockFlags) =>
-      act((context) => lock(context, name, words, flags)),
+      runAction((context) => lock(context, name, words, flags)),
     );
 }

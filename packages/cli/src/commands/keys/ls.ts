@@ -2,8 +2,8 @@ import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { jsonBytes } from "../../output/json.ts";
 import { RecordText } from "../../keys/record-text.ts";
-import { addKeyBase64, bytesOfKey, type KeyFlags } from "../../keys/key-argument.ts";
-import { requestKeys } from "../../target/request.ts";
+import { addKeyBase64, parseKeyOrEmpty, type KeyFlags } from "../../keys/key-argument.ts";
+import { sendRequest } from "../../target/request.ts";
 
 const EXAMPLES = `
 Examples:
@@ -15,10 +15,10 @@ All keys are read at one revision and streamed, so there is no limit on their nu
 `;
 
 async function ls(context: CommandContext, prefix: string, flags: KeyFlags): Promise<void> {
-  const keys = { prefix: bytesOfKey(prefix, flags) };
+  const keys = { prefix: parseKeyOrEmpty(prefix, flags) };
   const { printer } = context;
   const text = new RecordText(printer);
-  await requestKeys(context, { isWrite: false }, async (client) => {
+  await sendRequest(context, { isWrite: false }, async (client) => {
     for await (const { key } of client.range(keys, { keysOnly: true })) {
       if (printer.format === "json") await printer.entry("Key", { key: jsonBytes(key) });
       else await text.key(key);
@@ -27,7 +27,7 @@ async function ls(context: CommandContext, prefix: string, flags: KeyFlags): Pro
   await text.end();
 }
 
-export function addLsCommand({ program, act }: CommandLine): void {
+export function addLsCommand({ program, runAction }: CommandLine): void {
   const command = program
     .command("ls")
     .summary("list keys, one per line")
@@ -35,5 +35,7 @@ export function addLsCommand({ program, act }: CommandLine): void {
     .argument("[prefix]", "text, or any bytes", "");
   addKeyBase64(command)
     .addHelpText("after", EXAMPLES)
-    .action((prefix: string, flags: KeyFlags) => act((context) => ls(context, prefix, flags)));
+    .action((prefix: string, flags: KeyFlags) =>
+      runAction((context) => ls(context, prefix, flags)),
+    );
 }

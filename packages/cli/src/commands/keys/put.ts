@@ -5,13 +5,17 @@ import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { jsonBytes, jsonCount } from "../../output/json.ts";
-import { formerFields } from "../../keys/record-json.ts";
+import { previousRecordFields } from "../../keys/record-json.ts";
 import { RecordText } from "../../keys/record-text.ts";
 import { type Input, openInput } from "../../input/input-file.ts";
-import { addKeyArgument, exactBytes, type KeyFlags, keyOf } from "../../keys/key-argument.ts";
-import { requestKeys } from "../../target/request.ts";
-import { addPutFlags, type PutChoiceFlags, putChoicesOf } from "../../keys/put-flags.ts";
-import { addIfRevision, type ConditionFlags, ifRevisionOf } from "../../keys/write-condition.ts";
+import { addKeyArgument, exactBytes, type KeyFlags, parseKey } from "../../keys/key-argument.ts";
+import { sendRequest } from "../../target/request.ts";
+import { addPutFlags, type PutChoiceFlags, parsePutFlags } from "../../keys/put-flags.ts";
+import {
+  addIfRevision,
+  type ConditionFlags,
+  requiredRevision,
+} from "../../keys/write-condition.ts";
 
 const EXAMPLES = `
 Examples:
@@ -45,7 +49,7 @@ async function readValue(input: Input, from: string): Promise<Uint8Array> {
 }
 
 /** The value to write: from the argument, `--file`, or standard input. */
-async function valueOf(
+async function resolveValue(
   context: CommandContext,
   text: string | undefined,
   { file, ignoreValue }: PutFlags,
@@ -69,22 +73,22 @@ async function put(
   [keyText, valueText]: readonly [string, string | undefined],
   flags: PutFlags,
 ): Promise<void> {
-  const key = keyOf(keyText, flags);
-  const ifRevision = ifRevisionOf(flags);
-  const choices = putChoicesOf(flags);
-  const value = await valueOf(context, valueText, flags);
+  const key = parseKey(keyText, flags);
+  const ifRevision = requiredRevision(flags);
+  const choices = parsePutFlags(flags);
+  const value = await resolveValue(context, valueText, flags);
   const began = performance.now();
-  const result = await requestKeys(context, { isWrite: true }, (client) =>
+  const result = await sendRequest(context, { isWrite: true }, (client) =>
     client.put(key, value, { ifRevision, ...choices }),
   );
   const tookMs = performance.now() - began;
   const { printer } = context;
-  const facts = `(revision ${result.revision}, ${formatDuration(tookMs)})`;
-  printer.line(printer.isTerminal ? `OK ${printer.paint("dim", facts)}` : "OK");
-  const former = result.prevKv ?? null;
-  if (printer.format !== "json" && former !== null) {
+  const details = `(revision ${result.revision}, ${formatDuration(tookMs)})`;
+  printer.line(printer.isTerminal ? `OK ${printer.paint("dim", details)}` : "OK");
+  const previous = result.prevKv ?? null;
+  if (printer.format !== "json" && previous !== null) {
     const text = new RecordText(printer);
-    await text.record(former);
+    await text.record(previous);
     await text.end();
   }
   printer.document("PutResult", {
@@ -93,12 +97,12 @@ async function put(
     index: jsonCount(result.index),
     term: jsonCount(result.term),
     created: result.created,
-    ...(flags.prevKv ? { prevKv: formerFields(former) } : {}),
+    ...(flags.prevKv ? { prevKv: previousRecordFields(previous) } : {}),
     durationUs: Math.round(tookMs * 1_000),
   });
 }
 
-export function addPutCommand({ program, act }: CommandLine): void {
+export function addPutCommand({ program, runAction }: CommandLine): void {
   const command = program
     .command("put")
     .summary("write a key")
@@ -112,6 +116,6 @@ export function addPutCommand({ program, act }: CommandLine): void {
     .option("--file <file>", "read the value from this file")
     .addHelpText("after", EXAMPLES)
     .action((key: string, value: string | undefined, flags: PutFlags) =>
-      act((context) => put(context, [key, value], flags)),
+      runAction((context) => put(context, [key, value], flags)),
     );
 }

@@ -8,7 +8,7 @@ import { ARGUMENT_HELP, joinCall, printReply } from "../../keys/application-call
 import { jsonBytes } from "../../output/json.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { requestKeys } from "../../target/request.ts";
+import { sendRequest } from "../../target/request.ts";
 
 const EXAMPLES = `
 Examples:
@@ -28,7 +28,7 @@ async function query(context: CommandContext, queryText: string, flags: QueryFla
   const bytes = exactBytes(queryText, "query");
   const { consistency, maxStaleness, wait: waitMs = 0 } = flags;
   const freshness = maxStaleness === undefined ? { consistency } : { maxStalenessMs: maxStaleness };
-  const reply = await requestKeys(context, { isWrite: false }, (client) =>
+  const reply = await sendRequest(context, { isWrite: false }, (client) =>
     client.query(bytes, { ...freshness, waitMs }),
   );
   if (reply === null) throw noAnswer(waitMs);
@@ -42,7 +42,7 @@ function noAnswer(waitMs: number): CommandError {
     : new CommandError("checkFailed", `the query had no answer within ${formatDuration(waitMs)}`);
 }
 
-export function addQueryCommand({ program, act }: CommandLine): void {
+export function addQueryCommand({ program, runAction }: CommandLine): void {
   program
     .command("query")
     .summary("read your own state machine")
@@ -66,6 +66,6 @@ export function addQueryCommand({ program, act }: CommandLine): void {
     )
     .addHelpText("after", EXAMPLES)
     .action((text: string, json: string | undefined, flags: QueryFlags) =>
-      act((context) => query(context, joinCall(text, json), flags)),
+      runAction((context) => query(context, joinCall(text, json), flags)),
     );
 }

@@ -12,20 +12,20 @@ import { textOfBytes, visibleText } from "@quorate/wire/text";
 import type { CommandLine } from "../../input/command-line.ts";
 import { confirm } from "../../input/confirm.ts";
 import type { CommandContext } from "../../input/context.ts";
-import { addPastPointOptions, type PastPointFlags } from "../../input/past-point.ts";
+import { addPointInTimeOptions, type PointInTimeFlags } from "../../input/point-in-time.ts";
 import { formatTime } from "../../input/typed-time.ts";
 import {
   addKeyArgument,
-  bytesOfKey,
+  parseKeyOrEmpty,
   type KeyFlags,
-  keyOf,
-  keyWords,
+  parseKey,
+  formatKeyArguments,
 } from "../../keys/key-argument.ts";
 import { isSoonCompacted } from "../../keys/soon-compacted.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
 import { CommandError, withNextStep } from "../../shell/errors.ts";
 import { exitCodeOf } from "../../shell/exit-codes.ts";
-import { requestKeys } from "../../target/request.ts";
+import { sendRequest } from "../../target/request.ts";
 import { jsonBytes, jsonCount, jsonDocumentChunks, type JsonValue } from "../../output/json.ts";
 import type { Printer } from "../../output/printer.ts";
 
@@ -62,7 +62,7 @@ const REASONS: Readonly<Record<SkipReason, string>> = {
   conflict: "it changed after the preview",
 };
 
-interface RevertFlags extends KeyFlags, PastPointFlags {
+interface RevertFlags extends KeyFlags, PointInTimeFlags {
   readonly prefix: boolean;
   readonly dryRun: boolean;
   readonly yes: boolean;
@@ -82,7 +82,7 @@ class RevertRun {
   constructor(context: CommandContext, keyText: string, flags: RevertFlags) {
     this.#context = context;
     this.#flags = flags;
-    this.#key = flags.prefix ? bytesOfKey(keyText, flags) : keyOf(keyText, flags);
+    this.#key = flags.prefix ? parseKeyOrEmpty(keyText, flags) : parseKey(keyText, flags);
     this.#progress = new ProgressLine(context.stderr, context.options.quiet);
   }
 
@@ -91,35 +91,35 @@ class RevertRun {
     const result = await this.#revert();
     if (this.#flags.dryRun) return 0;
     printResult(printer, result, this.#skips);
-    if (writesOf(result) > 0 && !this.#context.options.quiet) await this.#noteUndo(result);
+    if (countWrites(result) > 0 && !this.#context.options.quiet) await this.#printUndoHint(result);
     if (result.failed === 0) return 0;
-    const again = printer.hints.in(this.#commandTo(result.toRevision));
-    printer.error(`not every key was reverted. To preview the rest: ${again}\n`);
+    const retryCommand = printer.hints.rewrite(this.#commandTo(result.toRevision));
+    printer.error(`not every key was reverted. To preview the rest: ${retryCommand}\n`);
     return exitCodeOf("conditionFalse");
   }
 
-  async #noteUndo({ previewRevision }: RevertResult): Promise<void> {
+  async #printUndoHint({ previewRevision }: RevertResult): Promise<void> {
     const { printer } = this.#context;
     const keys = this.#flags.prefix ? { prefix: this.#key } : this.#key;
     printer.note(
       (await isSoonCompacted(this.#context, keys, previewRevision))
         ? `revision ${previewRevision} is already compacted, so another revert cannot undo this one`
-        : printer.hints.in(`to undo this: ${this.#commandTo(previewRevision)}`),
+        : printer.hints.rewrite(`to undo this: ${this.#commandTo(previewRevision)}`),
     );
   }
 
   async #revert(): Promise<RevertResult> {
     const { prefix, toRev, to, dryRun } = this.#flags;
-    const point = to === undefined ? { toRevision: toRev ?? this.#refuseWithoutPoint() } : { to };
+    const point = to === undefined ? { toRevision: toRev ?? this.#throwMissingTarget() } : { to };
     this.#progress.show(() => "comparing the keys with their earlier state");
     try {
-      return await requestKeys(this.#context, { isWrite: !dryRun }, (client) =>
+      return await sendRequest(this.#context, { isWrite: !dryRun }, (client) =>
         client
           .revert(prefix ? { prefix: this.#key } : this.#key, {
             ...point,
             signal: this.#abort.signal,
             confirm: (preview) => this.#confirm(preview),
-            onProgress: (done) => (this.#written = writesOf(done)),
+            onProgress: (done) => (this.#written = countWrites(done)),
           })
           .catch((error: unknown) => {
             this.#abort.signal.throwIfAborted();
@@ -142,8 +142,8 @@ class RevertRun {
     printer.line(`from revision ${preview.previewRevision} back to ${goal}:`);
     if (dryRun) await printDryRun(printer, preview);
     else printPreview(printer, preview);
-    this.#skips = noteSkips(printer, preview);
-    const total = writesOf(preview);
+    this.#skips = reportSkips(printer, preview);
+    const total = countWrites(preview);
     if (!prefix && total + preview.skipped === 0) {
       printer.note("this key does not differ; for all keys that begin with it, add --prefix");
     }
@@ -162,7 +162,7 @@ class RevertRun {
     if (this.#confirmed !== null) {
       const { toRevision } = this.#confirmed;
       return withNextStep(error, {
-        why: `at least ${this.#written} of ${writesOf(this.#confirmed)} keys were reverted`,
+        why: `at least ${this.#written} of ${countWrites(this.#confirmed)} keys were reverted`,
         try: [`${this.#commandTo(toRevision)}   (previews the rest)`],
       });
     }
@@ -191,10 +191,10 @@ class RevertRun {
 
   /** The key comes last, because it may follow `--`. */
   #command(name: string, flags: string): string {
-    return `quorate ${name} ${flags}${this.#flags.prefix ? "--prefix " : ""}${keyWords(this.#key)}`;
+    return `quorate ${name} ${flags}${this.#flags.prefix ? "--prefix " : ""}${formatKeyArguments(this.#key)}`;
   }
 
-  #refuseWithoutPoint(): never {
+  #throwMissingTarget(): never {
     throw new CommandError("usage", "name the state to go back to, with --to-rev or --to", {
       try: [
         `${this.#command("history", "")}   (lists revisions and times)`,
@@ -204,37 +204,39 @@ class RevertRun {
   }
 }
 
-export function addRevertCommand({ program, act }: CommandLine): void {
+export function addRevertCommand({ program, runAction }: CommandLine): void {
   const command = program
     .command("revert")
     .summary("bring keys back to an earlier state")
     .description("Brings keys back to an earlier revision or time. Shows a preview, and asks.");
   addKeyArgument(command).option("--prefix", "select all keys that begin with <key>", false);
-  addPastPointOptions(command, "go back to the state")
+  addPointInTimeOptions(command, "go back to the state")
     .option("--dry-run", "list what would be created, changed or deleted, and write nothing", false)
     .option("-y, --yes", "do not ask for confirmation", false)
     .addHelpText("after", EXAMPLES)
     .action((key: string, flags: RevertFlags) =>
-      act((context) => new RevertRun(context, key, flags).run()),
+      runAction((context) => new RevertRun(context, key, flags).run()),
     );
 }
 
-function writesOf({ created, changed, deleted }: RevertSummary): number {
+function countWrites({ created, changed, deleted }: RevertSummary): number {
   return created + changed + deleted;
 }
 
 /** `create 3 keys, change 1 and delete 0`, or with `done` in the past tense. */
 function describeCounts(summary: RevertSummary, tense: "planned" | "done"): string {
   const { created, changed, deleted, skipped } = summary;
-  const d = tense === "done" ? "d" : "";
+  const suffix = tense === "done" ? "d" : "";
   const keys = `${created} ${created === 1 ? "key" : "keys"}`;
   const skips = skipped === 0 ? "" : ` (${skipped} skipped)`;
-  return `create${d} ${keys}, change${d} ${changed} and delete${d} ${deleted}${skips}`;
+  return `create${suffix} ${keys}, change${suffix} ${changed} and delete${suffix} ${deleted}${skips}`;
 }
 
 /** Lists the first keys of each action. */
 function printPreview(printer: Printer, preview: RevertPreview): void {
-  for (const action of ACTIONS) printSome(printer, preview.steps(action), preview[COUNTS[action]]);
+  for (const action of ACTIONS) {
+    printFirstSteps(printer, preview.steps(action), preview[COUNTS[action]]);
+  }
 }
 
 /** Lists every key, without holding them in memory. */
@@ -246,16 +248,16 @@ async function printDryRun(printer: Printer, preview: RevertPreview): Promise<vo
     const fields = { ...summaryFields(preview), keys: [] };
     const list = { name: "keys", items: items(), toJson: stepFields };
     for await (const chunk of jsonDocumentChunks("RevertPlan", fields, list)) {
-      await printer.flow(chunk);
+      await printer.writeAndDrain(chunk);
     }
     return;
   }
-  for (const step of items()) await printer.flow(`${stepLine(step)}\n`);
+  for (const step of items()) await printer.writeAndDrain(`${stepLine(step)}\n`);
   printer.line(`would ${describeCounts(preview, "planned")}; nothing was written (--dry-run)`);
 }
 
 /** The first keys that the plan skips, for the result. Says how to set a leased one by hand. */
-function noteSkips(printer: Printer, preview: RevertPreview): RevertStep[] {
+function reportSkips(printer: Printer, preview: RevertPreview): RevertStep[] {
   const skips: RevertStep[] = [];
   let hasLeased = false;
   for (const step of preview.steps("skip")) {
@@ -265,14 +267,14 @@ function noteSkips(printer: Printer, preview: RevertPreview): RevertStep[] {
   if (hasLeased) {
     const byHand = `quorate get KEY --rev ${preview.toRevision}`;
     printer.note(
-      `a key with a new lease is skipped, because it may be a lock. To put or delete one by hand, read its old value: ${printer.hints.in(byHand)}`,
+      `a key with a new lease is skipped, because it may be a lock. To put or delete one by hand, read its old value: ${printer.hints.rewrite(byHand)}`,
     );
   }
   return skips;
 }
 
 function printResult(printer: Printer, result: RevertResult, skips: readonly RevertStep[]): void {
-  printSome(printer, result.failures, result.failed);
+  printFirstSteps(printer, result.failures, result.failed);
   printer.line(describeCounts(result, "done"));
   printer.document("RevertResult", {
     ...summaryFields(result),
@@ -283,7 +285,7 @@ function printResult(printer: Printer, result: RevertResult, skips: readonly Rev
   });
 }
 
-function printSome(printer: Printer, steps: Iterable<RevertStep>, count: number): void {
+function printFirstSteps(printer: Printer, steps: Iterable<RevertStep>, count: number): void {
   let shown = 0;
   for (const step of steps) {
     if (shown++ === SHOWN_KEYS_MAX) break;

@@ -6,10 +6,10 @@ import type { CommandContext } from "../../input/context.ts";
 import { exitCodeOf } from "../../shell/exit-codes.ts";
 import { openInput } from "../../input/input-file.ts";
 import { jsonCount, type JsonValue } from "../../output/json.ts";
-import { formerFields, recordFields } from "../../keys/record-json.ts";
+import { previousRecordFields, recordFields } from "../../keys/record-json.ts";
 import { RecordText } from "../../keys/record-text.ts";
 import { type LineStep, readTransaction } from "../../keys/transaction-text.ts";
-import { requestKeys } from "../../target/request.ts";
+import { sendRequest } from "../../target/request.ts";
 
 const EXAMPLES = `
 Examples:
@@ -49,27 +49,27 @@ async function txn(
 ): Promise<number> {
   const { printer, stdin } = context;
   const isInteractive = interactive || (file === "-" && stdin.isTTY === true);
-  const typed = await readTransaction(decodeLines(await openInput(context, file)), {
+  const transaction = await readTransaction(decodeLines(await openInput(context, file)), {
     announce: (part) => (isInteractive ? printer.line(part) : undefined),
     mustReachEnd: !isInteractive,
   });
-  if (typed.success.length === 0 && typed.failure.length > 0) {
+  if (transaction.success.length === 0 && transaction.failure.length > 0) {
     printer.note("there are no success requests: the requests run only if a condition is false");
   }
-  const result = await requestKeys(context, { isWrite: true }, (client) => client.txn(typed));
+  const result = await sendRequest(context, { isWrite: true }, (client) => client.txn(transaction));
   const { succeeded, responses, revision, index, term } = result;
-  const steps = succeeded ? typed.success : typed.failure;
-  const done = responses.flatMap((answer, at) => {
+  const steps = succeeded ? transaction.success : transaction.failure;
+  const executed = responses.flatMap((answer, at) => {
     const step = steps[at];
     return step === undefined ? [] : [{ step, answer }];
   });
-  if (printer.format !== "json") await printAnswers(context, succeeded, done);
+  if (printer.format !== "json") await printAnswers(context, succeeded, executed);
   printer.document("TxnResult", {
     succeeded,
     revision: jsonCount(revision),
     index: jsonCount(index),
     term: jsonCount(term),
-    responses: done.map(answerFields),
+    responses: executed.map(answerFields),
   });
   return exitCodeOf(succeeded ? "done" : "conditionFalse");
 }
@@ -77,11 +77,11 @@ async function txn(
 async function printAnswers(
   { printer }: CommandContext,
   succeeded: boolean,
-  done: readonly ExecutedStep[],
+  executed: readonly ExecutedStep[],
 ): Promise<void> {
   const text = new RecordText(printer);
   await text.line(succeeded ? "SUCCESS" : "FAILURE");
-  for (const one of done) {
+  for (const one of executed) {
     await text.line("");
     await printAnswer(text, one);
   }
@@ -99,32 +99,32 @@ async function printAnswer(text: RecordText, { step, answer }: ExecutedStep): Pr
       await text.records(answer.prevKvs);
       break;
     case "range":
-      if (isChosen(step, "countOnly")) await text.line(String(answer.count));
+      if (hasRangeFlag(step, "countOnly")) await text.line(String(answer.count));
       await text.records(answer.kvs);
   }
 }
 
-function isChosen({ operation }: LineStep, flag: "countOnly" | "keysOnly"): boolean {
+function hasRangeFlag({ operation }: LineStep, flag: "countOnly" | "keysOnly"): boolean {
   return operation.kind === "range" && operation[flag];
 }
 
 function answerFields({ step, answer }: ExecutedStep): JsonValue {
   switch (answer.kind) {
     case "put":
-      return { kind: "put", prevKv: formerFields(answer.prevKv) };
+      return { kind: "put", prevKv: previousRecordFields(answer.prevKv) };
     case "deleteRange": {
       const { kind, deleted, prevKvs } = answer;
       return { kind, deleted, prevKvs: prevKvs.map((record) => recordFields(record)) };
     }
     case "range": {
       const { kind, count, more, kvs } = answer;
-      const keysOnly = isChosen(step, "keysOnly");
+      const keysOnly = hasRangeFlag(step, "keysOnly");
       return { kind, count, more, kvs: kvs.map((record) => recordFields(record, { keysOnly })) };
     }
   }
 }
 
-export function addTxnCommand({ program, act }: CommandLine): void {
+export function addTxnCommand({ program, runAction }: CommandLine): void {
   program
     .command("txn")
     .summary("run several requests as one transaction")
@@ -132,5 +132,5 @@ export function addTxnCommand({ program, act }: CommandLine): void {
     .argument("[file]", "file with the transaction, or - for standard input", "-")
     .option("-i, --interactive", "prompt for each part", false)
     .addHelpText("after", EXAMPLES)
-    .action((file: string, flags: TxnFlags) => act((context) => txn(context, file, flags)));
+    .action((file: string, flags: TxnFlags) => runAction((context) => txn(context, file, flags)));
 }

@@ -8,14 +8,14 @@ import type { CommandContext } from "../../input/context.ts";
 import { denialNotice } from "../../keys/denial-notice.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { exitCodeOf } from "../../shell/exit-codes.ts";
-import { goString } from "../../input/go-string.ts";
+import { quoteGoString } from "../../input/go-string.ts";
 import type { Environment } from "../../shell/environment.ts";
 import { jsonCount } from "../../output/json.ts";
 import { eventFields } from "../../keys/record-json.ts";
 import { RecordText } from "../../keys/record-text.ts";
-import { requestKeys } from "../../target/request.ts";
-import type { NamedKeys, RangeFlags } from "../../keys/range-argument.ts";
-import { addRangeArguments, keysOf } from "../../keys/range-argument.ts";
+import { sendRequest } from "../../target/request.ts";
+import type { KeySelection, RangeFlags } from "../../keys/range-argument.ts";
+import { addRangeArguments, parseKeySelection } from "../../keys/range-argument.ts";
 
 const EXAMPLES = `
 Examples:
@@ -42,19 +42,19 @@ const VARIABLE_MAX_BYTES: number = 100 * 1024;
 
 async function watch(
   context: CommandContext,
-  { keys }: NamedKeys,
+  { keys }: KeySelection,
   { rev = 0, prevKv }: WatchFlags,
   command: readonly string[],
 ): Promise<void> {
   const { printer } = context;
-  await requestKeys(context, { isWrite: false }, async (client) => {
+  await sendRequest(context, { isWrite: false }, async (client) => {
     const startRevision = await firstRevision(client, keys, rev);
     printer.trace(`watching from revision ${startRevision}`);
     const options = { startRevision, prevKv, onDisconnect: denialNotice(printer) };
     for await (const { revision, events } of client.watch(keys, options)) {
       for (const event of events) {
         await print(context, event, { revision, prevKv });
-        if (command.length > 0) await runFor(context, event, revision, command);
+        if (command.length > 0) await runForEvent(context, event, revision, command);
       }
     }
   });
@@ -63,7 +63,7 @@ async function watch(
 /** A watch retries forever. This read fails instead, which reports a mistyped endpoint. */
 async function firstRevision(
   client: QuorateClient,
-  keys: NamedKeys["keys"],
+  keys: KeySelection["keys"],
   rev: number,
 ): Promise<number> {
   // The user may be permitted to read only the watched keys.
@@ -88,14 +88,14 @@ async function print(
   await text.end();
 }
 
-async function runFor(
+async function runForEvent(
   { environment }: CommandContext,
   event: KeyEvent,
   revision: number,
   words: readonly string[],
 ): Promise<void> {
   const child = await ChildCommand.start(words, {
-    environment: { ...environment, ...variablesOf(event, revision) },
+    environment: { ...environment, ...eventEnvironment(event, revision) },
     input: event.kv.value,
     isDetached: false,
   });
@@ -109,19 +109,19 @@ async function runFor(
   });
 }
 
-function variablesOf({ type, kv }: KeyEvent, revision: number): Environment {
-  const value = goString(kv.value);
+function eventEnvironment({ type, kv }: KeyEvent, revision: number): Environment {
+  const value = quoteGoString(kv.value);
   const isText = isUtf8(kv.key) && !kv.key.includes(0);
   return {
     ETCD_WATCH_REVISION: String(revision),
     ETCD_WATCH_EVENT_TYPE: `"${type.toUpperCase()}"`,
-    ETCD_WATCH_KEY: goString(kv.key),
+    ETCD_WATCH_KEY: quoteGoString(kv.key),
     ...(Buffer.byteLength(value) <= VARIABLE_MAX_BYTES ? { ETCD_WATCH_VALUE: value } : {}),
     ...(isText ? { QUORATE_WATCH_KEY: Buffer.from(kv.key).toString("utf8") } : {}),
   };
 }
 
-export function addWatchCommand({ program, args, act }: CommandLine): void {
+export function addWatchCommand({ program, args, runAction }: CommandLine): void {
   const command = program
     .command("watch")
     .summary("stream changes to keys")
@@ -138,11 +138,13 @@ export function addWatchCommand({ program, args, act }: CommandLine): void {
     .action((key: string, _end: string | undefined, _words: string[], flags: WatchFlags) => {
       // range_end is optional, so only the -- shows where the command begins.
       const words = command.args.slice(0, command.args.length - countAfterDashes(args));
-      const named = keysOf(key, words[1], flags);
+      const keySpec = parseKeySelection(key, words[1], flags);
       if (words.length > 2) {
         throw new CommandError("usage", "too many arguments: put -- before the command to run");
       }
-      return act((context) => watch(context, named, flags, command.args.slice(words.length)));
+      return runAction((context) =>
+        watch(context, keySpec, flags, command.args.slice(words.length)),
+      );
     });
 }
 

@@ -4,10 +4,10 @@ import type { CommandLine } from "../../input/command-line.ts";
 import { confirm } from "../../input/confirm.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { adoptUnrecorded } from "../../local-cluster/adoption.ts";
-import { deleteAside, findAside } from "../../local-cluster/set-aside.ts";
+import { deleteSetAside, findSetAside } from "../../local-cluster/set-aside.ts";
 import {
   deleteDescription,
-  isOnlyDescription,
+  isDamagedAndEmpty,
 } from "../../local-cluster/folders/delete-cluster.ts";
 import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
 import { isDataEmpty } from "../../local-cluster/folders/node-data.ts";
@@ -76,11 +76,11 @@ async function purgeDescription(
     `Delete the description of cluster "${name}"? It has no data here.`,
     options.yes,
   );
-  const held = await lock(context, name, null);
+  const clusterLock = await lock(context, name, null);
   try {
     deleteDescription(join(context.stateRoot, name));
   } finally {
-    held.release();
+    clusterLock.release();
   }
   printer.line(`Deleted the description of cluster "${name}": it had no data here.`);
   printer.document("DownResult", { name, stopped: [], purged: true, kept: [] });
@@ -91,8 +91,8 @@ async function confirmPurge(
   cluster: LocalCluster,
   options: DownOptions,
 ): Promise<void> {
-  const { name, place } = cluster;
-  const what = place.kind === "own" ? "cluster" : "the copy";
+  const { name, location } = cluster;
+  const what = location.kind === "own" ? "cluster" : "the copy";
   await confirm(context, `Delete all data of ${what} "${name}"?`, options.yes);
 }
 
@@ -101,19 +101,21 @@ function printPurged(
   cluster: LocalCluster,
   kept: readonly string[],
 ): void {
-  const { name, place } = cluster;
+  const { name, location } = cluster;
   const { printer } = context;
-  if (place.kind === "own") printer.line(`Deleted cluster "${name}" and its data.`);
+  if (location.kind === "own") printer.line(`Deleted cluster "${name}" and its data.`);
   else {
-    printer.line(`Deleted the copy "${name}". ${place.original ?? "The original"} is unchanged.`);
+    printer.line(
+      `Deleted the copy "${name}". ${location.original ?? "The original"} is unchanged.`,
+    );
   }
   printKept(context, kept);
 }
 
 /** Includes the data that an interrupted restore has set aside. Returns the paths that remain. */
 function purge(cluster: LocalCluster): string[] {
-  const old = findAside(cluster.stateRoot, cluster.name);
-  return [...(old === null ? [] : deleteAside(old)), ...cluster.delete()];
+  const old = findSetAside(cluster.stateRoot, cluster.name);
+  return [...(old === null ? [] : deleteSetAside(old)), ...cluster.delete()];
 }
 
 async function stop(
@@ -127,8 +129,8 @@ async function stop(
   const kept = options.purge ? purge(cluster) : [];
   if (options.purge) printPurged(context, cluster, kept);
   else {
-    const back = printer.hints.in("Restart: quorate up");
-    printer.line(`The data is kept in ${cluster.file.directory}   ${back}`);
+    const restartHint = printer.hints.rewrite("Restart: quorate up");
+    printer.line(`The data is kept in ${cluster.file.directory}   ${restartHint}`);
   }
   printer.document("DownResult", {
     name: cluster.name,
@@ -141,7 +143,7 @@ async function stop(
 async function down(context: CommandContext, options: DownOptions): Promise<void> {
   const { printer } = context;
   const { clusterName } = context.options;
-  if (options.purge && clusterName !== null && isOnlyDescription(context.stateRoot, clusterName)) {
+  if (options.purge && clusterName !== null && isDamagedAndEmpty(context.stateRoot, clusterName)) {
     await purgeDescription(context, clusterName, options);
     return;
   }
@@ -151,14 +153,14 @@ async function down(context: CommandContext, options: DownOptions): Promise<void
     printer.document("DownResult", { name: null, stopped: [], purged: false, kept: [] });
     return;
   }
-  if (options.purge) cluster.refuseLink();
+  if (options.purge) cluster.rejectLink();
   if (options.purge) await confirmPurge(context, cluster, options);
-  using _held = await lock(context, cluster.name, null);
+  using _lock = await lock(context, cluster.name, null);
   cluster.reload();
   await stop(context, cluster, options);
 }
 
-export function addDownCommand({ program, act }: CommandLine): void {
+export function addDownCommand({ program, runAction }: CommandLine): void {
   program
     .command("down")
     .summary("stop a local cluster")
@@ -167,5 +169,5 @@ export function addDownCommand({ program, act }: CommandLine): void {
     .option("-y, --yes", "do not ask before deleting", false)
     .addOption(graceOption())
     .addHelpText("after", EXAMPLES)
-    .action((options: DownOptions) => act((context) => down(context, options)));
+    .action((options: DownOptions) => runAction((context) => down(context, options)));
 }

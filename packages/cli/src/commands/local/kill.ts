@@ -11,7 +11,7 @@ import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
-import type { NotedProcess } from "../../process/process-identity.ts";
+import type { ProcessIdentity } from "../../process/process-identity.ts";
 import { jsonCount, type JsonValue } from "../../output/json.ts";
 import { requireLocalCluster } from "../../target/resolve-target.ts";
 import {
@@ -37,13 +37,13 @@ interface KillOptions {
 }
 
 /** A signalled process, and the node's state just before the signal. */
-interface Killed {
+interface KilledNode {
   readonly id: NodeId;
-  readonly noted: NotedProcess;
+  readonly nodeProcess: ProcessIdentity;
   readonly before: NodeReport | null;
 }
 
-interface Kill {
+interface KillContext {
   readonly context: CommandContext;
   readonly cluster: LocalCluster;
   readonly monitor: ClusterMonitor;
@@ -56,11 +56,11 @@ function signalArgument(text: string): NodeJS.Signals {
   throw new CommandError("usage", `"${text}" is not a signal`, { try: ["-s KILL", "-s TERM"] });
 }
 
-function describeKilled({ id, noted, before }: Killed, signal: NodeJS.Signals): string {
+function describeKilled({ id, nodeProcess, before }: KilledNode, signal: NodeJS.Signals): string {
   const role = before?.role === null || before === null ? "" : `${before.role} `;
   const term = before?.term === null || before === null ? "" : `of term ${before.term}, `;
   const verb = signal === "SIGKILL" ? "Killed" : "Signalled";
-  return `${verb} ${id} (${role}${term}pid ${noted.pid}, ${signal}).`;
+  return `${verb} ${id} (${role}${term}pid ${nodeProcess.pid}, ${signal}).`;
 }
 
 function notRunning(id: NodeId): CommandError {
@@ -70,22 +70,30 @@ function notRunning(id: NodeId): CommandError {
 }
 
 /** Signals all of the nodes, or none if one of them is not running. */
-function signalNodes(kill: Kill, ids: readonly NodeId[], before: ClusterReport): Killed[] {
+function signalNodes(
+  kill: KillContext,
+  ids: readonly NodeId[],
+  before: ClusterReport,
+): KilledNode[] {
   const down = ids.find((id) => kill.cluster.node(id).state === "down");
   if (down !== undefined) throw notRunning(down);
   return ids.map((id) => {
-    const noted = kill.cluster.signal(id, kill.signal);
-    if (noted === null) throw notRunning(id);
-    return { id, noted, before: before.nodes.find((node) => node.id === id) ?? null };
+    const nodeProcess = kill.cluster.signal(id, kill.signal);
+    if (nodeProcess === null) throw notRunning(id);
+    return {
+      id,
+      nodeProcess,
+      before: before.nodes.find((node) => node.id === id) ?? null,
+    };
   });
 }
 
-async function noteKilled(kill: Kill, killed: readonly Killed[]): Promise<void> {
+async function recordExits(kill: KillContext, killed: readonly KilledNode[]): Promise<void> {
   if (kill.signal !== "SIGKILL") return;
   await Promise.all(
-    killed.map(async ({ id, noted }) => {
-      await kill.cluster.waitUntilGone(noted, kill.context.options.timeoutMs);
-      kill.cluster.noteExit(id, noted, "SIGKILL by quorate kill");
+    killed.map(async ({ id, nodeProcess }) => {
+      await kill.cluster.waitForExit(nodeProcess, kill.context.options.timeoutMs);
+      kill.cluster.recordExit(id, nodeProcess, "SIGKILL by quorate kill");
     }),
   );
 }
@@ -109,16 +117,16 @@ interface Failover {
 }
 
 async function awaitFailover(
-  kill: Kill,
-  killed: readonly Killed[],
+  kill: KillContext,
+  killed: readonly KilledNode[],
   signalledAt: number,
 ): Promise<Failover> {
   const { timeoutMs } = kill.context.options;
   const ids = killed.map(({ id }) => id);
   const oldLeader = killed.find(({ before }) => before?.role === "leader")?.before ?? null;
   const nodes = kill.cluster.nodes();
-  const left = nodes.filter((node) => node.state === "running").length;
-  if (left <= nodes.length / 2) throw noQuorum(kill.monitor.report());
+  const runningCount = nodes.filter((node) => node.state === "running").length;
+  if (runningCount <= nodes.length / 2) throw noQuorum(kill.monitor.report());
   const found = await kill.monitor.until(
     (report) => {
       const leader = findSuccessor(report, ids, oldLeader?.term ?? null);
@@ -143,26 +151,26 @@ function noQuorum(report: ClusterReport): CommandError {
   });
 }
 
-function printFailover(kill: Kill, failover: Failover, ids: readonly NodeId[]): void {
+function printFailover(kill: KillContext, failover: Failover, ids: readonly NodeId[]): void {
   const { printer } = kill.context;
   const { leader, report, tookMs, isNewLeader } = failover;
-  const led = isNewLeader
+  const leaderText = isNewLeader
     ? `${leader.id} leads term ${leader.term ?? "-"} after ${formatDuration(tookMs)}`
     : `${leader.id} still leads term ${leader.term ?? "-"}`;
-  const undo = printer.paint("dim", printer.hints.in(`Undo: quorate start ${ids.join(" ")}`));
-  printer.line(`${printer.paint("good", "✓")} ${led}. ${describeMargin(report)}.   ${undo}`);
+  const undo = printer.paint("dim", printer.hints.rewrite(`Undo: quorate start ${ids.join(" ")}`));
+  printer.line(`${printer.paint("good", "✓")} ${leaderText}. ${describeMargin(report)}.   ${undo}`);
 }
 
 function killFields(
-  killed: readonly Killed[],
+  killed: readonly KilledNode[],
   signal: NodeJS.Signals,
   failover: Failover | null,
 ): Record<string, JsonValue> {
   return {
     signal,
-    killed: killed.map(({ id, noted, before }) => ({
+    killed: killed.map(({ id, nodeProcess, before }) => ({
       id,
-      pid: noted.pid,
+      pid: nodeProcess.pid,
       role: before?.role ?? null,
       term: jsonCount(before?.term ?? null),
     })),
@@ -187,7 +195,7 @@ async function warmUp(monitor: ClusterMonitor): Promise<void> {
 }
 
 async function signalAndReport(
-  kill: Kill,
+  kill: KillContext,
   selectors: readonly string[],
   wait: boolean,
 ): Promise<void> {
@@ -206,7 +214,7 @@ async function signalAndReport(
   const signalledAt = performance.now();
   const killed = signalNodes(kill, ids, before);
   for (const one of killed) context.printer.line(describeKilled(one, signal));
-  await noteKilled(kill, killed);
+  await recordExits(kill, killed);
   const failover = wait ? await awaitFailover(kill, killed, signalledAt) : null;
   if (failover !== null) printFailover(kill, failover, ids);
   context.printer.document("KillResult", killFields(killed, signal, failover));
@@ -220,11 +228,11 @@ async function killNodes(
   requireSelectors(selectors, "kill");
   const cluster = requireLocalCluster(context);
   await using monitor = new ClusterMonitor(targetOf(cluster));
-  const work: Kill = { context, cluster, monitor, signal: options.signal };
-  await signalAndReport(work, selectors, options.wait);
+  const kill: KillContext = { context, cluster, monitor, signal: options.signal };
+  await signalAndReport(kill, selectors, options.wait);
 }
 
-export function addKillCommand({ program, act }: CommandLine): void {
+export function addKillCommand({ program, runAction }: CommandLine): void {
   program
     .command("kill")
     .summary("crash nodes of a local cluster (SIGKILL)")
@@ -236,6 +244,6 @@ export function addKillCommand({ program, act }: CommandLine): void {
     .option("--wait", "wait up to --timeout for a new leader, and report the failover time", false)
     .addHelpText("after", EXAMPLES)
     .action((nodes: string[], options: KillOptions) =>
-      act((context) => killNodes(context, nodes, options)),
+      runAction((context) => killNodes(context, nodes, options)),
     );
 }

@@ -62,7 +62,7 @@ function follow(context: CommandContext, logs: readonly NodeLog[], isRaw: boolea
   });
 }
 
-function logOf(cluster: LocalCluster, id: string): NodeLog {
+function openLog(cluster: LocalCluster, id: string): NodeLog {
   const path = cluster.node(id).logPath;
   return { id, path, follower: new LogFollower(path) };
 }
@@ -77,7 +77,9 @@ async function printLogs(
   const states = ["running", "paused", "down"] as const;
   const ids = await selectLocal(context, cluster, wanted, states);
   const isRaw = options.raw || context.printer.format === "json";
-  const shown = ids.map((id) => logOf(cluster, id)).filter((log) => realPathOf(log.path) !== null);
+  const shown = ids
+    .map((id) => openLog(cluster, id))
+    .filter((log) => realPathOf(log.path) !== null);
   for (const log of shown) {
     const prefix = isRaw ? "" : prefixOf(context, log, shown);
     for (const line of log.follower.newest(options.lines)) printLine(context, line, prefix, isRaw);
@@ -85,7 +87,7 @@ async function printLogs(
   if (options.follow) await follow(context, shown, isRaw);
 }
 
-export function addLogsCommand({ program, act }: CommandLine): void {
+export function addLogsCommand({ program, runAction }: CommandLine): void {
   program
     .command("logs")
     .summary("print the logs of local nodes")
@@ -104,6 +106,6 @@ export function addLogsCommand({ program, act }: CommandLine): void {
     .option("--raw", "print the original JSON lines", false)
     .addHelpText("after", EXAMPLES)
     .action((nodes: string[], options: LogsOptions) =>
-      act((context) => printLogs(context, nodes, options)),
+      runAction((context) => printLogs(context, nodes, options)),
     );
 }

@@ -1,12 +1,12 @@
 /* What `up --fresh` does with the cluster that it replaces. */
-import { planCluster, type RequestedShape } from "../../local-cluster/create.ts";
+import { planCluster, type RequestedSettings } from "../../local-cluster/create.ts";
 import { LocalCluster } from "../../local-cluster/local-cluster.ts";
-import { foundedCount } from "../../local-cluster/folders/node-data.ts";
-import { ownNameOf } from "../../local-cluster/folders/own-name.ts";
+import { countInitializedNodes } from "../../local-cluster/folders/node-data.ts";
+import { canonicalName } from "../../local-cluster/folders/canonical-name.ts";
 import {
-  asideFolderOf,
-  deleteAside,
-  findAside,
+  setAsideFolder,
+  deleteSetAside,
+  findSetAside,
   isSuperseded,
   putBack,
   setAside,
@@ -14,12 +14,12 @@ import {
 import { confirm } from "../../input/confirm.ts";
 import type { CommandContext } from "../../input/context.ts";
 import type { ClusterFile } from "../../local-cluster/folders/cluster-file.ts";
-import { isSameFolder } from "../../local-cluster/folders/cluster-place.ts";
-import { refuseOtherKey } from "../../local-cluster/folders/local-key.ts";
+import { isSameFolder } from "../../local-cluster/folders/cluster-location.ts";
+import { rejectExistingKey } from "../../local-cluster/folders/local-key.ts";
 import { makeNodesFolder } from "../../local-cluster/folders/new-directory.ts";
 import { portsOf } from "../../local-cluster/folders/stored-cluster.ts";
 import { checkApp, safeDepth } from "../../local-cluster/processes/check-app.ts";
-import { sidePortsOf, withPortsOf } from "../../local-cluster/side-ports.ts";
+import { sidePortsOf, mergePorts } from "../../local-cluster/side-ports.ts";
 import { CommandError, withNextStep } from "../../shell/errors.ts";
 import { stopAll } from "./down.ts";
 import { printKept } from "../../target/local-nodes.ts";
@@ -31,7 +31,7 @@ export async function confirmRemoval(
   isConfirmed: boolean,
 ): Promise<void> {
   const { stateRoot } = context;
-  if ((LocalCluster.open(stateRoot, name) ?? findAside(stateRoot, name)) === null) return;
+  if ((LocalCluster.open(stateRoot, name) ?? findSetAside(stateRoot, name)) === null) return;
   await confirm(context, `Delete all data of cluster "${name}"?`, isConfirmed);
 }
 
@@ -42,12 +42,12 @@ export async function confirmRemoval(
 export async function removeOld(
   context: CommandContext,
   name: string,
-  requested: RequestedShape,
-): Promise<RequestedShape> {
+  requested: RequestedSettings,
+): Promise<RequestedSettings> {
   const { printer } = context;
   const old = LocalCluster.open(context.stateRoot, name);
   if (old === null) return requested;
-  old.refuseLink();
+  old.rejectLink();
   const shape = inheritPorts(old.file, requested);
   try {
     await checkReplacement(old, shape);
@@ -67,12 +67,16 @@ export async function removeOld(
     printDeleted(context, name, old.delete());
     return shape;
   }
-  const back = printer.hints.in("quorate up");
-  printer.line(`Stopped cluster "${name}". Until the new one is founded, ${back} brings it back.`);
-  const earlier = findAside(context.stateRoot, name);
+  const upCommand = printer.hints.rewrite("quorate up");
+  printer.line(
+    `Stopped cluster "${name}". Until the new one is founded, ${upCommand} brings it back.`,
+  );
+  const earlier = findSetAside(context.stateRoot, name);
   setAside(old);
   if (earlier !== null) {
-    printer.note(`The data from before an unfinished restore is kept in ${asideFolderOf(earlier)}`);
+    printer.note(
+      `The data from before an unfinished restore is kept in ${setAsideFolder(earlier)}`,
+    );
   }
   return shape;
 }
@@ -82,21 +86,21 @@ export async function removeOld(
  * place of the unfinished one. If a node has founded that one, both stay. Returns whether the old one was
  * put back. The caller must hold the cluster's lock.
  */
-export async function settleOld(context: CommandContext, given: string): Promise<boolean> {
+export async function deleteOrRestoreOld(context: CommandContext, given: string): Promise<boolean> {
   const { stateRoot } = context;
-  const name = ownNameOf(stateRoot, given);
-  const old = findAside(stateRoot, name);
+  const name = canonicalName(stateRoot, given);
+  const old = findSetAside(stateRoot, name);
   if (old === null) return false;
   if (isSuperseded(old)) {
-    printDeleted(context, name, deleteAside(old));
+    printDeleted(context, name, deleteSetAside(old));
     return false;
   }
   const current = LocalCluster.open(stateRoot, name);
   // Nodes that have not moved yet are found by their logs, as the old cluster itself.
   if (current !== null && current.file.clusterId !== old.file.clusterId) {
-    if (foundedCount(current.file) === 0) await stopAll(current, null, "quorate up");
+    if (countInitializedNodes(current.file) === 0) await stopAll(current, null, "quorate up");
     // Only now is it certain: a node may have founded it while it was being stopped.
-    if (foundedCount(current.file) > 0) return false;
+    if (countInitializedNodes(current.file) > 0) return false;
     current.delete();
   }
   putBack(old);
@@ -104,15 +108,15 @@ export async function settleOld(context: CommandContext, given: string): Promise
 }
 
 /** Call when `up` has failed. Returns the error to report. */
-export async function afterFailure(
+export async function handleFailedRestore(
   context: CommandContext,
   name: string,
   error: unknown,
 ): Promise<unknown> {
-  const old = findAside(context.stateRoot, name);
+  const old = findSetAside(context.stateRoot, name);
   if (old === null || isSuperseded(old)) return error;
   try {
-    if (!(await settleOld(context, name))) {
+    if (!(await deleteOrRestoreOld(context, name))) {
       const finish = `quorate up --name ${name}`;
       context.printer.note(
         `The restored cluster may have accepted writes, so both are kept. To finish the restore: ${finish}`,
@@ -142,10 +146,11 @@ function printDeleted(context: CommandContext, name: string, kept: readonly stri
 }
 
 /** Fills in the ports and settings that `shape` leaves open, as the cluster's clients expect them. */
-export function inheritPorts(old: ClusterFile, shape: RequestedShape): RequestedShape {
+export function inheritPorts(old: ClusterFile, shape: RequestedSettings): RequestedSettings {
   const [first] = old.nodes;
   if (first === undefined) return shape;
-  // If n1 was removed, the first remaining node is further up the row of ports.
+  // Ports are consecutive, so if n1 was removed, the base port follows from the first remaining
+  // node's number.
   const number = Number(/^n(\d{1,2})$/u.exec(first.id)?.[1] ?? 1);
   const port = Math.max(1, first.port - number + 1);
   const sidePorts = sidePortsOf({ ...old, nodes: [{ ...first, port }] });
@@ -153,7 +158,7 @@ export function inheritPorts(old: ClusterFile, shape: RequestedShape): Requested
   return {
     ...shape,
     basePort: shape.basePort ?? port,
-    ...withPortsOf(sidePorts, shape),
+    ...mergePorts(sidePorts, shape),
     maxTxnOps,
     app,
     ...(slow === undefined ? {} : { slow }),
@@ -165,13 +170,13 @@ export function inheritPorts(old: ClusterFile, shape: RequestedShape): Requested
  *
  * @throws CommandError as `createCluster` would.
  */
-async function checkReplacement(old: LocalCluster, shape: RequestedShape): Promise<void> {
+async function checkReplacement(old: LocalCluster, shape: RequestedSettings): Promise<void> {
   const { stateRoot, name, file } = old;
   const running = file.nodes.filter(({ id }) => old.node(id).state !== "down");
   const freed = running.flatMap((node) => portsOf(file, node));
-  const { own, directory } = await planCluster(stateRoot, name, shape, freed);
-  if (directory === own || isSameFolder(directory, file.directory)) return;
-  const undo = makeNodesFolder(stateRoot, own, directory);
+  const { clusterFolder, directory } = await planCluster(stateRoot, name, shape, freed);
+  if (directory === clusterFolder || isSameFolder(directory, file.directory)) return;
+  const undo = makeNodesFolder(stateRoot, clusterFolder, directory);
   undo();
-  if (shape.secure === true) refuseOtherKey({ ...file, directory, secure: true });
+  if (shape.secure === true) rejectExistingKey({ ...file, directory, secure: true });
 }

@@ -23,20 +23,20 @@ Examples:
 interface PauseAction {
   readonly signal: "SIGSTOP" | "SIGCONT";
   readonly from: LocalNodeState;
-  readonly done: string;
+  readonly pastTense: string;
   readonly kind: string;
 }
 
 const PAUSE: PauseAction = {
   signal: "SIGSTOP",
   from: "running",
-  done: "Paused",
+  pastTense: "Paused",
   kind: "PauseResult",
 };
 const RESUME: PauseAction = {
   signal: "SIGCONT",
   from: "paused",
-  done: "Resumed",
+  pastTense: "Resumed",
   kind: "ResumeResult",
 };
 
@@ -59,8 +59,8 @@ function signalOne(
   }
   const undo = action.signal === "SIGSTOP" ? `   Undo: quorate resume ${id}` : "";
   const { printer } = context;
-  const what = `${action.done} ${id} (pid ${pid ?? "-"}, ${action.signal}).`;
-  printer.line(`${what}${printer.hints.in(undo)}`);
+  const what = `${action.pastTense} ${id} (pid ${pid ?? "-"}, ${action.signal}).`;
+  printer.line(`${what}${printer.hints.rewrite(undo)}`);
   return [id];
 }
 
@@ -79,7 +79,7 @@ async function changePause(
   context.printer.document(action.kind, { nodes: changed });
 }
 
-export function addPauseCommand({ program, act }: CommandLine): void {
+export function addPauseCommand({ program, runAction }: CommandLine): void {
   program
     .command("pause")
     .summary("freeze nodes of a local cluster (SIGSTOP)")
@@ -87,14 +87,14 @@ export function addPauseCommand({ program, act }: CommandLine): void {
     .argument("[nodes...]", SELECTOR_HELP)
     .addHelpText("after", PAUSE_EXAMPLES)
     .action((nodes: string[]) =>
-      act((context) => {
+      runAction((context) => {
         requireSelectors(nodes, "pause");
         return changePause(context, nodes, PAUSE);
       }),
     );
 }
 
-export function addResumeCommand({ program, act }: CommandLine): void {
+export function addResumeCommand({ program, runAction }: CommandLine): void {
   program
     .command("resume")
     .alias("unpause")
@@ -106,6 +106,6 @@ export function addResumeCommand({ program, act }: CommandLine): void {
     )
     .addHelpText("after", RESUME_EXAMPLES)
     .action((nodes: string[]) =>
-      act((context) => changePause(context, nodes.length === 0 ? ["all"] : nodes, RESUME)),
+      runAction((context) => changePause(context, nodes.length === 0 ? ["all"] : nodes, RESUME)),
     );
 }

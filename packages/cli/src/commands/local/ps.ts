@@ -44,18 +44,19 @@ function ps(context: CommandContext, options: PsOptions): void {
   const found = clustersToShow(context, options);
   const { clusters, unreadable } = found;
   const isNone = clusters.length + unreadable.length === 0;
-  if (isNone) printer.note(printer.hints.in("There is no local cluster. Start one: quorate up"));
-  else printer.table(tableOf(context, found));
-  for (const { name, place, file } of clusters) {
+  if (isNone) {
+    printer.note(printer.hints.rewrite("There is no local cluster. Start one: quorate up"));
+  } else printer.table(tableOf(context, found));
+  for (const { name, location, file } of clusters) {
     const variables = etcdctlExport(file);
     if (variables !== null && printer.format !== "json") printer.note(`${name}: ${variables}`);
-    if (place.original !== null) {
-      printer.note(`${name}: the same cluster is also in ${place.original}`);
+    if (location.original !== null) {
+      printer.note(`${name}: the same cluster is also in ${location.original}`);
     }
   }
   for (const { name, error } of unreadable) {
     printer.note(`${name}: ${[error.message, ...error.why].join("; ")}`);
-    for (const line of remedyLines(error.remedies)) printer.note(printer.hints.in(line));
+    for (const line of remedyLines(error.remedies)) printer.note(printer.hints.rewrite(line));
   }
   printer.document("ProcessList", {
     clusters: clusters.map((cluster) => ({
@@ -63,7 +64,7 @@ function ps(context: CommandContext, options: PsOptions): void {
       clusterId: cluster.file.clusterId,
       directory: cluster.file.directory,
       nodes: cluster.nodes().map(processFields),
-      copyOf: cluster.place.original,
+      copyOf: cluster.location.original,
     })),
     unreadable: unreadable.map(({ name, folder, error }) => ({
       name,
@@ -75,12 +76,12 @@ function ps(context: CommandContext, options: PsOptions): void {
   });
 }
 
-export function addPsCommand({ program, act }: CommandLine): void {
+export function addPsCommand({ program, runAction }: CommandLine): void {
   program
     .command("ps")
     .summary("list the processes of local clusters")
     .description("Lists the processes of a local cluster: state, pid, address, data.")
     .option("-a, --all", "show all local clusters", false)
     .addHelpText("after", EXAMPLES)
-    .action((options: PsOptions) => act((context) => ps(context, options)));
+    .action((options: PsOptions) => runAction((context) => ps(context, options)));
 }

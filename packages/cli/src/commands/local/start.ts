@@ -20,7 +20,7 @@ import {
   selectByLastRole,
   SELECTOR_HELP,
 } from "../../target/local-nodes.ts";
-import { showingStarts } from "./while-starting.ts";
+import { withStartProgress } from "./while-starting.ts";
 
 const EXAMPLES = `
 Examples:
@@ -43,7 +43,7 @@ function describeNotDown(node: LocalNodeReport): string {
 }
 
 /** Unless `--no-wait` was given, every launched node has replied by now. */
-function howItStarts({ bootId }: RunFile): string {
+function describeStartState({ bootId }: RunFile): string {
   return bootId === null ? "is loading its data, and will listen" : "is listening";
 }
 
@@ -54,7 +54,7 @@ function printLaunched(
 ): void {
   const { printer } = context;
   for (const { id, run, adopted } of launched) {
-    const how = adopted ? "was already running, untracked," : howItStarts(run);
+    const how = adopted ? "was already running, untracked," : describeStartState(run);
     const { address } = cluster.node(id);
     printer.line(`${printer.paint("good", "✓")} ${id} ${how} on ${address} (pid ${run.pid})`);
   }
@@ -70,10 +70,12 @@ function printNotDown(
   const named = others.filter((node) => ids.includes(node.id));
   const paused = others.filter((node) => node.state === "paused" && !ids.includes(node.id));
   for (const node of [...named, ...paused]) {
-    context.printer.line(context.printer.hints.in(describeNotDown(node)));
+    context.printer.line(context.printer.hints.rewrite(describeNotDown(node)));
   }
   const starts = describeStarts(cluster.nodes());
-  if (starts !== "") context.printer.line(context.printer.hints.in(`${starts}   (quorate status)`));
+  if (starts !== "") {
+    context.printer.line(context.printer.hints.rewrite(`${starts}   (quorate status)`));
+  }
   if (named.length + paused.length === 0) context.printer.line("No node is down.");
 }
 
@@ -105,9 +107,9 @@ export async function startNodes(
   const { printer } = context;
   const signal = context.interrupts.claim();
   const down = ids.filter((id) => cluster.node(id).state === "down");
-  const launched = await showingStarts(context, cluster, () =>
+  const launched = await withStartProgress(context, cluster, () =>
     launchNodes(cluster, down, {
-      leavesSlow: !options.wait,
+      detachIfSlow: !options.wait,
       signal,
       reason: "quorate start",
       onSpawned: () => options.held.release(),
@@ -137,7 +139,7 @@ async function start(
   await startNodes(context, cluster, ids, { ...options, held });
 }
 
-export function addStartCommand({ program, act }: CommandLine): void {
+export function addStartCommand({ program, runAction }: CommandLine): void {
   program
     .command("start")
     .summary("start nodes of a local cluster that are down")
@@ -146,6 +148,6 @@ export function addStartCommand({ program, act }: CommandLine): void {
     .option("--no-wait", "do not wait until they have caught up")
     .addHelpText("after", EXAMPLES)
     .action((nodes: string[], options: StartOptions) =>
-      act((context) => start(context, nodes, options)),
+      runAction((context) => start(context, nodes, options)),
     );
 }

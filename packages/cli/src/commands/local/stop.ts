@@ -93,7 +93,7 @@ async function restart(
   await startNodes(context, cluster, ids, { ...options, held });
 }
 
-export function addStopCommand({ program, act }: CommandLine): void {
+export function addStopCommand({ program, runAction }: CommandLine): void {
   program
     .command("stop")
     .summary("stop nodes of a local cluster gracefully")
@@ -104,11 +104,11 @@ export function addStopCommand({ program, act }: CommandLine): void {
     .addOption(graceOption())
     .addHelpText("after", STOP_EXAMPLES)
     .action((nodes: string[], options: StopOptions) =>
-      act((context) => stop(context, nodes, options)),
+      runAction((context) => stop(context, nodes, options)),
     );
 }
 
-export function addRestartCommand({ program, act }: CommandLine): void {
+export function addRestartCommand({ program, runAction }: CommandLine): void {
   program
     .command("restart")
     .summary("stop nodes and start them again")
@@ -118,6 +118,6 @@ export function addRestartCommand({ program, act }: CommandLine): void {
     .option("--no-wait", "do not wait until they have caught up")
     .addHelpText("after", RESTART_EXAMPLES)
     .action((nodes: string[], options: StopOptions & { readonly wait: boolean }) =>
-      act((context) => restart(context, nodes, options)),
+      runAction((context) => restart(context, nodes, options)),
     );
 }

@@ -2,7 +2,7 @@ import { resolve } from "node:path";
 import { LIMITS, type NodeId, SLOW } from "@quorate/wire";
 
 import type { ClusterReport } from "../../cluster/health/report-types.ts";
-import { CatchUp, haveCaughtUp } from "../../cluster/health/cluster-progress.ts";
+import { CatchUpTracker, haveCaughtUp } from "../../cluster/health/cluster-progress.ts";
 import { describeMargin } from "../../cluster/reports/cluster-wording.ts";
 import { ClusterMonitor } from "../../cluster/observation/cluster-monitor.ts";
 import type { CommandLine } from "../../input/command-line.ts";
@@ -11,15 +11,15 @@ import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import type { ClusterLock } from "../../local-cluster/folders/cluster-lock.ts";
-import { createCluster, openForUp, type RequestedShape } from "../../local-cluster/create.ts";
+import { createCluster, openForUp, type RequestedSettings } from "../../local-cluster/create.ts";
 import { etcdctlExport, etcdEndpointsOf } from "../../local-cluster/etcd-variables.ts";
 import type { LaunchedNode } from "../../local-cluster/launch.ts";
-import { launchNodes, rollBack, withOthers } from "../../local-cluster/launch.ts";
+import { launchNodes, rollBack, withRunningNodes } from "../../local-cluster/launch.ts";
 import { LocalCluster } from "../../local-cluster/local-cluster.ts";
 import { createKeyIfNew, writeCaFile } from "../../local-cluster/folders/local-key.ts";
-import { foundedCount } from "../../local-cluster/folders/node-data.ts";
-import { failuresIn, readLogTail } from "../../local-cluster/folders/node-log.ts";
-import { findAside } from "../../local-cluster/set-aside.ts";
+import { countInitializedNodes } from "../../local-cluster/folders/node-data.ts";
+import { findFailures, readLogTail } from "../../local-cluster/folders/node-log.ts";
+import { findSetAside } from "../../local-cluster/set-aside.ts";
 import { httpAddressesOf, moveSidePorts } from "../../local-cluster/side-ports.ts";
 import { withHome } from "../../input/input-file.ts";
 import { checkApp, safeDepth } from "../../local-cluster/processes/check-app.ts";
@@ -27,20 +27,25 @@ import { describeStarts } from "../../local-cluster/processes/start-progress.ts"
 import { reportFields } from "../../cluster/reports/status-table.ts";
 import { processFields, startedTable } from "../../cluster/reports/nodes-table.ts";
 import type { JsonValue } from "../../output/json.ts";
-import { addPastPointOptions, type PastPointFlags } from "../../input/past-point.ts";
+import { addPointInTimeOptions, type PointInTimeFlags } from "../../input/point-in-time.ts";
 import { type BackupArgument, openBackupArgument } from "../../restore/backup-argument.ts";
 import {
   checkHasApp,
-  checkRestoreFits,
-  checkSecureEnough,
-  HopelessRestore,
+  checkRestoreAllowed,
+  checkTlsRequirement,
+  UnusableBackupError,
   restoreLocally,
 } from "../../restore/local-restore.ts";
 import { CLUSTER_NAME_DEFAULT, connectAsOwner, nameInHints } from "../../target/resolve-target.ts";
 import { lock, targetOf } from "../../target/local-nodes.ts";
-import { afterFailure, confirmRemoval, removeOld, settleOld } from "./old-cluster.ts";
-import { showingStarts } from "./while-starting.ts";
-import { paced } from "../../connection/connection-settings.ts";
+import {
+  handleFailedRestore,
+  confirmRemoval,
+  removeOld,
+  deleteOrRestoreOld,
+} from "./old-cluster.ts";
+import { withStartProgress } from "./while-starting.ts";
+import { scaleIfSlow } from "../../connection/connection-settings.ts";
 
 const EXAMPLES = `
 Examples:
@@ -67,7 +72,7 @@ const NODES_MAX = 99;
 const STALL_TIMEOUT_MS = 20_000;
 const SLOW_NOTE = `This cluster is slow: a message takes ${SLOW.messageDelayMs} ms, an election timeout ${SLOW.electionTimeoutMs / 1000} to ${(2 * SLOW.electionTimeoutMs) / 1000} s.`;
 
-interface UpOptions extends PastPointFlags {
+interface UpOptions extends PointInTimeFlags {
   readonly nodes?: number;
   readonly basePort?: number;
   readonly dir?: string;
@@ -90,22 +95,22 @@ interface Startup {
   readonly cluster: LocalCluster;
   readonly isNew: boolean;
   readonly backup: BackupArgument | null;
-  readonly held: ClusterLock;
+  readonly clusterLock: ClusterLock;
   readonly signal: AbortSignal;
-  readonly began: number;
+  readonly startedAtMs: number;
   /** False with `--no-wait`. Null waits as long as the nodes make progress. */
   readonly waitMs: number | null | false;
 }
 
 /** Checks the module that the nodes will run: the one that was given, or else the one that `old` has. */
 async function checkModule(
-  { app: given }: RequestedShape,
+  { app: given }: RequestedSettings,
   old: LocalCluster | null,
   { isFresh, backup }: { isFresh: boolean; backup: BackupArgument | null },
 ): Promise<void> {
   const app = given ?? old?.file.app;
   if (backup !== null) checkHasApp(backup, app);
-  const ifKept = [
+  const savedAppRemedies = [
     "repeat this command with --app FILE",
     "quorate down --purge   (deletes the cluster, with its --app)",
   ];
@@ -115,7 +120,7 @@ async function checkModule(
   await checkApp(
     app,
     changesNothing ? "link" : safeDepth(nodes),
-    given === undefined ? ifKept : [],
+    given === undefined ? savedAppRemedies : [],
   );
 }
 
@@ -123,14 +128,14 @@ function changeApp({ printer }: CommandContext, cluster: LocalCluster, app: stri
   cluster.setApp(app);
   const running = cluster.nodes().find(({ state }) => state !== "down");
   if (running === undefined) return;
-  const restart = printer.hints.in(`quorate restart ${running.id}`);
+  const restart = printer.hints.rewrite(`quorate restart ${running.id}`);
   printer.line(`A running node loads ${app} at its next start: ${restart}`);
 }
 
 async function openOrCreate(
   context: CommandContext,
   name: string,
-  requested: RequestedShape,
+  requested: RequestedSettings,
   { isFresh, backup }: { isFresh: boolean; backup: BackupArgument | null },
 ): Promise<{ cluster: LocalCluster; isNew: boolean }> {
   if (isFresh) {
@@ -140,7 +145,7 @@ async function openOrCreate(
   const existing = openForUp(context.stateRoot, name, shape);
   if (!isFresh) await checkModule(shape, existing, { isFresh, backup });
   if (existing !== null) {
-    checkRestoreFits(existing, backup);
+    checkRestoreAllowed(existing, backup);
     await moveSidePorts(existing, shape);
     if (shape.maxTxnOps !== undefined) existing.setMaxTxnOps(shape.maxTxnOps);
     if (shape.slow !== undefined) existing.setSlow(shape.slow);
@@ -156,7 +161,7 @@ async function launch(context: CommandContext, startup: Startup): Promise<Launch
   if (down.length === 0) return [];
   const verb = isNew ? "Starting" : "Starting the stopped nodes of";
   context.printer.line(`${verb} cluster "${cluster.name}" in ${cluster.file.directory}`);
-  const launched = await showingStarts(
+  const launched = await withStartProgress(
     context,
     cluster,
     () =>
@@ -165,7 +170,7 @@ async function launch(context: CommandContext, startup: Startup): Promise<Launch
         down.map(({ id }) => id),
         {
           totalMs: waitMs === false ? null : waitMs,
-          leavesSlow: waitMs === false,
+          detachIfSlow: waitMs === false,
           signal,
           reason: "quorate up",
           areNew: isNew,
@@ -180,8 +185,8 @@ async function launch(context: CommandContext, startup: Startup): Promise<Launch
 }
 
 /** A new or restoring cluster stays locked, because data may be deleted once its nodes have started. */
-function releaseEarly({ cluster, isNew, held }: Startup): void {
-  if (!isNew && cluster.file.restoreFrom === undefined) held.release();
+function releaseEarly({ cluster, isNew, clusterLock }: Startup): void {
+  if (!isNew && cluster.file.restoreFrom === undefined) clusterLock.release();
 }
 
 function runningIn({ nodes }: ClusterReport): NodeId[] {
@@ -190,30 +195,37 @@ function runningIn({ nodes }: ClusterReport): NodeId[] {
 
 /** Waits until there is a leader and every running node has caught up. */
 async function waitForLeader(context: CommandContext, startup: Startup): Promise<ClusterReport> {
-  const { cluster, isNew, began, signal, waitMs } = startup;
+  const { cluster, isNew, startedAtMs, signal, waitMs } = startup;
   await using monitor = new ClusterMonitor(targetOf(cluster));
-  const catchUp = new CatchUp();
+  const catchUp = new CatchUpTracker();
   const check = (report: ClusterReport): ClusterReport | null =>
     catchUp.isDone(report, runningIn(report)) ? report : null;
   // An explicit `--wait` is a hard deadline, even if the nodes are still making progress.
-  const leftMs = typeof waitMs === "number" ? began + waitMs - performance.now() : null;
-  const limits = { stallMs: leftMs === null ? paced(STALL_TIMEOUT_MS) : Infinity, totalMs: leftMs };
+  const leftMs = typeof waitMs === "number" ? startedAtMs + waitMs - performance.now() : null;
+  const limits = {
+    stallMs: leftMs === null ? scaleIfSlow(STALL_TIMEOUT_MS) : Infinity,
+    totalMs: leftMs,
+  };
   try {
-    const { found } = await showingStarts(
+    const { found } = await withStartProgress(
       context,
       cluster,
       () => monitor.untilOrStalled(check, limits, signal),
       isNew,
     );
     if (found !== null) return found;
-    throw notSettled(cluster, monitor.report(), performance.now() - began);
+    throw notReadyError(cluster, monitor.report(), performance.now() - startedAtMs);
   } catch (error) {
     const ids = cluster.nodes().map(({ id }) => id);
-    throw signal.aborted && !isNew ? withOthers(cluster, ids, error) : error;
+    throw signal.aborted && !isNew ? withRunningNodes(cluster, ids, error) : error;
   }
 }
 
-function notSettled(cluster: LocalCluster, report: ClusterReport, waitedMs: number): CommandError {
+function notReadyError(
+  cluster: LocalCluster,
+  report: ClusterReport,
+  waitedMs: number,
+): CommandError {
   const starts = describeStarts(cluster.nodes());
   const waited = `waited ${formatDuration(waitedMs)}`;
   if (starts !== "") {
@@ -233,7 +245,7 @@ function notSettled(cluster: LocalCluster, report: ClusterReport, waitedMs: numb
   if (exited.length > 0) {
     const names = exited.map(({ id }) => id).join(", ");
     return new CommandError("checkFailed", `no leader: ${names} exited after starting`, {
-      why: [...new Set(exited.flatMap(({ logPath }) => failuresIn(readLogTail(logPath, 20))))],
+      why: [...new Set(exited.flatMap(({ logPath }) => findFailures(readLogTail(logPath, 20))))],
       try: ["quorate logs"],
     });
   }
@@ -251,11 +263,15 @@ function printAccess({ printer }: CommandContext, { keyPath, file }: LocalCluste
   if (keyPath !== null) {
     printer.line(`TLS and authentication are on. Commands here are the admin, with ${keyPath}`);
     const role = file.app === undefined ? "" : " --role application";
-    const add = printer.hints.in(`quorate user add app --readwrite app/${role} --out app.creds`);
+    const add = printer.hints.rewrite(
+      `quorate user add app --readwrite app/${role} --out app.creds`,
+    );
     printer.line(`Credentials for an application:  ${add}`);
   }
   if (file.app !== undefined) {
-    printer.line(`Send a command to ${file.app}:  ${printer.hints.in("quorate apply COMMAND")}`);
+    printer.line(
+      `Send a command to ${file.app}:  ${printer.hints.rewrite("quorate apply COMMAND")}`,
+    );
   }
   const urls = httpAddressesOf(file).map((address) => `http://${address}`);
   if (urls.length > 0) printer.line(`/metrics, /livez and /readyz:  ${urls.join("  ")}`);
@@ -274,7 +290,7 @@ function accessFields({ keyPath, file }: LocalCluster): Record<string, JsonValue
 
 function printRunning(
   context: CommandContext,
-  { cluster, began }: Startup,
+  { cluster, startedAtMs }: Startup,
   launched: readonly LaunchedNode[],
   { report, restored }: { report: ClusterReport | null; restored: JsonValue },
 ): void {
@@ -282,13 +298,13 @@ function printRunning(
   const nodes = cluster.nodes();
   if (launched.length === 0) printer.line(`Cluster "${cluster.name}" is already running.`);
   if (report?.leader !== null && report !== null) {
-    const took = formatDuration(performance.now() - began);
+    const took = formatDuration(performance.now() - startedAtMs);
     const since = launched.length === 0 ? "" : ` after ${took}`;
-    const led = `${report.leader.id} leads term ${report.leader.term ?? "-"}${since}`;
-    printer.line(`${printer.paint("good", "✓")} ${led}. ${describeMargin(report)}.`);
+    const leaderText = `${report.leader.id} leads term ${report.leader.term ?? "-"}${since}`;
+    printer.line(`${printer.paint("good", "✓")} ${leaderText}. ${describeMargin(report)}.`);
   }
   for (const node of nodes.filter((candidate) => candidate.state === "paused")) {
-    const remedy = printer.hints.in(`quorate resume ${node.id}`);
+    const remedy = printer.hints.rewrite(`quorate resume ${node.id}`);
     printer.line(`${printer.paint("warning", "!")} ${node.id} is paused: ${remedy}`);
   }
   const starts = describeStarts(nodes);
@@ -296,7 +312,7 @@ function printRunning(
   printer.table(startedTable(nodes, report?.nodes ?? []), "readable");
   printAccess(context, cluster);
   const next = ["put hello world", "get hello", "kill leader --wait", "dash", "tour", "down"];
-  const commands = next.map((words) => printer.hints.in(`quorate ${words}`));
+  const commands = next.map((words) => printer.hints.rewrite(`quorate ${words}`));
   printer.line(["Next:", ...commands].join("\n  "));
   printer.document("UpResult", {
     name: cluster.name,
@@ -315,30 +331,30 @@ function printRunning(
 /** Call once there is a leader. Completes a restore that the nodes finished after its command had died. */
 async function finishRestore(context: CommandContext, cluster: LocalCluster): Promise<void> {
   const { file } = cluster;
-  if (file.restoreFrom === undefined || foundedCount(file) < file.nodes.length) return;
-  cluster.noteRestored();
+  if (file.restoreFrom === undefined || countInitializedNodes(file) < file.nodes.length) return;
+  cluster.recordRestored();
   context.printer.line(`The restore of ${file.restoreFrom} has finished.`);
-  await settleOld(context, cluster.name);
+  await deleteOrRestoreOld(context, cluster.name);
 }
 
 async function startCluster(context: CommandContext, startup: Startup): Promise<void> {
   const { cluster, isNew, backup, signal, waitMs } = startup;
   let launched: readonly LaunchedNode[] = [];
-  // A replacement is never deleted here: `afterFailure` decides which cluster stays.
-  const isReplacement = backup !== null && findAside(context.stateRoot, cluster.name) !== null;
+  // A replacement is never deleted here: `handleFailedRestore` decides which cluster stays.
+  const isReplacement = backup !== null && findSetAside(context.stateRoot, cluster.name) !== null;
   try {
     launched = await launch(context, startup);
     const restored =
       backup === null ? null : await restoreLocally(context, cluster, backup, signal);
-    if (isNew || backup !== null) await settleOld(context, cluster.name);
-    if (!cluster.file.bootstrapped) cluster.noteBootstrapped();
+    if (isNew || backup !== null) await deleteOrRestoreOld(context, cluster.name);
+    if (!cluster.file.bootstrapped) cluster.recordBootstrapped();
     if (cluster.file.slow === true) context.printer.line(SLOW_NOTE);
     const report = waitMs === false ? null : await waitForLeader(context, startup);
     if (report !== null) await finishRestore(context, cluster);
     printRunning(context, startup, launched, { report, restored });
   } catch (error) {
-    const isGivenUp = signal.aborted || error instanceof HopelessRestore;
-    if (!isNew || isReplacement || !isGivenUp) throw error;
+    const isAbandoned = signal.aborted || error instanceof UnusableBackupError;
+    if (!isNew || isReplacement || !isAbandoned) throw error;
     const started = launched.filter((node) => !node.adopted).map(({ id }) => id);
     await rollBack(cluster, started, "quorate up");
     cluster.delete();
@@ -355,7 +371,7 @@ async function up(context: CommandContext, options: UpOptions): Promise<void> {
   }
 }
 
-function shapeOf(options: UpOptions, backup: BackupArgument | null): RequestedShape {
+function requestedShape(options: UpOptions, backup: BackupArgument | null): RequestedSettings {
   if (options.etcd === false && options.etcdBasePort !== undefined) {
     throw new CommandError("usage", "choose --no-etcd or --etcd-base-port");
   }
@@ -381,15 +397,15 @@ async function upFrom(
 ): Promise<void> {
   const name = context.options.clusterName ?? CLUSTER_NAME_DEFAULT;
   nameInHints(context, name);
-  const shape = shapeOf(options, backup);
+  const shape = requestedShape(options, backup);
   if (options.fresh) {
-    if (backup !== null) checkSecureEnough(backup, options.secure);
+    if (backup !== null) checkTlsRequirement(backup, options.secure);
     await confirmRemoval(context, name, options.yes);
   }
   const signal = context.interrupts.claim();
-  using held = await lock(context, name, signal);
+  using clusterLock = await lock(context, name, signal);
   try {
-    if (await settleOld(context, name)) {
+    if (await deleteOrRestoreOld(context, name)) {
       context.printer.note(`A restore had not finished, so "${name}" has its old data again.`);
     }
     const opened = await openOrCreate(context, name, shape, { isFresh: options.fresh, backup });
@@ -400,17 +416,19 @@ async function upFrom(
     await startCluster(context, {
       ...opened,
       backup,
-      held,
+      clusterLock,
       signal,
-      began: performance.now(),
+      startedAtMs: performance.now(),
       waitMs,
     });
   } catch (error) {
-    throw options.fresh && backup !== null ? await afterFailure(context, name, error) : error;
+    throw options.fresh && backup !== null
+      ? await handleFailedRestore(context, name, error)
+      : error;
   }
 }
 
-export function addUpCommand({ program, act }: CommandLine): void {
+export function addUpCommand({ program, runAction }: CommandLine): void {
   const command = program
     .command("up")
     .summary("start a cluster on this machine")
@@ -452,7 +470,7 @@ export function addUpCommand({ program, act }: CommandLine): void {
       ),
     )
     .option("--from <source>", "create the cluster from a backup file, or from an archive");
-  addPastPointOptions(command, "restore the archive's state")
+  addPointInTimeOptions(command, "restore the archive's state")
     .option("--fresh", "delete the cluster and its data first; the new one keeps its ports", false)
     .option("-y, --yes", "do not ask before deleting", false)
     .option(
@@ -462,5 +480,5 @@ export function addUpCommand({ program, act }: CommandLine): void {
     )
     .option("--no-wait", "return as soon as each node is listening or loading its data")
     .addHelpText("after", EXAMPLES)
-    .action((options: UpOptions) => act((context) => up(context, options)));
+    .action((options: UpOptions) => runAction((context) => up(context, options)));
 }

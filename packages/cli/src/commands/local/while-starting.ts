@@ -19,7 +19,7 @@ export function progressLine(progress: string, isNew: boolean): string {
  *
  * @param isNew - whether Ctrl-C deletes the cluster, as it does while `up` creates one
  */
-export async function showingStarts<Result>(
+export async function withStartProgress<Result>(
   context: CommandContext,
   cluster: LocalCluster,
   work: () => Promise<Result>,

@@ -14,7 +14,7 @@ import {
 } from "../../local-cluster/folders/cluster-file.ts";
 import { type LaunchedNode, launchNodes } from "../../local-cluster/launch.ts";
 import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
-import { type Admission, admissionOf } from "../../cluster/health/members.ts";
+import { type Admission, admissionProgress } from "../../cluster/health/members.ts";
 import { observeCluster } from "../../cluster/observation/observe.ts";
 import { processFields } from "../../cluster/reports/nodes-table.ts";
 import { reportFields } from "../../cluster/reports/status-table.ts";
@@ -24,7 +24,7 @@ import { PLAIN_CHANGE, requestChange } from "./member-request.ts";
 import { LOCAL_HOST } from "../../local-cluster/create.ts";
 import { firstTakenPort, PORT_MAX } from "../../local-cluster/processes/ports.ts";
 import { portsOf } from "../../local-cluster/folders/stored-cluster.ts";
-import { paced } from "../../connection/connection-settings.ts";
+import { scaleIfSlow } from "../../connection/connection-settings.ts";
 
 const EXAMPLES = `
 Examples:
@@ -91,19 +91,19 @@ async function admit(
 }
 
 function notPromoted(id: NodeId, admission: Admission | null, waitedMs: number): CommandError {
-  const isGivenUp = admission?.kind === "learner";
-  const what = isGivenUp
+  const isAbandoned = admission?.kind === "learner";
+  const what = isAbandoned
     ? `${id} remains a learner: it did not catch up within ten rounds`
     : `${id} is still not a voter after ${formatDuration(waitedMs)}`;
   const progress = admission?.kind === "staging" ? [admission.progress] : [];
   return new CommandError("checkFailed", what, {
-    why: isGivenUp ? [] : [...progress, "it becomes a voter as soon as it has caught up"],
-    try: [...(isGivenUp ? [`quorate member promote ${id}`] : []), "quorate member list"],
+    why: isAbandoned ? [] : [...progress, "it becomes a voter as soon as it has caught up"],
+    try: [...(isAbandoned ? [`quorate member promote ${id}`] : []), "quorate member list"],
   });
 }
 
 /** Waits until the new member is a voter, showing progress on a terminal. */
-async function waitForVote(
+async function waitForPromotion(
   context: CommandContext,
   cluster: LocalCluster,
   id: NodeId,
@@ -114,9 +114,9 @@ async function waitForVote(
   let lastProgress = "";
   let wasStaging = false;
   const check = (report: ClusterReport): Admission | null => {
-    const admission = admissionOf(report, id);
+    const admission = admissionProgress(report, id);
     // Wait until every node has replied, or the slower ones would be shown as down.
-    if (admission === null || !monitor.hasHeardAll()) return null;
+    if (admission === null || !monitor.hasObservedAll()) return null;
     if (admission.kind === "staging") {
       wasStaging = true;
       if (admission.progress !== lastProgress) {
@@ -128,11 +128,11 @@ async function waitForVote(
     // Until the node has been seen staging, a report without it may simply be out of date.
     return admission.kind === "voter" || wasStaging ? admission : null;
   };
-  const stallMs = totalMs === null ? paced(STALL_TIMEOUT_MS) : Infinity;
+  const stallMs = totalMs === null ? scaleIfSlow(STALL_TIMEOUT_MS) : Infinity;
   const { found } = await monitor.untilOrStalled(check, { stallMs, totalMs }, null);
   const report = monitor.report();
   const tookMs = performance.now() - began;
-  if (found?.kind !== "voter") throw notPromoted(id, admissionOf(report, id), tookMs);
+  if (found?.kind !== "voter") throw notPromoted(id, admissionProgress(report, id), tookMs);
   const took = formatDuration(tookMs);
   const { printer } = context;
   printer.line(
@@ -145,7 +145,7 @@ async function waitForVote(
  * Starts a new node, adds it to the cluster, and waits until it is a voter. The caller holds the
  * cluster's lock.
  */
-export async function growByOne(
+export async function addLocalNode(
   context: CommandContext,
   cluster: LocalCluster,
   id: NodeId | null,
@@ -158,7 +158,7 @@ export async function growByOne(
   const isAwaited = !options.learner && options.wait !== false;
   const totalMs = typeof options.wait === "number" ? options.wait : null;
   if (isAwaited) {
-    return { id: node.id, report: await waitForVote(context, cluster, node.id, totalMs) };
+    return { id: node.id, report: await waitForPromotion(context, cluster, node.id, totalMs) };
   }
   const how = options.learner
     ? "joined as a learner"
@@ -173,19 +173,19 @@ async function addNode(
   options: AddNodeOptions,
 ): Promise<void> {
   const cluster = requireLocalCluster(context);
-  using _held = await lock(context, cluster.name, null);
+  using _lock = await lock(context, cluster.name, null);
   cluster.reload();
-  const grown = await growByOne(context, cluster, id ?? null, options);
-  const undo = context.printer.hints.in(`Undo: quorate remove-node ${grown.id}`);
+  const added = await addLocalNode(context, cluster, id ?? null, options);
+  const undo = context.printer.hints.rewrite(`Undo: quorate remove-node ${added.id}`);
   context.printer.line(context.printer.paint("dim", undo));
   context.printer.document("AddNodeResult", {
-    id: grown.id,
-    process: processFields(cluster.node(grown.id)),
-    status: reportFields(grown.report),
+    id: added.id,
+    process: processFields(cluster.node(added.id)),
+    status: reportFields(added.report),
   });
 }
 
-export function addAddNodeCommand({ program, act }: CommandLine): void {
+export function addAddNodeCommand({ program, runAction }: CommandLine): void {
   program
     .command("add-node")
     .summary("start a new node and add it to the cluster")
@@ -202,7 +202,7 @@ export function addAddNodeCommand({ program, act }: CommandLine): void {
     .option("--no-wait", "return as soon as it is a member")
     .addHelpText("after", EXAMPLES)
     .action((id: string | undefined, options: AddNodeOptions) =>
-      act((context) => addNode(context, id, options)),
+      runAction((context) => addNode(context, id, options)),
     );
 }
 
@@ -210,7 +210,7 @@ export function addAddNodeCommand({ program, act }: CommandLine): void {
 function isUsed(cluster: LocalCluster, id: NodeId): boolean {
   const { nodes, removedIds } = cluster.file;
   const isNamed = nodes.some((node) => node.id === id) || removedIds.includes(id);
-  return isNamed || cluster.hasTracesOf(id);
+  return isNamed || cluster.hasNodeFolder(id);
 }
 
 /** The first of n1, n2, … that was never used. */
@@ -246,7 +246,7 @@ function checkNewId(cluster: LocalCluster, id: NodeId): void {
 
 /** The first port above `highest` that is free, together with the side ports that follow from it. */
 async function findNodePort(file: ClusterFile, highest: number): Promise<number | null> {
-  // A stopped node's ports are free, and still not available.
+  // A stopped node's ports are not in use, but stay reserved for it.
   const reserved = new Set(file.nodes.flatMap((node) => portsOf(file, node)));
   for (let port = highest + 1; ; port += 1) {
     const ports = portsOf(file, { port });

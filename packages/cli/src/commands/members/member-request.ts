@@ -5,7 +5,7 @@ import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import type { Target } from "../../cluster/target.ts";
 import { jsonCount, type JsonValue } from "../../output/json.ts";
-import { requestFrom } from "../../target/request.ts";
+import { sendRequestTo } from "../../target/request.ts";
 
 /** The flags that the subcommands of `quorate member` share. */
 export interface ChangeFlags {
@@ -32,16 +32,16 @@ export async function requestChange(
   flags: ChangeFlags,
 ): Promise<ChangeMembersResult> {
   try {
-    return await requestFrom(context, target, { isWrite: !flags.dryRun }, (client) =>
+    return await sendRequestTo(context, target, { isWrite: !flags.dryRun }, (client) =>
       client.changeMembers(change, optionsOf(flags)),
     );
   } catch (error) {
-    throw error instanceof CommandError ? explained(error) : error;
+    throw error instanceof CommandError ? withMemberAdvice(error) : error;
   }
 }
 
 /** Adds advice to a failed membership change: the member list shows what happened. */
-function explained(error: CommandError): CommandError {
+function withMemberAdvice(error: CommandError): CommandError {
   const isUnknown = error.code === "outcomeUnknown";
   const what = isUnknown
     ? `${error.message}: the membership may have changed, or may still change`
@@ -50,8 +50,8 @@ function explained(error: CommandError): CommandError {
     ? ["if a majority stored the change, the next leader completes it"]
     : error.why;
   const remedies = [...(isUnknown ? ["quorate member list"] : []), ...error.remedies];
-  const known = remedies.length === 0 ? ["quorate member list"] : [...new Set(remedies)];
-  return new CommandError(error.code, what, { why, try: known, cause: error.cause });
+  const suggestions = remedies.length === 0 ? ["quorate member list"] : [...new Set(remedies)];
+  return new CommandError(error.code, what, { why, try: suggestions, cause: error.cause });
 }
 
 /** Prints the steps that were taken or, in a dry run, would be. */
@@ -65,11 +65,11 @@ export function printChange(
   if (!result.isComplete && !flags.dryRun) {
     const note =
       "The change is still in progress. Do not stop any node until quorate member list shows the new members.";
-    printer.note(printer.hints.in(note));
+    printer.note(printer.hints.rewrite(note));
   }
   const sign = flags.dryRun ? printer.paint("dim", "would") : printer.paint("good", "✓");
   for (const step of result.steps) {
-    // A count of votes is no action that could follow "would".
+    // A step that counts votes is not an action, so it gets no "would".
     printer.line(flags.dryRun && step.startsWith("votes") ? step : `${sign} ${step}`);
   }
   if (flags.dryRun) printer.line("Nothing was changed (--dry-run).");

@@ -18,13 +18,13 @@ import type { Painter } from "../../output/colors.ts";
 import { jsonCount, type JsonValue } from "../../output/json.ts";
 import type { Table } from "../../output/table.ts";
 import { requireLocalCluster, resolveTarget } from "../../target/resolve-target.ts";
-import { DEFAULT_RULE, noNodeAnswers } from "../../target/unreachable.ts";
-import { ADD_AND_WAIT, growByOne } from "./add-node.ts";
+import { DEFAULT_RULE, noReplyError } from "../../target/unreachable.ts";
+import { ADD_AND_WAIT, addLocalNode } from "./add-node.ts";
 import { lock } from "../../target/local-nodes.ts";
 import { MEMBER_HELP, resolveMember } from "../../target/observed-cluster.ts";
 import type { ChangeFlags } from "./member-request.ts";
 import { printChange, requestChange } from "./member-request.ts";
-import { KEEP_DATA, shrinkByOne } from "./remove-node.ts";
+import { KEEP_DATA, removeLocalNode } from "./remove-node.ts";
 
 const EXAMPLES = `
 Examples:
@@ -68,17 +68,19 @@ async function list(context: CommandContext): Promise<void> {
   const { printer } = context;
   const target = resolveTarget(context);
   const report = await observeCluster(target, context.options.timeoutMs);
-  const found = findMembers(report);
-  if (found === null) throw noNodeAnswers(target, report);
-  printer.table(membersTable(found, printer.paint));
-  if (found.reportedBy !== report.leader?.id) {
-    printer.note(`There is no leader. This list comes from ${found.reportedBy} and may be stale.`);
+  const membership = findMembers(report);
+  if (membership === null) throw noReplyError(target, report);
+  printer.table(membersTable(membership, printer.paint));
+  if (membership.reportedBy !== report.leader?.id) {
+    printer.note(
+      `There is no leader. This list comes from ${membership.reportedBy} and may be stale.`,
+    );
   }
   printer.document("MemberList", {
     clusterId: report.clusterId,
-    configurationIndex: jsonCount(found.configurationIndex),
-    toldBy: found.reportedBy,
-    members: found.members.map(memberFields),
+    configurationIndex: jsonCount(membership.configurationIndex),
+    toldBy: membership.reportedBy,
+    members: membership.members.map(memberFields),
   });
 }
 
@@ -118,13 +120,13 @@ async function replaceLocal(
   }
   const cluster = requireLocalCluster(context);
   const id = await resolveMember(context, name);
-  using _held = await lock(context, cluster.name, null);
+  using _lock = await lock(context, cluster.name, null);
   cluster.reload();
   cluster.node(id);
   await checkApp(cluster.file.app, safeDepth(cluster.nodes()));
-  await shrinkByOne(context, cluster, id, { ...KEEP_DATA, force: flags.force });
-  const grown = await growByOne(context, cluster, null, ADD_AND_WAIT);
-  context.printer.document("ReplaceResult", { id, withId: grown.id });
+  await removeLocalNode(context, cluster, id, { ...KEEP_DATA, force: flags.force });
+  const added = await addLocalNode(context, cluster, null, ADD_AND_WAIT);
+  context.printer.document("ReplaceResult", { id, withId: added.id });
 }
 
 async function replace(
@@ -164,7 +166,7 @@ function withFlags(command: Command): Command {
     );
 }
 
-export function addMemberCommand({ program, act }: CommandLine): void {
+export function addMemberCommand({ program, runAction }: CommandLine): void {
   const member = program
     .command("member")
     .summary("list, add, promote, remove or replace members")
@@ -174,47 +176,47 @@ export function addMemberCommand({ program, act }: CommandLine): void {
   member
     .command("list")
     .summary("list the members and their roles")
-    .action(() => act(list));
-  const changing = (name: string, summary: string): Command =>
+    .action(() => runAction(list));
+  const changeCommand = (name: string, summary: string): Command =>
     withFlags(member.command(name).summary(summary));
-  const changingNode = (name: string, summary: string): Command =>
-    changing(name, summary).argument("<node>", MEMBER_HELP);
-  changing("add", "add a member, which votes once it has caught up")
+  const nodeChangeCommand = (name: string, summary: string): Command =>
+    changeCommand(name, summary).argument("<node>", MEMBER_HELP);
+  changeCommand("add", "add a member, which votes once it has caught up")
     .argument("<id>", "name of the new member, which no member has had before")
     .argument("<host:port>", "address at which the other members reach it")
     .option("--learner", "add it as a learner, which replicates the log but does not vote", false)
     .action((id: string, address: string, { learner, ...flags }: RawFlags) => {
       const fields = { id: checkedId(id), address: checkedAddress(address) };
-      return act((context) =>
+      return runAction((context) =>
         change(context, { kind: "add", ...fields, asLearner: learner === true }, flags),
       );
     });
-  changingNode("promote", "make a learner or a provisional voter a permanent voter").action(
+  nodeChangeCommand("promote", "make a learner or a provisional voter a permanent voter").action(
     (id: string, flags: ChangeFlags) =>
-      act((context) => change(context, { kind: "promote", id: checkedId(id) }, flags)),
+      runAction((context) => change(context, { kind: "promote", id: checkedId(id) }, flags)),
   );
-  changingNode("remove", "remove a member, even the leader").action(
+  nodeChangeCommand("remove", "remove a member, even the leader").action(
     (id: string, flags: ChangeFlags) =>
-      act((context) => change(context, { kind: "remove", id: checkedId(id) }, flags)),
+      runAction((context) => change(context, { kind: "remove", id: checkedId(id) }, flags)),
   );
-  changingNode("replace", "replace a member with a new one in a single change")
+  nodeChangeCommand("replace", "replace a member with a new one in a single change")
     .argument(
       "[new-id-and-host:port...]",
       "name and address of the new member; a local cluster can start one itself",
     )
     .action((id: string, replacement: string[], flags: ChangeFlags) =>
-      act((context) => replace(context, id, replacement, flags)),
+      runAction((context) => replace(context, id, replacement, flags)),
     );
-  changingNode("update", "change a member's address")
+  nodeChangeCommand("update", "change a member's address")
     .argument("<host:port>", "its new address")
     .action((id: string, address: string, flags: ChangeFlags) => {
       const fields = { id: checkedId(id), address: checkedAddress(address) };
-      return act((context) => change(context, { kind: "updateAddress", ...fields }, flags));
+      return runAction((context) => change(context, { kind: "updateAddress", ...fields }, flags));
     });
 }
 
 /** One row per member. */
-function membersTable(found: ReportedMembers, paint: Painter): Table {
+function membersTable(membership: ReportedMembers, paint: Painter): Table {
   return {
     columns: [
       { heading: "MEMBER" },
@@ -224,12 +226,12 @@ function membersTable(found: ReportedMembers, paint: Painter): Table {
       { heading: "CONFIG", align: "right" },
       { heading: "NOTE" },
     ],
-    rows: found.members.map((member) => [
+    rows: membership.members.map((member) => [
       member.id,
       member.address,
       member.isLeader ? paint("strong", "voter, leader") : member.role,
       member.health === null ? "-" : paint(HEALTH_TONES[member.health], member.health),
-      String(found.configurationIndex),
+      String(membership.configurationIndex),
       member.note,
     ]),
   };

@@ -2,7 +2,7 @@ import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { jsonCount } from "../../output/json.ts";
-import { requestKeys } from "../../target/request.ts";
+import { sendRequest } from "../../target/request.ts";
 import { MEMBER_HELP, resolveMember } from "../../target/observed-cluster.ts";
 
 const EXAMPLES = `
@@ -14,7 +14,7 @@ Examples:
 async function moveLeader(context: CommandContext, target: string | undefined): Promise<void> {
   const id = target === undefined ? null : await resolveMember(context, target);
   const began = performance.now();
-  const moved = await requestKeys(context, { isWrite: true }, (client) => client.moveLeader(id));
+  const moved = await sendRequest(context, { isWrite: true }, (client) => client.moveLeader(id));
   const took = formatDuration(performance.now() - began);
   context.printer.line(`✓ ${moved.leaderId} leads term ${moved.term} after ${took}.`);
   context.printer.document("MoveLeaderResult", {
@@ -23,12 +23,12 @@ async function moveLeader(context: CommandContext, target: string | undefined): 
   });
 }
 
-export function addMoveLeaderCommand({ program, act }: CommandLine): void {
+export function addMoveLeaderCommand({ program, runAction }: CommandLine): void {
   program
     .command("move-leader")
     .summary("transfer leadership to another node")
     .description("Transfers leadership to a node, by default the most up-to-date follower.")
     .argument("[node]", `the new leader: ${MEMBER_HELP}`)
     .addHelpText("after", EXAMPLES)
-    .action((node: string | undefined) => act((context) => moveLeader(context, node)));
+    .action((node: string | undefined) => runAction((context) => moveLeader(context, node)));
 }

@@ -23,7 +23,7 @@ import {
 } from "../../target/local-nodes.ts";
 import { PLAIN_CHANGE, requestChange } from "./member-request.ts";
 import { selectLocal } from "../local/stop.ts";
-import { paced } from "../../connection/connection-settings.ts";
+import { scaleIfSlow } from "../../connection/connection-settings.ts";
 
 const EXAMPLES = `
 Examples:
@@ -65,9 +65,9 @@ async function waitUntilRemoved(
   await using monitor = new ClusterMonitor(targetOf(cluster));
   const check = (report: ClusterReport): ClusterReport | null =>
     isRemoved(report, id) ? report : null;
-  const report = await monitor.until(check, paced(REMOVAL_TIMEOUT_MS), null);
+  const report = await monitor.until(check, scaleIfSlow(REMOVAL_TIMEOUT_MS), null);
   if (report === null) {
-    const waited = formatDuration(paced(REMOVAL_TIMEOUT_MS));
+    const waited = formatDuration(scaleIfSlow(REMOVAL_TIMEOUT_MS));
     throw new CommandError("checkFailed", `${id} is still a member after ${waited}`, {
       why: [describeMargin(monitor.report())],
       try: ["quorate member list", `quorate remove-node ${id}`],
@@ -80,7 +80,7 @@ async function waitUntilRemoved(
 }
 
 /** Removes the node from the membership, unless it is already absent. */
-async function leave(
+async function removeMember(
   context: CommandContext,
   cluster: LocalCluster,
   id: NodeId,
@@ -100,13 +100,13 @@ async function leave(
  * Removes a node from the cluster and stops it. The caller holds the cluster's lock. The data is
  * kept unless `purge` is set.
  */
-export async function shrinkByOne(
+export async function removeLocalNode(
   context: CommandContext,
   cluster: LocalCluster,
   id: NodeId,
   options: RemoveNodeOptions,
 ): Promise<void> {
-  await leave(context, cluster, id, options.force);
+  await removeMember(context, cluster, id, options.force);
   const { pid } = cluster.node(id);
   const ending = await cluster.stop(id, options.grace, "quorate remove-node");
   const kept = cluster.removeNode(id, { wasMember: true, purge: options.purge });
@@ -127,12 +127,12 @@ async function removeNode(
   requireSelectors([selector], "remove-node");
   const cluster = requireLocalCluster(context);
   if (options.purge) await confirm(context, `Delete the data of ${selector}?`, options.yes);
-  using _held = await lock(context, cluster.name, null);
+  using _lock = await lock(context, cluster.name, null);
   cluster.reload();
   const ids = await selectLocal(context, cluster, [selector], ["running", "paused", "down"]);
   const [id] = ids;
-  if (id === undefined || ids.length > 1) throw oneAtATime(ids);
-  await shrinkByOne(context, cluster, id, options);
+  if (id === undefined || ids.length > 1) throw notOneNodeError(ids);
+  await removeLocalNode(context, cluster, id, options);
   const report = await fetchReport(cluster);
   context.printer.line(`${describeMargin(report)}.`);
   context.printer.document("RemoveNodeResult", {
@@ -142,7 +142,7 @@ async function removeNode(
   });
 }
 
-function oneAtATime(ids: readonly NodeId[]): CommandError {
+function notOneNodeError(ids: readonly NodeId[]): CommandError {
   return new CommandError(
     "usage",
     `remove-node takes exactly one node, but ${ids.length} were selected`,
@@ -153,7 +153,7 @@ function oneAtATime(ids: readonly NodeId[]): CommandError {
   );
 }
 
-export function addRemoveNodeCommand({ program, act }: CommandLine): void {
+export function addRemoveNodeCommand({ program, runAction }: CommandLine): void {
   program
     .command("remove-node")
     .summary("remove a node from the cluster and stop it")
@@ -165,6 +165,6 @@ export function addRemoveNodeCommand({ program, act }: CommandLine): void {
     .addOption(graceOption())
     .addHelpText("after", EXAMPLES)
     .action((node: string, options: RemoveNodeOptions) =>
-      act((context) => removeNode(context, node, options)),
+      runAction((context) => removeNode(context, node, options)),
     );
 }

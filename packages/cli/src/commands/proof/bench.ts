@@ -10,7 +10,7 @@ import { formatDuration } from "../../shell/durations.ts";
 import type { JsonValue } from "../../output/json.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
 import { requireLocalCluster, resolveTarget } from "../../target/resolve-target.ts";
-import { requestFrom } from "../../target/request.ts";
+import { sendRequestTo } from "../../target/request.ts";
 import { targetOf } from "../../target/local-nodes.ts";
 import { deleteInParts } from "../../keys/delete-in-parts.ts";
 import { CommandError } from "../../shell/errors.ts";
@@ -73,8 +73,8 @@ async function withKeys(
   keys: BenchKeys,
   run: () => Promise<void>,
 ): Promise<void> {
-  await requestFrom(context, target, { isWrite: true }, async (client) => {
-    await keys.refuseOthers(client);
+  await sendRequestTo(context, target, { isWrite: true }, async (client) => {
+    await keys.requireEmptyPrefix(client);
     try {
       await run();
     } finally {
@@ -118,14 +118,14 @@ async function benchKeys(
   await withLoad(context, flags, readShare === 1, async ({ pool, keys, plan }) => {
     // Open every connection, and give the reads a key to find.
     const first = keys.at(0);
-    await pool.of(0).put(first, value);
+    await pool.clientFor(0).put(first, value);
     await Promise.all(pool.all.map((client) => client.get(first)));
     const load = new Load(plan);
     const result = await withProgress(context, load, plan, () =>
       load.run((number, client) =>
         isRead(number, readShare)
-          ? pool.of(client).get(first, { consistency })
-          : pool.of(client).put(keys.at(number), value),
+          ? pool.clientFor(client).get(first, { consistency })
+          : pool.clientFor(client).put(keys.at(number), value),
       ),
     );
     report(context, { workload, flags, result });
@@ -146,9 +146,9 @@ async function benchWatch(
   await withLoad(context, flags, false, async ({ pool, keys, plan }) => {
     const watchPlan = { ...plan, watchers, key: keys.at(0), valueBytes: valSize };
     const { deliveries, ...result } = await loadWatches(pool, watchPlan);
-    const more = { watchers, deliveries: timesOf(deliveries) };
+    const more = { watchers, deliveries: latencyFields(deliveries) };
     report(context, { workload: "watch", flags, result, more });
-    context.printer.line(`delivery to watchers: ${describeTimes(deliveries)}`);
+    context.printer.line(`delivery to watchers: ${describeLatencies(deliveries)}`);
   });
 }
 
@@ -173,14 +173,14 @@ async function benchFailover(context: CommandContext, flags: FailoverFlags): Pro
   });
   const { printer } = context;
   printer.line(
-    `writes stopped for ${describeTimes(gaps)} (${rounds} rounds of ${kind}, ${victim})`,
+    `writes stopped for ${describeLatencies(gaps)} (${rounds} rounds of ${kind}, ${victim})`,
   );
   printer.document("BenchResult", {
     workload: "failover",
     fault: kind,
     victim,
     rounds,
-    ...timesOf(gaps),
+    ...latencyFields(gaps),
   });
 }
 
@@ -198,19 +198,19 @@ async function withProgress(
   return await run();
 }
 
-interface Measured {
+interface BenchResult {
   readonly workload: string;
   readonly flags: LoadFlags;
   readonly result: LoadResult;
   readonly more?: Readonly<Record<string, JsonValue>>;
 }
 
-function report({ printer }: CommandContext, { workload, flags, result, more }: Measured): void {
+function report({ printer }: CommandContext, { workload, flags, result, more }: BenchResult): void {
   const { conns, clients, valSize, rate } = flags;
   const { latencies, failed, firstFailure, tookMs, processorUs } = result;
   if (latencies.count === 0 && firstFailure !== null) throw firstFailure;
   const perSecond = (latencies.count * 1_000) / tookMs;
-  printer.line(`${workload}: ${Math.round(perSecond)} per second, ${describeTimes(latencies)}`);
+  printer.line(`${workload}: ${Math.round(perSecond)} per second, ${describeLatencies(latencies)}`);
   if (firstFailure !== null) {
     printer.note(`${failed} requests failed; first error: ${firstFailure.message}`);
   }
@@ -225,17 +225,17 @@ function report({ printer }: CommandContext, { workload, flags, result, more }: 
     tookUs: Math.round(tookMs * 1_000),
     processorUs,
     perSecond: Number(perSecond.toFixed(1)),
-    ...timesOf(latencies),
+    ...latencyFields(latencies),
     ...more,
   });
 }
 
-function describeTimes(latencies: Latencies): string {
-  const [middle, late, most] = [0.5, 0.99, 1].map((share) => formatDuration(latencies.at(share)));
-  return `p50 ${middle}, p99 ${late}, max ${most}`;
+function describeLatencies(latencies: Latencies): string {
+  const [p50, p99, max] = [0.5, 0.99, 1].map((share) => formatDuration(latencies.at(share)));
+  return `p50 ${p50}, p99 ${p99}, max ${max}`;
 }
 
-function timesOf(latencies: Latencies): Record<string, JsonValue> {
+function latencyFields(latencies: Latencies): Record<string, JsonValue> {
   const us = (share: number): number => Math.round(latencies.at(share) * 1_000);
   return { p50Us: us(0.5), p90Us: us(0.9), p95Us: us(0.95), p99Us: us(0.99), maxUs: us(1) };
 }
@@ -265,21 +265,21 @@ function consistencyOption(): Option {
     .default("linearizable");
 }
 
-export function addBenchCommand({ program, act }: CommandLine): void {
+export function addBenchCommand({ program, runAction }: CommandLine): void {
   const bench = program
     .command("bench")
     .summary("measure throughput and latency")
     .description("Measures a cluster's throughput and latency under load.")
     .addHelpText("after", EXAMPLES)
     .helpCommand(false);
-  const many = { conns: 16, clients: 256, total: 50_000 };
-  addLoadOptions(bench.command("put").summary("write distinct keys"), many).action(
-    (flags: KeyFlags) => act((context) => benchKeys(context, "put", 0, flags)),
+  const defaults = { conns: 16, clients: 256, total: 50_000 };
+  addLoadOptions(bench.command("put").summary("write distinct keys"), defaults).action(
+    (flags: KeyFlags) => runAction((context) => benchKeys(context, "put", 0, flags)),
   );
-  addLoadOptions(bench.command("get").summary("read one key"), many)
+  addLoadOptions(bench.command("get").summary("read one key"), defaults)
     .addOption(consistencyOption())
-    .action((flags: KeyFlags) => act((context) => benchKeys(context, "get", 1, flags)));
-  addLoadOptions(bench.command("mixed").summary("mix reads and writes"), many)
+    .action((flags: KeyFlags) => runAction((context) => benchKeys(context, "get", 1, flags)));
+  addLoadOptions(bench.command("mixed").summary("mix reads and writes"), defaults)
     .addOption(consistencyOption())
     .option(
       "--read-percent <n>",
@@ -288,7 +288,7 @@ export function addBenchCommand({ program, act }: CommandLine): void {
       80,
     )
     .action((flags: KeyFlags) =>
-      act((context) => benchKeys(context, "mixed", flags.readPercent / 100, flags)),
+      runAction((context) => benchKeys(context, "mixed", flags.readPercent / 100, flags)),
     );
   addLoadOptions(bench.command("watch").summary("measure how quickly changes reach watchers"), {
     conns: 16,
@@ -302,7 +302,7 @@ export function addBenchCommand({ program, act }: CommandLine): void {
       100,
     )
     .action((flags: LoadFlags & { readonly watchers: number }) =>
-      act((context) => benchWatch(context, flags)),
+      runAction((context) => benchWatch(context, flags)),
     );
   bench
     .command("failover")
@@ -324,7 +324,7 @@ export function addBenchCommand({ program, act }: CommandLine): void {
     )
     .option("--follower", "fail a follower instead of the leader")
     .option("--prefix <text>", PREFIX_HELP, PREFIX)
-    .action((flags: FailoverFlags) => act((context) => benchFailover(context, flags)));
+    .action((flags: FailoverFlags) => runAction((context) => benchFailover(context, flags)));
 }
 
 /** The keys of a run: a prefix followed by a zero-padded number. */
@@ -352,7 +352,7 @@ class BenchKeys {
    * @throws CommandError `conditionFalse` if keys exist under the prefix: the run would delete
    *   them.
    */
-  async refuseOthers(client: QuorateClient): Promise<void> {
+  async requireEmptyPrefix(client: QuorateClient): Promise<void> {
     const { count } = await client.list({ prefix: this.#prefix }, { countOnly: true });
     if (count === 0) return;
     const shown = JSON.stringify(this.#prefix);

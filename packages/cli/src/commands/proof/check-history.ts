@@ -98,7 +98,7 @@ async function check(
   const verdict = await checkHistoryFile(context, file, options);
   const tookMs = performance.now() - began;
   const { printer } = context;
-  if (printer.format === "json") printer.document("HistoryVerdict", fieldsOf(verdict, tookMs));
+  if (printer.format === "json") printer.document("HistoryVerdict", verdictFields(verdict, tookMs));
   else {
     // Imported lazily, to keep the startup of other commands fast.
     const { formatVerdict } = await import("@quorate/checker");
@@ -115,14 +115,14 @@ const REASONS = {
   void: "failed",
 } as const;
 
-function fieldsOf(verdict: Verdict, tookMs: number): Readonly<Record<string, JsonValue>> {
+function verdictFields(verdict: Verdict, tookMs: number): Readonly<Record<string, JsonValue>> {
   const { kind, ...facts } = verdict;
   // Operations came from JSON, and are printed unchanged.
   const plain = JSON.parse(JSON.stringify(facts)) as Record<string, JsonValue>;
   return { verdict: kind, ...plain, tookMs: Math.round(tookMs) };
 }
 
-export function addCheckHistoryCommand({ program, act }: CommandLine): void {
+export function addCheckHistoryCommand({ program, runAction }: CommandLine): void {
   program
     .command("check-history")
     .summary("check a recorded history for linearizability")
@@ -136,6 +136,6 @@ export function addCheckHistoryCommand({ program, act }: CommandLine): void {
     .option("--ignore-positions", "ignore the log positions recorded in the history", false)
     .addHelpText("after", EXAMPLES)
     .action((file: string, options: CheckHistoryOptions) =>
-      act((context) => check(context, withHome(file), options)),
+      runAction((context) => check(context, withHome(file), options)),
     );
 }

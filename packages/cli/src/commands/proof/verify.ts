@@ -33,7 +33,7 @@ import type { FaultKind, FaultTarget } from "../../verify/faults/fault-kind.ts";
 import { KillFault, PauseFault } from "../../verify/faults/process-faults.ts";
 import { PartitionFault } from "../../verify/faults/partition.ts";
 import { verifyCluster, type VerifyPhase, type VerifyReport } from "../../verify/verify-run.ts";
-import { paced } from "../../connection/connection-settings.ts";
+import { scaleIfSlow } from "../../connection/connection-settings.ts";
 
 const EXAMPLES = `
 Examples:
@@ -111,7 +111,7 @@ function chooseFaults(flags: VerifyFlags, target: FaultTarget): FaultKind[] {
   return kinds;
 }
 
-interface Opened {
+interface TargetConnection {
   readonly target: FaultTarget;
   close(): Promise<void>;
 }
@@ -130,14 +130,14 @@ async function requireAccess({ options }: CommandContext, target: Target): Promi
 }
 
 /** Finds all members and waits until they have caught up, so that the run starts without faults. */
-async function openTarget(context: CommandContext, selected: Target): Promise<Opened> {
+async function openTarget(context: CommandContext, selected: Target): Promise<TargetConnection> {
   const { nodes } = await observeTarget(context, selected);
   if (selected.credentialsRule !== undefined) await requireAccess(context, selected);
   const endpoints = nodes.map(({ address }) => address);
   const monitor = new ClusterMonitor({ ...selected, endpoints }, STATES_PER_SECOND);
   const client = connect({
     endpoints,
-    timeoutMs: paced(REQUEST_TIMEOUT_MS),
+    timeoutMs: scaleIfSlow(REQUEST_TIMEOUT_MS),
     clientName: "quorate-verify",
   });
   const close = async (): Promise<void> => {
@@ -145,7 +145,7 @@ async function openTarget(context: CommandContext, selected: Target): Promise<Op
   };
   const { found } = await monitor.untilOrStalled(
     (now) => (isSettled(now) ? true : null),
-    { stallMs: paced(STALL_TIMEOUT_MS), totalMs: null },
+    { stallMs: scaleIfSlow(STALL_TIMEOUT_MS), totalMs: null },
     null,
   );
   if (found === null) {
@@ -164,11 +164,13 @@ async function openTarget(context: CommandContext, selected: Target): Promise<Op
 
 /** The requested rate, lowered if the run would exceed the checker's limit on operations. */
 function ratePerSecond(context: CommandContext, rate: number, duration: number): number {
-  const most = Math.max(1, Math.floor((OPERATIONS_MAX * 1_000) / duration));
-  if (rate !== 0 && rate <= most) return rate;
+  const maxRate = Math.max(1, Math.floor((OPERATIONS_MAX * 1_000) / duration));
+  if (rate !== 0 && rate <= maxRate) return rate;
   const reason = `the checker handles at most ${OPERATIONS_MAX.toLocaleString("en")} operations`;
-  if (rate !== 0) context.printer.note(`Rate limited to ${most} operations per second: ${reason}.`);
-  return most;
+  if (rate !== 0) {
+    context.printer.note(`Rate limited to ${maxRate} operations per second: ${reason}.`);
+  }
+  return maxRate;
 }
 
 /** The folder for the history and, if the run fails, the nodes' logs. */
@@ -214,10 +216,10 @@ async function runVerify(
   historyPath: string,
 ): Promise<{ readonly report: VerifyReport; readonly seed: number }> {
   const { printer, stderr, options } = context;
-  const opened = await openTarget(context, selected);
-  const { target } = opened;
+  const connection = await openTarget(context, selected);
+  const { target } = connection;
   const line = new ProgressLine(stderr, options.quiet);
-  const durationMs = flags.duration ?? Math.min(paced(DURATION_MS), SLOW_DURATION_MS);
+  const durationMs = flags.duration ?? Math.min(scaleIfSlow(DURATION_MS), SLOW_DURATION_MS);
   const seed = flags.seed ?? randomInt(SEED_MAX);
   try {
     const faults = chooseFaults(flags, target);
@@ -232,7 +234,7 @@ async function runVerify(
       clients: flags.clients,
       seed,
       ratePerSecond: ratePerSecond(context, flags.rate, durationMs),
-      okPerSecondMin: flags.minRate ?? MIN_RATE / paced(1),
+      okPerSecondMin: flags.minRate ?? MIN_RATE / scaleIfSlow(1),
       historyPath,
       signal: context.interrupts.claim(),
       onFault: (record, stage) => {
@@ -244,7 +246,7 @@ async function runVerify(
     return { report, seed };
   } finally {
     line.end();
-    await opened.close();
+    await connection.close();
   }
 }
 
@@ -280,7 +282,7 @@ async function verify(context: CommandContext, flags: VerifyFlags): Promise<numb
   }
 }
 
-export function addVerifyCommand({ program, act }: CommandLine): void {
+export function addVerifyCommand({ program, runAction }: CommandLine): void {
   program
     .command("verify")
     .summary("inject faults under load and check linearizability")
@@ -323,5 +325,5 @@ export function addVerifyCommand({ program, act }: CommandLine): void {
     )
     .option("--history <file>", "save the history to this file, for quorate check-history")
     .addHelpText("after", EXAMPLES)
-    .action((flags: VerifyFlags) => act((context) => verify(context, flags)));
+    .action((flags: VerifyFlags) => runAction((context) => verify(context, flags)));
 }

@@ -5,7 +5,7 @@ import { keyAndTarget, keyFields, replaceKeyFile } from "../../cluster-key/key-f
 import {
   affectedUsers,
   type AffectedUsers,
-  askMembers,
+  pollMemberSecurity,
   copyStep,
   credentialsStep,
   describeUsers,
@@ -14,15 +14,15 @@ import {
 import type { Target } from "../../cluster/target.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { requestFrom } from "../../target/request.ts";
+import { sendRequestTo } from "../../target/request.ts";
 
 export async function retireKey(
   context: CommandContext,
-  named: string | undefined,
+  keyPath: string | undefined,
   isForced: boolean,
 ): Promise<void> {
   const { printer } = context;
-  const { file, target } = keyAndTarget(context, named);
+  const { file, target } = keyAndTarget(context, keyPath);
   const { signer, previous } = file.key;
   let users: AffectedUsers | null = null;
   const key = retireClusterKey(file.key);
@@ -36,7 +36,7 @@ export async function retireKey(
     replaceKeyFile(file, key);
     printer.line(`✓ Retired CA ${previous.id}: ${file.path} now has only CA ${signer.id}.`);
     for (const line of users === null ? [] : describeUsers(users)) printer.line(line);
-    const isLocal = named === undefined && (target?.cluster ?? null) !== null;
+    const isLocal = keyPath === undefined && (target?.cluster ?? null) !== null;
     printSteps(printer, [
       ...(isLocal ? [] : [copyStep(file, "every host, which trusts the old CA until then")]),
       `quorate key status${file.argument} --wait`,
@@ -60,7 +60,7 @@ async function check(
       try: ["add --config FOLDER/quorate.json", "add --endpoints HOST:PORT", force],
     });
   }
-  const members = await askMembers(context, target, () => true);
+  const members = await pollMemberSecurity(context, target, () => true);
   const behind = members.filter(({ security }) => security?.signer !== key.signer.id);
   if (behind.length > 0) {
     const names = behind.map(({ id }) => id).join(", ");
@@ -85,7 +85,7 @@ async function readUsers(
   { key }: KeyFile,
   target: Target,
 ): Promise<AffectedUsers> {
-  const info = await requestFrom(context, target, { isWrite: false }, (client) =>
+  const info = await sendRequestTo(context, target, { isWrite: false }, (client) =>
     client.auth.info(),
   );
   return affectedUsers(info, key, Date.now());

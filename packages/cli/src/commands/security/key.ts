@@ -11,7 +11,7 @@ import {
 } from "../../cluster-key/key-file.ts";
 import {
   type AffectedUsers,
-  askMembers,
+  pollMemberSecurity,
   copyStep,
   credentialsStep,
   describeUsers,
@@ -43,9 +43,9 @@ Without a file, they use the key of --config, of --credentials or of the local c
 Each is safe to repeat and to interrupt, and changes only the file. See docs/guides/certificates.md.
 `;
 
-const WHERE = "add --config or --endpoints, to see which members have this key";
+const TARGET_HINT = "add --config or --endpoints, to see which members have this key";
 
-/** As early as the nodes warn. */
+/** Rotation is suggested this long before the CA expires, which is when the nodes begin to warn. */
 const ROTATE_WITHIN_MS = 180 * 86_400_000;
 
 function clusterIdArgument(text: string): string {
@@ -56,7 +56,7 @@ function clusterIdArgument(text: string): string {
 }
 
 /** Returns whether it wrote the file. Of two commands at the same time, only one does. */
-async function createUnlessThere(path: string, clusterId: string): Promise<boolean> {
+async function createIfAbsent(path: string, clusterId: string): Promise<boolean> {
   if (readKeyFile(path) !== null) return false;
   const text = pki.serializeClusterKey(await pki.createClusterKey(clusterId));
   try {
@@ -69,7 +69,7 @@ async function createUnlessThere(path: string, clusterId: string): Promise<boole
 }
 
 async function create({ printer }: CommandContext, name: string, clusterId: string): Promise<void> {
-  const isChanged = await createUnlessThere(withHome(name), clusterId);
+  const isChanged = await createIfAbsent(withHome(name), clusterId);
   const file = namedKeyFile(name);
   const { path, key } = file;
   if (key.clusterId !== clusterId) {
@@ -89,12 +89,12 @@ async function create({ printer }: CommandContext, name: string, clusterId: stri
   printer.document("KeyCreateResult", { ...keyFields(file), isChanged });
 }
 
-async function rotate(context: CommandContext, named: string | undefined): Promise<void> {
+async function rotate(context: CommandContext, keyPath: string | undefined): Promise<void> {
   const { printer } = context;
   const { file, target } =
-    named === undefined
-      ? keyAndTarget(context, named)
-      : { file: namedKeyFile(named), target: null };
+    keyPath === undefined
+      ? keyAndTarget(context, keyPath)
+      : { file: namedKeyFile(keyPath), target: null };
   const isChanged = file.key.previous === null;
   const key = isChanged ? await pki.rotateClusterKey(file.key) : file.key;
   if (isChanged) replaceKeyFile(file, key);
@@ -117,7 +117,7 @@ function stepsAfterRotation(file: KeyFile, isLocal: boolean): string[] {
   ];
 }
 
-export function addKeyCommand({ program, act }: CommandLine): void {
+export function addKeyCommand({ program, runAction }: CommandLine): void {
   const key = program
     .command("key")
     .summary("create and rotate the cluster key")
@@ -130,39 +130,39 @@ export function addKeyCommand({ program, act }: CommandLine): void {
     .argument("<file>", "where to write it")
     .requiredOption("--cluster-id <id>", "the cluster-id of the nodes", clusterIdArgument)
     .action((file: string, { clusterId }: { readonly clusterId: string }) =>
-      act((context) => create(context, file, clusterId)),
+      runAction((context) => create(context, file, clusterId)),
     );
-  const onFile = (name: string, summary: string): typeof key =>
+  const keyFileCommand = (name: string, summary: string): typeof key =>
     key.command(name).summary(summary).argument("[file]", "the cluster key");
-  onFile("rotate", "add a new CA, which signs from then on").action((file: string | undefined) =>
-    act((context) => rotate(context, file)),
+  keyFileCommand("rotate", "add a new CA, which signs from then on").action(
+    (file: string | undefined) => runAction((context) => rotate(context, file)),
   );
-  onFile("status", "show the key's CAs, and which members and users have them")
+  keyFileCommand("status", "show the key's CAs, and which members and users have them")
     .option("--wait", "first wait until every member uses this file, up to --timeout", false)
     .action((file: string | undefined, { wait }: { readonly wait: boolean }) =>
-      act((context) => printKeyStatus(context, file, wait)),
+      runAction((context) => printKeyStatus(context, file, wait)),
     );
-  onFile("retire", "drop the old CA, once the members and users have the new one")
+  keyFileCommand("retire", "drop the old CA, once the members and users have the new one")
     .option("--force", "do not check; whoever lacks the new CA is locked out", false)
     .action((file: string | undefined, { force }: { readonly force: boolean }) =>
-      act((context) => retireKey(context, file, force)),
+      runAction((context) => retireKey(context, file, force)),
     );
 }
 
 async function printKeyStatus(
   context: CommandContext,
-  named: string | undefined,
+  keyPath: string | undefined,
   mustWait: boolean,
 ): Promise<void> {
-  const { file, target } = keyAndTarget(context, named);
+  const { file, target } = keyAndTarget(context, keyPath);
   const { key } = file;
   if (target === null) {
     if (!mustWait) return print(context.printer, file, null, null);
-    throw new CommandError("usage", `where is cluster ${key.clusterId}?`, { try: [WHERE] });
+    throw new CommandError("usage", `where is cluster ${key.clusterId}?`, { try: [TARGET_HINT] });
   }
   const isUsed = (members: readonly MemberSecurity[]): boolean =>
     members.every((member) => usesKey(member, key));
-  const members = await askMembers(context, target, (found) => !mustWait || isUsed(found));
+  const members = await pollMemberSecurity(context, target, (found) => !mustWait || isUsed(found));
   const isReached = members.some(({ security }) => security !== null);
   const users =
     isReached && key.previous !== null ? await usersIfKnown(context, file, target) : null;
@@ -186,7 +186,7 @@ function print(
   if (key.previous !== null) printer.line(authorityLine(key.previous, "is still trusted"));
   if (members !== null) printer.table(membersTable(members, key), "readable");
   for (const line of users === null ? [] : describeUsers(users)) printer.line(line);
-  printSteps(printer, members === null ? [WHERE] : nextSteps(file, members, users));
+  printSteps(printer, members === null ? [TARGET_HINT] : nextSteps(file, members, users));
   printer.document("KeyStatus", {
     ...keyFields(file),
     members: members?.map((one) => ({ ...memberFields(one), usesFile: usesKey(one, key) })) ?? null,
@@ -233,8 +233,8 @@ function nextSteps(
   if (members.some(({ security }) => security?.mode === "optional")) {
     return [`quorate secure${argument === "" ? "" : ` --credentials${argument}`}`];
   }
-  const isEnding = key.signer.expiresAtMs - Date.now() < ROTATE_WITHIN_MS;
-  return isEnding ? [`quorate key rotate${argument}`] : [];
+  const expiresSoon = key.signer.expiresAtMs - Date.now() < ROTATE_WITHIN_MS;
+  return expiresSoon ? [`quorate key rotate${argument}`] : [];
 }
 
 function hasNewerKey({ security }: MemberSecurity, { signer, previous }: ClusterKey): boolean {

@@ -1,7 +1,7 @@
 import type { AccessInfo } from "@quorate/wire";
 
 import {
-  askMembers,
+  pollMemberSecurity,
   memberFields,
   type MemberSecurity,
   printSteps,
@@ -14,7 +14,7 @@ import type { Printer } from "../../output/printer.ts";
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { requestFrom } from "../../target/request.ts";
+import { sendRequestTo } from "../../target/request.ts";
 
 const EXAMPLES = `
 Examples:
@@ -33,21 +33,21 @@ interface SecureFlags {
 async function secure(context: CommandContext, { dryRun, force }: SecureFlags): Promise<void> {
   const { printer } = context;
   const target = targetWithTls(context);
-  const members = await askMembers(context, target, () => true);
+  const members = await pollMemberSecurity(context, target, () => true);
   const isReached = members.some(({ security }) => security !== null);
-  const isReady = isReached && (force || obstaclesIn(members).length === 0);
+  const isReady = isReached && (force || findBlockers(members).length === 0);
   // A cluster that is not ready may have a leader without TLS, which could not be asked.
   const mayBeDone = members.some(({ security }) => security?.mode === "required");
   const access =
     isReady || mayBeDone
-      ? await requestFrom(context, target, { isWrite: false }, (client) => client.auth.info())
+      ? await sendRequestTo(context, target, { isWrite: false }, (client) => client.auth.info())
       : null;
   const wasRequired = access?.isTlsRequired === true;
   if (!wasRequired) printMembers(printer, members);
   const isChanged = !wasRequired && isReady && !dryRun;
   if (isChanged) {
     const change = [{ kind: "requireTls" }] as const;
-    await requestFrom(context, target, { isWrite: true }, (client) =>
+    await sendRequestTo(context, target, { isWrite: true }, (client) =>
       client.auth.change(change, { force }),
     );
   }
@@ -56,7 +56,7 @@ async function secure(context: CommandContext, { dryRun, force }: SecureFlags): 
     isChanged,
     members: members.map((member) => ({ ...memberFields(member), ...plaintextFields(member) })),
   });
-  if (access === null || !(wasRequired || isReady)) throw refusal(members, isReached);
+  if (access === null || !(wasRequired || isReady)) throw lockoutError(members, isReached);
   printOutcome(printer, access, isChanged);
 }
 
@@ -99,7 +99,7 @@ function plaintextCount(members: readonly MemberSecurity[]): number {
   return members.reduce((sum, { security }) => sum + (security?.plaintextClientCount ?? 0), 0);
 }
 
-function obstaclesIn(members: readonly MemberSecurity[]): string[] {
+function findBlockers(members: readonly MemberSecurity[]): string[] {
   const without = members.filter(lacksKey).map(({ id }) => id);
   const count = plaintextCount(members);
   return [
@@ -110,10 +110,10 @@ function obstaclesIn(members: readonly MemberSecurity[]): string[] {
   ];
 }
 
-function refusal(members: readonly MemberSecurity[], isReached: boolean): CommandError {
+function lockoutError(members: readonly MemberSecurity[], isReached: boolean): CommandError {
   const forClients = "quorate user add NAME --out FILE   (for each client)";
   return new CommandError("checkFailed", "nothing was changed: TLS would lock someone out", {
-    why: obstaclesIn(members),
+    why: findBlockers(members),
     try: [
       ...(members.some(lacksKey) ? ["start every member with --cluster-key"] : []),
       ...(plaintextCount(members) > 0 ? [forClients] : []),
@@ -136,7 +136,7 @@ function printMembers(printer: Printer, members: readonly MemberSecurity[]): voi
   }
 }
 
-export function addSecureCommand({ program, act }: CommandLine): void {
+export function addSecureCommand({ program, runAction }: CommandLine): void {
   program
     .command("secure")
     .summary("make a running cluster refuse plaintext")
@@ -146,5 +146,5 @@ export function addSecureCommand({ program, act }: CommandLine): void {
     .option("--dry-run", "only check", false)
     .option("--force", "also if that locks out members or clients", false)
     .addHelpText("after", EXAMPLES)
-    .action((flags: SecureFlags) => act((context) => secure(context, flags)));
+    .action((flags: SecureFlags) => runAction((context) => secure(context, flags)));
 }

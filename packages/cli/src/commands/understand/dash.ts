@@ -11,13 +11,13 @@ import {
 import type { CommandContext } from "../../input/context.ts";
 import type { DashOptions, LocalActionResult, LocalActions, LocalNode } from "../../dash/index.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { openInput, pathOf } from "../../input/input-file.ts";
-import { onFile } from "../../shell/file-failure.ts";
+import { openInput, toFsPath } from "../../input/input-file.ts";
+import { withFileErrors } from "../../shell/file-failure.ts";
 import { writePrivateFile } from "../../shell/private-file.ts";
 import { launchNodes } from "../../local-cluster/launch.ts";
 import { type ClusterLock, lockCluster } from "../../local-cluster/folders/cluster-lock.ts";
 import type { LocalCluster, LocalNodeReport } from "../../local-cluster/local-cluster.ts";
-import { startProgressOf } from "../../local-cluster/processes/start-progress.ts";
+import { readStartProgress } from "../../local-cluster/processes/start-progress.ts";
 import { loadReplay } from "../../recording/load-replay.ts";
 import { requireMonitor } from "../../cluster/observation/require-monitor.ts";
 import { resolveTarget } from "../../target/resolve-target.ts";
@@ -61,7 +61,7 @@ const REASON = "quorate dash";
 export function asLocalNode(node: LocalNodeReport): LocalNode {
   const { id, address, pid, run, dataLost } = node;
   const state = node.state === "down" ? "stopped" : node.state;
-  const starting = startProgressOf(node);
+  const starting = readStartProgress(node);
   const exit = run?.lastExit;
   const kill =
     exit?.reason.startsWith("SIGKILL") === true ? { killedAtMs: Date.parse(exit.at) } : {};
@@ -90,9 +90,9 @@ function notRunning(id: NodeId): CommandError {
 
 async function withLock<T>(
   cluster: LocalCluster,
-  work: (held: ClusterLock) => Promise<T>,
+  work: (clusterLock: ClusterLock) => Promise<T>,
 ): Promise<T> {
-  const held = await lockCluster({
+  const clusterLock = await lockCluster({
     stateRoot: cluster.stateRoot,
     clusterName: cluster.name,
     waitMs: LOCK_TIMEOUT_MS,
@@ -101,34 +101,34 @@ async function withLock<T>(
   });
   try {
     cluster.reload();
-    return await work(held);
+    return await work(clusterLock);
   } finally {
-    held.release();
+    clusterLock.release();
   }
 }
 
 async function launch(
   cluster: LocalCluster,
   id: NodeId,
-  held: ClusterLock,
+  clusterLock: ClusterLock,
 ): Promise<number | null> {
   // A node with a large state is slow to start, and must not block other actions meanwhile.
-  const onSpawned = (): void => held.release();
+  const onSpawned = (): void => clusterLock.release();
   await launchNodes(cluster, [id], { signal: null, reason: REASON, onSpawned });
   return cluster.node(id).pid;
 }
 
-function signalled(cluster: LocalCluster, id: NodeId, signal: "SIGSTOP" | "SIGCONT"): number {
-  const noted = cluster.signal(id, signal);
-  if (noted === null) throw notRunning(id);
-  return noted.pid;
+function sendSignal(cluster: LocalCluster, id: NodeId, signal: "SIGSTOP" | "SIGCONT"): number {
+  const nodeProcess = cluster.signal(id, signal);
+  if (nodeProcess === null) throw notRunning(id);
+  return nodeProcess.pid;
 }
 
 /**
  * The process actions that the dashboard's keys trigger on a local cluster. Each listing and
  * each start reads its file again, because other commands add and remove nodes, or replace the whole cluster.
  */
-export function localActionsOf(
+export function createLocalActions(
   cluster: LocalCluster,
   hint: (text: string) => string,
 ): LocalActions {
@@ -141,20 +141,21 @@ export function localActionsOf(
     },
     kill: (id) =>
       attempt(async () => {
-        const noted = await cluster.kill(id, REASON);
-        if (noted === null) throw notRunning(id);
-        return noted.pid;
+        const nodeProcess = await cluster.kill(id, REASON);
+        if (nodeProcess === null) throw notRunning(id);
+        return nodeProcess.pid;
       }),
-    start: (id) => attempt(() => withLock(cluster, (held) => launch(cluster, id, held))),
+    start: (id) =>
+      attempt(() => withLock(cluster, (clusterLock) => launch(cluster, id, clusterLock))),
     restart: (id) =>
       attempt(() =>
-        withLock(cluster, async (held) => {
+        withLock(cluster, async (clusterLock) => {
           await cluster.stop(id, null, REASON);
-          return await launch(cluster, id, held);
+          return await launch(cluster, id, clusterLock);
         }),
       ),
-    pause: (id) => attempt(() => Promise.resolve(signalled(cluster, id, "SIGSTOP"))),
-    resume: (id) => attempt(() => Promise.resolve(signalled(cluster, id, "SIGCONT"))),
+    pause: (id) => attempt(() => Promise.resolve(sendSignal(cluster, id, "SIGSTOP"))),
+    resume: (id) => attempt(() => Promise.resolve(sendSignal(cluster, id, "SIGCONT"))),
   };
 }
 
@@ -167,16 +168,16 @@ async function liveOptions(context: CommandContext, base: DashOptions): Promise<
     ...base,
     endpoints: cluster?.nodes().map((node) => node.address) ?? target.endpoints,
     clusterName: cluster === null ? target.endpoints.join(",") : cluster.name,
-    localActions: cluster === null ? null : localActionsOf(cluster, base.hint),
+    localActions: cluster === null ? null : createLocalActions(cluster, base.hint),
     runCommand: (words, endpoints = target.endpoints) =>
-      runForKey(context, { ...target, endpoints }, words),
+      runShortcutCommand(context, { ...target, endpoints }, words),
     ...(showsGreeting
       ? { greeting: "New here? T shows a failover, a split brain and a repair" }
       : {}),
   };
 }
 
-async function optionsOf(
+async function resolveDashOptions(
   context: CommandContext,
   { svg, replay: file, at, ...flags }: DashFlags,
 ): Promise<DashOptions> {
@@ -190,7 +191,7 @@ async function optionsOf(
   if (svg !== undefined) {
     checkOutputs([svg], /\.svg$/iu.test(svg), file);
     const savePicture = (picture: string): void => {
-      onFile(svg, "written", () => writePrivateFile(pathOf(svg), picture));
+      withFileErrors(svg, "written", () => writePrivateFile(toFsPath(svg), picture));
       context.printer.line(`✓ Wrote ${svg}.`);
     };
     base = {
@@ -214,7 +215,7 @@ async function optionsOf(
 }
 
 async function dash(context: CommandContext, flags: DashFlags): Promise<number> {
-  const options = await optionsOf(context, flags);
+  const options = await resolveDashOptions(context, flags);
   context.interrupts.leaveToCommand();
   // Ink takes a quarter of a second to load, so only this command loads it.
   const { runDash } = await import("../../dash/index.ts");
@@ -225,7 +226,7 @@ async function dash(context: CommandContext, flags: DashFlags): Promise<number> 
   }
 }
 
-export function addDashCommand({ program, act }: CommandLine): void {
+export function addDashCommand({ program, runAction }: CommandLine): void {
   program
     .command("dash")
     .alias("top")
@@ -249,14 +250,14 @@ export function addDashCommand({ program, act }: CommandLine): void {
     .option("--read-only", "disable the shortcuts that change the cluster", false)
     .option("--fps <count>", "frames per second", wholeNumberArgument("--fps", 1, 30), 10)
     .addHelpText("after", EXAMPLES)
-    .action((flags: DashFlags) => act((context) => dash(context, flags)));
+    .action((flags: DashFlags) => runAction((context) => dash(context, flags)));
 }
 
 /**
  * Runs the command bound to a dashboard key as a child process, so that it has the same checks,
  * locks and messages as when typed.
  */
-export function runForKey(
+export function runShortcutCommand(
   { script, environment, options, password }: CommandContext,
   { cluster, endpoints }: Pick<Target, "cluster" | "endpoints">,
   words: readonly string[],

@@ -13,8 +13,8 @@ import { pastEvents } from "../../cluster/events/past-events.ts";
 import { requireMonitor } from "../../cluster/observation/require-monitor.ts";
 import type { ClusterReport } from "../../cluster/health/report-types.ts";
 import { describeSecurity } from "../../cluster/health/security-report.ts";
-import { securityNow } from "../../cluster/reports/security-lines.ts";
-import { obstacles, statusesIn } from "../../cluster/health/findings.ts";
+import { currentSecurity } from "../../cluster/reports/security-lines.ts";
+import { findQuorumRisks, statusesIn } from "../../cluster/health/findings.ts";
 import { electionsIn } from "../../why/elections.ts";
 import { checkTiming, type NodeTiming } from "../../why/timing.ts";
 import { observeTarget } from "../../target/observed-cluster.ts";
@@ -101,7 +101,7 @@ async function measure(
     loopDelayMaxMs: measured?.loopDelayMaxMs ?? null,
     clock,
     elections: electionsIn(events, nowMs),
-    rememberedMs: nowMs - (events[0]?.wallMs ?? nowMs),
+    eventSpanMs: nowMs - (events[0]?.wallMs ?? nowMs),
   };
 }
 
@@ -127,7 +127,7 @@ function rowOf({
 function checkSecurity(
   report: ClusterReport,
 ): { name: string; text: string; advice: string | null }[] {
-  const security = securityNow(report);
+  const security = currentSecurity(report);
   if (security === null) return [];
   const warnings = security.warnings.map(({ code, text, remedy }) => ({
     name: code,
@@ -155,7 +155,7 @@ async function doctor(context: CommandContext): Promise<number> {
     return status === null ? [] : measure(client, node.address, status, statusesIn(report));
   });
   const [nodes] = await Promise.all([Promise.all(measuring), causeSyncs(context, client)]);
-  const faults = obstacles(report).map(({ code, text, remedy }) => ({
+  const faults = findQuorumRisks(report).map(({ code, text, remedy }) => ({
     name: code,
     text,
     advice: remedy,
@@ -171,7 +171,7 @@ async function doctor(context: CommandContext): Promise<number> {
     printer.line(
       advice === null
         ? `${sign} ${text}`
-        : `${printer.paint("warning", "!")} ${text}\n  do: ${printer.hints.in(advice)}`,
+        : `${printer.paint("warning", "!")} ${text}\n  do: ${printer.hints.rewrite(advice)}`,
     );
   }
   printer.document("DoctorResult", {
@@ -185,7 +185,7 @@ async function doctor(context: CommandContext): Promise<number> {
   return exitCodeOf(checks.every(({ advice }) => advice === null) ? "done" : "checkFailed");
 }
 
-export function addDoctorCommand({ program, act }: CommandLine): void {
+export function addDoctorCommand({ program, runAction }: CommandLine): void {
   program
     .command("doctor")
     .summary("check disk, network, event loop and clock timing")
@@ -193,5 +193,5 @@ export function addDoctorCommand({ program, act }: CommandLine): void {
       "Measures disk syncs, round trips, event loop delay and clock skew, and checks them against Raft's timing requirement.",
     )
     .addHelpText("after", EXAMPLES)
-    .action(() => act(doctor));
+    .action(() => runAction(doctor));
 }

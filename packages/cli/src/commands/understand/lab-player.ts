@@ -7,21 +7,24 @@ import { STORY_SCREEN_MIN, StoryPlayer } from "../../dash/story/story-player.ts"
 import type { CommandContext } from "../../input/context.ts";
 import { Daemons } from "../../lab/daemons.ts";
 import { FilmEditor } from "../../lab/film/film-editor.ts";
-import { FilmedStage } from "../../lab/film/filmed-stage.ts";
-import { actionsOn } from "../../lab/local-actions.ts";
-import type { Story } from "../../lab/stage.ts";
+import { RecordingStoryRunner } from "../../lab/film/recording-story-runner.ts";
+import { createLabActions } from "../../lab/local-actions.ts";
+import type { Story } from "../../lab/story-runner.ts";
 import { COURSE } from "../../lab/stories/index.ts";
 import { leadersIn } from "../../lab/stories/scenes.ts";
 import { slowTour, thingsToTry } from "../../lab/stories/slow-tour.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { dashDefaults } from "./dash-defaults.ts";
-import { runForKey } from "./dash.ts";
+import { runShortcutCommand } from "./dash.ts";
 
 const OWN_CLUSTER = "quorate up --slow";
 const EXIT_NOTICE_MS = 200;
 
-/** A number is an exit code. An error is the story's failure, with which its film ends. */
-type Ending = "finished" | "left" | number | CommandError;
+/**
+ * How playback ended. A number is an exit code, and an error is the failure at which the story
+ * stopped.
+ */
+type PlaybackResult = "finished" | "left" | number | CommandError;
 
 export function canDraw(context: CommandContext): boolean {
   return whyPlain(dashDefaults(context)) === null;
@@ -43,12 +46,12 @@ export async function playStory(
   const { printer } = context;
   if (story === slowTour) {
     printer.line(
-      printer.hints.in(`The tour's cluster is deleted. For one that stays: ${OWN_CLUSTER}`),
+      printer.hints.rewrite(`The tour's cluster is deleted. For one that stays: ${OWN_CLUSTER}`),
     );
   } else if (ending === "finished") {
     printer.line(printer.paint("good", `✓ ${story.name}: the outcome matches the paper`));
   }
-  printer.line(printer.hints.in("For the rest of Raft, take the course: quorate lab"));
+  printer.line(printer.hints.rewrite("For the rest of Raft, take the course: quorate lab"));
   return 0;
 }
 
@@ -70,7 +73,11 @@ export async function offerCourse(context: CommandContext): Promise<number> {
   }
 }
 
-async function play(context: CommandContext, story: Story, isStepped: boolean): Promise<Ending> {
+async function play(
+  context: CommandContext,
+  story: Story,
+  isStepped: boolean,
+): Promise<PlaybackResult> {
   context.interrupts.leaveToCommand();
   let ending = await playOnce(context, story, isStepped);
   while (ending === "tour") ending = await playOnce(context, slowTour, isStepped);
@@ -82,20 +89,20 @@ async function playOnce(
   context: CommandContext,
   story: Story,
   isStepped: boolean,
-): Promise<Ending | "tour"> {
+): Promise<PlaybackResult | "tour"> {
   const options = dashDefaults(context);
   await using daemons = await Daemons.reserve();
-  const left = new AbortController();
+  const quit = new AbortController();
   const film = new FilmEditor(story.name, story.question);
-  const stage = new FilmedStage(daemons, film, left.signal);
+  const stage = new RecordingStoryRunner(daemons, film, quit.signal);
   const player = new StoryPlayer(film, { isStepped, endsByItself: story === slowTour });
-  const recorded = stage.perform(story).then(
+  const recorded = stage.run(story).then(
     () => {
       film.isComplete = true;
       return null;
     },
     (error: unknown) => {
-      if (left.signal.aborted) return null;
+      if (quit.signal.aborted) return null;
       const failure = storyFailure(story, error);
       film.fail(failure.why.join("; "));
       return failure;
@@ -105,7 +112,7 @@ async function playOnce(
   const frameMs = 1000 / options.fps;
   const clock = setInterval(() => player.animate(frameMs), frameMs);
   const ending = await runScreen(player, ended, options).finally(() => clearInterval(clock));
-  left.abort();
+  quit.abort();
   await stage.close();
   const failure = await recorded;
   if (typeof ending === "number") return ending;
@@ -113,7 +120,7 @@ async function playOnce(
   const killed = await Promise.race([daemons.killedFromOutside, sleep(EXIT_NOTICE_MS, null)]);
   if (killed !== null) {
     await daemons.slowDown();
-    return await handOver(context, story, daemons, {
+    return await openLiveDash(context, story, daemons, {
       title: `You have killed ${killed}, so the cluster is yours`,
       texts: [
         `The script has stopped. The nodes were ahead of the picture, and have restarted as a slow cluster with their logs. Select ${killed} with ↑↓, and start it with r.`,
@@ -122,7 +129,7 @@ async function playOnce(
   }
   if (failure !== null) return failure;
   if (story !== slowTour || ending === "left") return ending;
-  return await handOver(context, story, daemons, {
+  return await openLiveDash(context, story, daemons, {
     title: options.hint("The cluster is yours. Three things to try, then the course: quorate lab"),
     texts: thingsToTry(daemons.ids, leadersIn(stage.nodes)),
   });
@@ -138,12 +145,12 @@ function storyFailure(story: Story, error: unknown): CommandError {
   });
 }
 
-async function handOver(
+async function openLiveDash(
   context: CommandContext,
   { name }: Story,
   daemons: Daemons,
   caption: Caption,
-): Promise<Ending | "tour"> {
+): Promise<PlaybackResult | "tour"> {
   const defaults = dashDefaults(context);
   const endpoints = daemons.ids.map((id) => daemons.addressOf(id));
   const ending = await runDash({
@@ -151,7 +158,7 @@ async function handOver(
     endpoints,
     caption,
     clusterName: name,
-    localActions: actionsOn(daemons),
+    localActions: createLabActions(daemons),
     readOnly: false,
     // These two commands need a cluster's folder, and the lab has none.
     runCommand: async (words) =>
@@ -160,7 +167,7 @@ async function handOver(
             severity: "warning",
             text: defaults.hint(`this cluster keeps its nodes; try: ${OWN_CLUSTER}`),
           }
-        : await runForKey(context, { cluster: null, endpoints }, words),
+        : await runShortcutCommand(context, { cluster: null, endpoints }, words),
   });
   return ending === 0 ? "left" : ending;
 }

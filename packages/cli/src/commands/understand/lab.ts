@@ -6,10 +6,10 @@ import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { Daemons } from "../../lab/daemons.ts";
-import { Stage, type Story } from "../../lab/stage.ts";
+import { StoryRunner, type Story } from "../../lab/story-runner.ts";
 import { STORIES } from "../../lab/stories/index.ts";
 import { tour } from "../../lab/stories/partitions.ts";
-import { type Audience, type Passage, passageLines } from "../../lab/audience.ts";
+import { type NarrationSink, type Passage, passageLines } from "../../lab/narration.ts";
 import type { Tone } from "../../output/colors.ts";
 
 const EXAMPLES = `
@@ -34,7 +34,9 @@ function list({ printer }: CommandContext): void {
     columns: [{ heading: "STORY" }, { heading: "WHAT HAPPENS" }],
     rows: STORIES.map(({ name, title }) => [name, title]),
   });
-  if (printer.isTerminal) printer.line(printer.hints.in("Play one: quorate lab run split-brain"));
+  if (printer.isTerminal) {
+    printer.line(printer.hints.rewrite("Play one: quorate lab run split-brain"));
+  }
   printer.document("LabList", {
     stories: STORIES.map(({ name, title, rule, read }) => ({ name, title, rule, read })),
   });
@@ -52,14 +54,14 @@ function storyNamed(name: string): Story {
 }
 
 /** Resolves with the reason for the story's failure, or null if it passed. */
-async function perform(
+async function runStory(
   story: Story,
-  audience: Audience,
+  audience: NarrationSink,
   signal: AbortSignal,
 ): Promise<string | null> {
   await using daemons = await Daemons.reserve();
   try {
-    await new Stage(daemons, audience, signal).perform(story);
+    await new StoryRunner(daemons, audience, signal).run(story);
     return null;
   } catch (error) {
     signal.throwIfAborted();
@@ -80,11 +82,11 @@ async function runStories(
   for (const story of stories) {
     const beganMs = performance.now();
     const narration: Pick<Passage, "kind" | "text">[] = [];
-    const hear = (passage: Passage): void => {
+    const write = (passage: Passage): void => {
       narration.push(passage);
-      terminal.hear(passage);
+      terminal.write(passage);
     };
-    const failure = await perform(story, { hear, pause: () => terminal.pause() }, signal);
+    const failure = await runStory(story, { write, pause: () => terminal.pause() }, signal);
     const tookMs = Math.round(performance.now() - beganMs);
     printer.line(
       failure === null
@@ -151,7 +153,7 @@ async function loadPlayer(
   return canDraw(context) ? { fitsScreen, offerCourse, playStory, playTour } : null;
 }
 
-export function addLabCommands({ program, act }: CommandLine): void {
+export function addLabCommands({ program, runAction }: CommandLine): void {
   program
     .command("tour")
     .summary("see a failover, a split brain and a repair, step by step")
@@ -161,7 +163,7 @@ export function addLabCommands({ program, act }: CommandLine): void {
     .option("--step", "wait for Enter after each step", false)
     .addHelpText("after", "\nExamples:\n  quorate tour\n  quorate tour --step\n")
     .action(({ step }: Pick<RunFlags, "step">) =>
-      act(async (context) => {
+      runAction(async (context) => {
         const isInteractive = context.printer.isTerminal && context.printer.format !== "json";
         const player = await loadPlayer(context);
         if (player?.fitsScreen() === true) return await player.playTour(context, step);
@@ -184,7 +186,7 @@ export function addLabCommands({ program, act }: CommandLine): void {
   lab.action(() => {
     // With an action, commander no longer reports a misspelt subcommand. Its types omit this method.
     if (lab.args.length > 0) (lab as typeof lab & { unknownCommand(): never }).unknownCommand();
-    return act(async (context) => {
+    return runAction(async (context) => {
       const player = await loadPlayer(context);
       return player?.fitsScreen() === true ? await player.offerCourse(context) : lab.outputHelp();
     });
@@ -193,14 +195,16 @@ export function addLabCommands({ program, act }: CommandLine): void {
     .command("list")
     .allowExcessArguments(false)
     .summary("list the stories")
-    .action(() => act(list));
+    .action(() => runAction(list));
   lab
     .command("run [stories...]")
     .summary("run one or more stories")
     .option("--all", "run every story in turn", false)
     .option("--step", "wait for Enter after each step", false)
     .option("--dash", "fail unless the story can play in the live view", false)
-    .action((names: string[], flags: RunFlags) => act((context) => run(context, names, flags)));
+    .action((names: string[], flags: RunFlags) =>
+      runAction((context) => run(context, names, flags)),
+    );
 }
 
 /** When a story continues: immediately, after a reading delay or Enter, or only after Enter. */
@@ -218,13 +222,13 @@ const TONES: Readonly<Partial<Record<Passage["kind"], Tone>>> = {
 const READING_MS = 20_000;
 
 /** Prints a story as it is played. */
-class TerminalAudience implements Audience {
+class TerminalAudience implements NarrationSink {
   readonly #context: CommandContext;
   readonly #pace: Pace;
   readonly #signal: AbortSignal;
   readonly #input: Interface | null;
   readonly #lines: AsyncIterator<string> | null;
-  #entered: Promise<unknown> | null = null;
+  #pendingEnter: Promise<unknown> | null = null;
 
   constructor(context: CommandContext, pace: Pace, signal: AbortSignal) {
     this.#context = context;
@@ -235,12 +239,12 @@ class TerminalAudience implements Audience {
     this.#lines = this.#input?.[Symbol.asyncIterator]() ?? null;
   }
 
-  hear(passage: Passage): void {
+  write(passage: Passage): void {
     const { printer } = this.#context;
     const { kind } = passage;
     const tone = TONES[kind];
     if (kind !== "quote" && kind !== "check") printer.line("");
-    for (const line of passageLines({ kind, text: printer.hints.in(passage.text) }, COLUMNS)) {
+    for (const line of passageLines({ kind, text: printer.hints.rewrite(passage.text) }, COLUMNS)) {
       printer.line(tone === undefined ? line : printer.paint(tone, line));
     }
   }
@@ -256,12 +260,12 @@ class TerminalAudience implements Audience {
       ),
     );
     this.#signal.throwIfAborted();
-    this.#entered ??= this.#lines.next().then(() => (this.#entered = null));
-    const over = new AbortController();
-    const { signal } = over;
+    this.#pendingEnter ??= this.#lines.next().then(() => (this.#pendingEnter = null));
+    const cleanup = new AbortController();
+    const { signal } = cleanup;
     const timed = isTimed ? [sleep(READING_MS, null, { signal })] : [];
-    await Promise.race([this.#entered, once(this.#signal, "abort", { signal }), ...timed]);
-    over.abort();
+    await Promise.race([this.#pendingEnter, once(this.#signal, "abort", { signal }), ...timed]);
+    cleanup.abort();
     this.#signal.throwIfAborted();
   }
 

@@ -29,7 +29,7 @@ interface RecordFlags {
 /** Long enough to reach every node. Each node's trace already covers the recent past. */
 const TRACE_ONLY_DURATION_MS = 1000;
 
-interface Verdict {
+interface ReplayResult {
   readonly inputs: number;
   readonly broken: string | null;
   readonly differs: string | null;
@@ -46,23 +46,23 @@ async function exportTest(
 ): Promise<JsonValue> {
   const trace = tracePathOf(file);
   printer.progress("replaying the traces");
-  const verdict = await runLabProgram<Verdict>("export-test", recording, file, trace);
+  const result = await runLabProgram<ReplayResult>("export-test", recording, file, trace);
   printer.line(
-    `✓ Wrote ${file} and ${trace}: ${verdict.inputs} inputs.   Run: node --test ${quoteForShell(file)}`,
+    `✓ Wrote ${file} and ${trace}: ${result.inputs} inputs.   Run: node --test ${quoteForShell(file)}`,
   );
-  if (verdict.broken !== null) {
-    printer.line(`! The test fails until this is fixed: ${verdict.broken}`);
-  } else if (verdict.differs === null) {
+  if (result.broken !== null) {
+    printer.line(`! The test fails until this is fixed: ${result.broken}`);
+  } else if (result.differs === null) {
     printer.line("The core replays them with the same outputs, and violates no invariant.");
     printer.line(
       "The test passes now. It fails if the core's outputs change, even by a fix for a slow or stuck election.",
     );
   } else {
     printer.line(
-      `! This core behaves differently from the recorded one, so the test checks only the invariants: ${verdict.differs}`,
+      `! This core behaves differently from the recorded one, so the test checks only the invariants: ${result.differs}`,
     );
   }
-  return { file, trace, ...verdict };
+  return { file, trace, ...result };
 }
 
 async function recordLive(
@@ -71,22 +71,22 @@ async function recordLive(
   { file, for: forMs }: RecordFlags,
 ): Promise<JsonValue> {
   const { printer } = context;
-  const made = await recordTo(
+  const stats = await recordTo(
     context,
     path,
     forMs ?? (file === undefined ? TRACE_ONLY_DURATION_MS : null),
   );
-  if (made.gaps > 0) {
+  if (stats.gaps > 0) {
     printer.note(
-      `The traces have ${made.gaps} gaps: the recorder could not keep up with the nodes.`,
+      `The traces have ${stats.gaps} gaps: the recorder could not keep up with the nodes.`,
     );
   }
   if (file === undefined) return null;
-  const replay = `${printer.hints.in("quorate dash --replay")} ${quoteForShell(file)}`;
+  const replay = `${printer.hints.rewrite("quorate dash --replay")} ${quoteForShell(file)}`;
   printer.line(
-    `✓ Recorded ${formatDuration(made.tookMs)} with ${made.events} events (${formatBytes(made.bytes, "decimal")}).   Watch: ${replay}`,
+    `✓ Recorded ${formatDuration(stats.tookMs)} with ${stats.events} events (${formatBytes(stats.bytes, "decimal")}).   Watch: ${replay}`,
   );
-  return { file, ...made };
+  return { file, ...stats };
 }
 
 function checkFlags({ file, from, asTest, for: forMs }: RecordFlags): void {
@@ -115,7 +115,7 @@ async function record(context: CommandContext, flags: RecordFlags, scratch: stri
   context.printer.document("RecordResult", { recording, test });
 }
 
-export function addRecordCommand({ program, act }: CommandLine): void {
+export function addRecordCommand({ program, runAction }: CommandLine): void {
   program
     .command("record")
     .summary("record a cluster, for replay or as a test")
@@ -127,6 +127,8 @@ export function addRecordCommand({ program, act }: CommandLine): void {
     .option("--force", "overwrite existing files", false)
     .addHelpText("after", EXAMPLES)
     .action((flags: RecordFlags) =>
-      act((context) => withScratchFile(context, (scratch) => record(context, flags, scratch))),
+      runAction((context) =>
+        withScratchFile(context, (scratch) => record(context, flags, scratch)),
+      ),
     );
 }

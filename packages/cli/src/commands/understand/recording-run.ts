@@ -7,10 +7,10 @@ import type { CommandContext } from "../../input/context.ts";
 import { streamClient } from "../../dash-state/stream.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { pathOf, withHome } from "../../input/input-file.ts";
-import { onFile } from "../../shell/file-failure.ts";
+import { toFsPath, withHome } from "../../input/input-file.ts";
+import { withFileErrors } from "../../shell/file-failure.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
-import { viaOf } from "../../cluster/health/node-health.ts";
+import { relayEndpoint } from "../../cluster/health/node-health.ts";
 import { requireMonitor } from "../../cluster/observation/require-monitor.ts";
 import { Recorder } from "../../recording/recorder.ts";
 import { observeTarget } from "../../target/observed-cluster.ts";
@@ -26,9 +26,9 @@ export async function recordTo(
   await using client = streamClient(target.endpoints);
   using recorder = new Recorder(client, path);
   const beganMs = performance.now();
-  const timed = new AbortController();
-  const timer = durationMs === null ? undefined : setTimeout(() => timed.abort(), durationMs);
-  const end = AbortSignal.any([context.interrupts.claim(), timed.signal]);
+  const timeout = new AbortController();
+  const timer = durationMs === null ? undefined : setTimeout(() => timeout.abort(), durationMs);
+  const end = AbortSignal.any([context.interrupts.claim(), timeout.signal]);
   const progress = new ProgressLine(context.stderr, context.options.quiet);
   progress.show(
     () =>
@@ -41,7 +41,7 @@ export async function recordTo(
     progress.end();
   }
   for (const [id, why] of recorder.refusals) context.printer.note(`No trace of ${id}: ${why}`);
-  for (const { id } of report.nodes.filter((node) => viaOf(node) !== null)) {
+  for (const { id } of report.nodes.filter((node) => relayEndpoint(node) !== null)) {
     context.printer.note(`No trace of ${id}: it needs a direct connection`);
   }
   const { bytes, events, gaps } = recorder;
@@ -53,7 +53,9 @@ export async function withScratchFile(
   { printer }: CommandContext,
   work: (path: string) => Promise<void>,
 ): Promise<void> {
-  const folder = onFile(tmpdir(), "written", () => mkdtempSync(join(tmpdir(), "quorate-record-")));
+  const folder = withFileErrors(tmpdir(), "written", () =>
+    mkdtempSync(join(tmpdir(), "quorate-record-")),
+  );
   const path = join(folder, "run.jsonl");
   try {
     await work(path);
@@ -80,12 +82,13 @@ export function checkOutputs(
     throw new CommandError("usage", "the same file is named twice");
   }
   for (const path of paths) {
-    onFile(path, "written", () => accessSync(pathOf(dirname(path)), constants.W_OK));
+    withFileErrors(path, "written", () => accessSync(toFsPath(dirname(path)), constants.W_OK));
   }
   const taken = paths.find(
     (path) =>
-      onFile(path, "written", () => statSync(pathOf(path), { throwIfNoEntry: false }))?.isFile() ===
-      true,
+      withFileErrors(path, "written", () =>
+        statSync(toFsPath(path), { throwIfNoEntry: false }),
+      )?.isFile() === true,
   );
   if (taken === undefined || force) return;
   throw new CommandError("localConflict", `${taken} already exists`, {

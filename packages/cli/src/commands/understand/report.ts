@@ -4,17 +4,17 @@ import { type CommandLine, durationArgument } from "../../input/command-line.ts"
 import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { openInput, pathOf } from "../../input/input-file.ts";
-import { onFile } from "../../shell/file-failure.ts";
+import { openInput, toFsPath } from "../../input/input-file.ts";
+import { withFileErrors } from "../../shell/file-failure.ts";
 import { writePrivateFile } from "../../shell/private-file.ts";
 import { RecordedEpisodes } from "../../playback/recorded-episodes.ts";
 import { readRecording } from "../../recording/recording-file.ts";
 import { type RunSummary, summarize } from "../../recording/run-summary.ts";
 import { checkOutputs, recordTo, withScratchFile } from "./recording-run.ts";
 import { CLUSTER_SUBJECT } from "../../dash-state/event-feed.ts";
-import type { Moment } from "../../dash-state/moments.ts";
+import type { ClusterMoment } from "../../dash-state/moments.ts";
 import { selectView } from "../../dash-state/select.ts";
-import { escapeMarkup, svgOf } from "../../dash/picture/svg.ts";
+import { escapeMarkup, renderSvg } from "../../dash/picture/svg.ts";
 import { logPanel } from "../../dash/widgets/log-panel.ts";
 import { nodeTable } from "../../dash/widgets/node-table.ts";
 import { createPaint } from "../../dash/text/paint.ts";
@@ -67,7 +67,9 @@ async function report(
   const run = await summarize(recording, flags.at ?? []);
   const write = await recorded.find("write", Infinity);
   const episodes = [...recorded.elections, ...(typeof write === "string" ? [] : [write])];
-  onFile(file, "written", () => writePrivateFile(pathOf(file), reportPage(run, episodes)));
+  withFileErrors(file, "written", () =>
+    writePrivateFile(toFsPath(file), reportPage(run, episodes)),
+  );
   const durationMs = Math.round(run.last.atMs - run.last.startMs);
   context.printer.line(
     `✓ Wrote ${file}, covering ${formatDuration(durationMs)}. Elections: ${run.elections.length}.`,
@@ -75,7 +77,7 @@ async function report(
   context.printer.document("ReportResult", { file, durationMs, elections: run.elections.length });
 }
 
-export function addReportCommand({ program, act }: CommandLine): void {
+export function addReportCommand({ program, runAction }: CommandLine): void {
   program
     .command("report")
     .summary("write an HTML report of a recorded run")
@@ -100,7 +102,7 @@ export function addReportCommand({ program, act }: CommandLine): void {
     )
     .addHelpText("after", EXAMPLES)
     .action((file: string, flags: ReportFlags) =>
-      act((context) =>
+      runAction((context) =>
         withScratchFile(context, (scratch) => report(context, file, flags, scratch)),
       ),
     );
@@ -161,7 +163,7 @@ function eventTable(
   return `<table>${rows.join("\n")}</table>`;
 }
 
-function momentSection({ cluster, atMs }: Moment, startMs: number): string {
+function momentSection({ cluster, atMs }: ClusterMoment, startMs: number): string {
   const view = selectView(cluster, atMs);
   const paint = createPaint("256");
   const title = `The logs after ${formatDuration(atMs - startMs)}`;
@@ -174,5 +176,5 @@ function momentSection({ cluster, atMs }: Moment, startMs: number): string {
     ).lines,
     ...logPanel(view, { rows: view.rows, selectedId: null }, LOG_COLUMNS, paint),
   ];
-  return `<h2>${title}</h2><p>${escapeMarkup(view.report.reasons.join("; "))}</p>${svgOf(lines, LOG_COLUMNS, title)}`;
+  return `<h2>${title}</h2><p>${escapeMarkup(view.report.reasons.join("; "))}</p>${renderSvg(lines, LOG_COLUMNS, title)}`;
 }

@@ -2,7 +2,7 @@ import { absentHosts } from "../../cluster/health/pending-hosts.ts";
 import { type CommandLine, wholeNumberArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { statusOf, viaOf } from "../../cluster/health/node-health.ts";
+import { statusOf, relayEndpoint } from "../../cluster/health/node-health.ts";
 import { pastEvents } from "../../cluster/events/past-events.ts";
 import { requireMonitor } from "../../cluster/observation/require-monitor.ts";
 import {
@@ -14,7 +14,7 @@ import {
   whyReadOnly,
   whySlow,
 } from "../../why/answers.ts";
-import { clientOf, observeTarget } from "../../target/observed-cluster.ts";
+import { createNodeClient, observeTarget } from "../../target/observed-cluster.ts";
 
 const EXAMPLES = `
 Examples:
@@ -30,8 +30,10 @@ Changes nothing, and works without a quorum. Fix the causes in the order listed.
 async function collectEvidence(context: CommandContext): Promise<Evidence> {
   const { target, report } = await observeTarget(context);
   await requireMonitor(target, "why");
-  await using client = await clientOf({ context, target, report });
-  const answering = report.nodes.filter((node) => statusOf(node) !== null && viaOf(node) === null);
+  await using client = await createNodeClient({ context, target, report });
+  const answering = report.nodes.filter(
+    (node) => statusOf(node) !== null && relayEndpoint(node) === null,
+  );
   const events = answering.map(
     async ({ id, address }) => [id, await pastEvents(client, address)] as const,
   );
@@ -49,18 +51,22 @@ function print({ printer }: CommandContext, { isSo, verdict, causes, facts }: An
     : causes.length > 0
       ? paint("warning", "!")
       : paint("good", "✓");
-  printer.line(`${sign} ${hints.in(verdict)}`);
+  printer.line(`${sign} ${hints.rewrite(verdict)}`);
   for (const [at, { text, remedy }] of causes.entries()) {
-    printer.line(`${at + 1}. ${text}.\n   do: ${paint("strong", hints.in(remedy))}`);
+    printer.line(`${at + 1}. ${text}.\n   do: ${paint("strong", hints.rewrite(remedy))}`);
   }
   if (facts.length > 0) printer.line(paint("dim", ["The nodes report:", ...facts].join("\n  ")));
-  const listed = causes.map(({ code, text, remedy }) => ({ code, text, try: hints.in(remedy) }));
+  const listed = causes.map(({ code, text, remedy }) => ({
+    code,
+    text,
+    try: hints.rewrite(remedy),
+  }));
   printer.document("WhyResult", { isSo, verdict, causes: listed, facts });
 }
 
-export function addWhyCommand({ program, act }: CommandLine): void {
+export function addWhyCommand({ program, runAction }: CommandLine): void {
   const ask = (question: (evidence: Evidence) => Answer): Promise<void> =>
-    act(async (context) => print(context, question(await collectEvidence(context))));
+    runAction(async (context) => print(context, question(await collectEvidence(context))));
   const why = program
     .command("why")
     .summary("diagnose the cluster, or one problem")

@@ -1,4 +1,4 @@
-import type { Moment, Past } from "../../dash-state/moments.ts";
+import type { ClusterMoment, RewindBuffer } from "../../dash-state/moments.ts";
 import type { EpisodeSource } from "../../playback/episode.ts";
 import type { LiveTraces } from "../live/live-traces.ts";
 import type { Caption } from "../story/caption.ts";
@@ -7,10 +7,10 @@ import type { TaskOptions } from "../controls/task-runner.ts";
 /** A recording, ready to be stepped through. */
 export interface Replay {
   readonly clusterName: string;
-  readonly past: Past;
+  readonly past: RewindBuffer;
   readonly episodes: EpisodeSource;
   /** The moment at which the replay opens. */
-  readonly first: Moment;
+  readonly first: ClusterMoment;
   /** Says which part was loaded, or null if all of it was. */
   readonly warning: string | null;
 }
@@ -25,12 +25,12 @@ export interface DashboardOptions extends TaskOptions {
   readonly hasKeys: boolean;
   readonly nowMs: () => number;
   /** Called when the user quits or starts the tour. */
-  readonly onQuit: (leaving: ExitReason) => void;
+  readonly onQuit: (reason: ExitReason) => void;
   /** A recording to show instead of a live cluster. */
   readonly replay?: Replay;
   /** The elections and writes that slow motion replays. */
   readonly episodes?: EpisodeSource;
-  /** Stands above a cluster that the tour or a story has handed over. */
+  /** Shown above a cluster that the user takes over from the tour or a story. */
   readonly caption?: Caption;
   readonly traces?: Pick<LiveTraces, "at">;
   /** Initial text of the status line. */

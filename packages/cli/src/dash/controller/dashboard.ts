@@ -1,5 +1,5 @@
 import {
-  changesRefused,
+  checkChangesAllowed,
   isFaultAction,
   planFault,
   type Permissions,
@@ -8,7 +8,7 @@ import {
 import { initialSides, planCommand } from "../controls/cluster-actions.ts";
 import type { DashboardOptions } from "./dashboard-options.ts";
 import { toggleLoad } from "../controls/load-key.ts";
-import { Past, type Moment } from "../../dash-state/moments.ts";
+import { RewindBuffer, type ClusterMoment } from "../../dash-state/moments.ts";
 import {
   bindingOf,
   characterKeyName,
@@ -50,14 +50,14 @@ export class Dashboard {
   #lookups: Lookups = NO_LOOKUPS;
   readonly tasks: TaskRunner;
   readonly player: Player;
-  readonly #past: Past;
+  readonly #rewindBuffer: RewindBuffer;
 
   constructor(options: DashboardOptions) {
     const { replay, greeting } = options;
     const text = replay?.warning ?? greeting;
     this.#options = options;
     this.#cluster = replay?.first.cluster ?? emptyCluster(options.nowMs());
-    this.#past = replay?.past ?? new Past(MOMENTS_MAX);
+    this.#rewindBuffer = replay?.past ?? new RewindBuffer(MOMENTS_MAX);
     const message = text === undefined ? null : ({ severity: "info", text } as const);
     this.#ui = { ...INITIAL_UI, frozen: replay?.first ?? null, message };
     const screen = { ui: () => this.#ui, setUi: this.#setUi.bind(this) };
@@ -91,33 +91,33 @@ export class Dashboard {
     if (this.#cluster.generation !== generation) {
       this.#ui = afterRebuild(this.#ui);
       this.#lookups = NO_LOOKUPS;
-      this.player.forget();
+      this.player.clearAfterRebuild();
     }
     this.#ui = withSelectedNode(this.#ui, this.#cluster);
-    this.#past.offer({ atMs, cluster: this.#cluster });
-    this.#changed();
+    this.#rewindBuffer.addIfChanged({ atMs, cluster: this.#cluster });
+    this.#notifyListeners();
   }
 
-  found(lookups: Lookups): void {
+  setLookups(lookups: Lookups): void {
     this.#lookups = lookups;
     const keys = this.#ui.page === "keys" ? (lookups.keys ?? []) : [];
     const marked = keys[rowOfKey(keys, this.#ui.selectedKey)];
     if (marked !== undefined) this.#ui = { ...this.#ui, selectedKey: marked.bytes };
-    this.#changed();
+    this.#notifyListeners();
   }
 
   /** Advances slow motion, and has the messages of a slow cluster drawn at their new places. */
   animate(passedMs: number, isSlow: boolean): void {
     this.player.animate(passedMs);
-    if (isSlow && this.#ui.frozen === null && this.#ui.page === "nodes") this.#changed();
+    if (isSlow && this.#ui.frozen === null && this.#ui.page === "nodes") this.#notifyListeners();
   }
 
   /** Advances a recording by `passedMs`, if it is playing. */
   play(passedMs: number): void {
     if (!this.#ui.isPlaying) return;
-    const { moments } = this.#past;
-    const atMs = this.#shown().atMs + passedMs;
-    const moment = moments[this.#past.indexAt(atMs)] ?? this.#shown();
+    const { moments } = this.#rewindBuffer;
+    const atMs = this.#shownMoment().atMs + passedMs;
+    const moment = moments[this.#rewindBuffer.indexAt(atMs)] ?? this.#shownMoment();
     const isPlaying = moment !== moments.at(-1);
     this.#setUi({ frozen: isPlaying ? { ...moment, atMs } : moment, isPlaying });
   }
@@ -132,7 +132,7 @@ export class Dashboard {
 
   /** What to draw: the current state, or the frozen moment. */
   model(): ScreenModel {
-    const { cluster, atMs } = this.#shown();
+    const { cluster, atMs } = this.#shownMoment();
     const view = selectView(cluster, atMs);
     const selected =
       view.rows.find((row) => row.id === this.#ui.selectedId) ?? view.rows[0] ?? null;
@@ -144,7 +144,7 @@ export class Dashboard {
       lookups: this.#lookups,
       moment: this.#options.traces?.at(view, focus?.id ?? null) ?? null,
       caption: this.#options.caption ?? null,
-      position: `${this.#past.indexAt(atMs) + 1}/${this.#past.moments.length}`,
+      position: `${this.#rewindBuffer.indexAt(atMs) + 1}/${this.#rewindBuffer.moments.length}`,
       permissions: this.#permissions(),
       clusterName: this.#options.clusterName,
       hint: this.#options.hint,
@@ -178,7 +178,7 @@ export class Dashboard {
     if (mode === "write" || mode === "filter") this.press(text.split(/[\r\n]/u)[0] ?? "", {});
   }
 
-  #shown(): Moment {
+  #shownMoment(): ClusterMoment {
     return this.#ui.frozen ?? { atMs: this.#options.nowMs(), cluster: this.#cluster };
   }
 
@@ -192,17 +192,17 @@ export class Dashboard {
   }
 
   #pressKey(name: string): void {
-    const found = bindingOf(this.#ui.mode, name);
-    if (found === null) {
+    const binding = bindingOf(this.#ui.mode, name);
+    if (binding === null) {
       // Any key other than "y" cancels, so that nothing is confirmed by accident.
       if (this.#ui.mode === "confirm") this.#act("cancel", name);
       return;
     }
-    const { action, changes } = found;
+    const { action, changes } = binding;
     // A running load can be stopped even while the screen is frozen.
     const isStop = action === "demoLoad" && this.#ui.isLoadRunning;
-    const why = changes && !isStop ? changesRefused(this.#permissions()) : null;
-    if (why !== null) this.#carryOut({ kind: "refuse", why });
+    const why = changes && !isStop ? checkChangesAllowed(this.#permissions()) : null;
+    if (why !== null) this.#applyPlan({ kind: "refuse", why });
     else if (isFaultAction(action)) this.#startFault(action);
     else if (isPlaybackAction(action)) this.#control(action, name);
     else this.#act(action, name);
@@ -218,7 +218,7 @@ export class Dashboard {
       case "quit":
         return this.#options.onQuit("quit");
       case "confirm":
-        return this.#execute(model.ui.asked?.task ?? null);
+        return this.#execute(model.ui.confirmation?.task ?? null);
       case "submit":
         this.#setUi({ mode: "browse", draft: "" });
         return void this.tasks.write(model.ui.draft);
@@ -237,15 +237,17 @@ export class Dashboard {
       case "addNode":
       case "removeNode":
       case "tour":
-        return this.#carryOut(planCommand(action, model));
+        return this.#applyPlan(planCommand(action, model));
       default:
         return this.#navigate(action, key, model);
     }
   }
 
   #navigate(action: ViewAction, key: string, model: ScreenModel): void {
-    this.#setUi(navigate(action, { key, model, past: this.#past, shown: this.#shown() }));
-    this.player.follow(action, model.ui, this.#shown().atMs);
+    this.#setUi(
+      navigate(action, { key, model, past: this.#rewindBuffer, shown: this.#shownMoment() }),
+    );
+    this.player.onViewChange(action, model.ui, this.#shownMoment().atMs);
   }
 
   #control(action: PlaybackAction, key: string): void {
@@ -260,19 +262,20 @@ export class Dashboard {
   #startFault(action: FaultAction): void {
     const { view, selected, permissions } = this.model();
     const leader = view.rows.find(({ condition }) => condition === "leader") ?? null;
-    this.#carryOut(
+    this.#applyPlan(
       planFault(action, action === "killLeader" ? leader : selected, view, permissions),
     );
   }
 
-  #carryOut(plan: Plan): void {
+  #applyPlan(plan: Plan): void {
     if (plan.kind === "refuse") this.#setUi({ message: { severity: "warning", text: plan.why } });
-    else if (plan.kind === "ask") this.#setUi({ mode: "confirm", asked: plan, message: null });
-    else this.#execute(plan.task);
+    else if (plan.kind === "ask") {
+      this.#setUi({ mode: "confirm", confirmation: plan, message: null });
+    } else this.#execute(plan.task);
   }
 
   #execute(task: Task | null): void {
-    this.#setUi({ mode: "browse", asked: null });
+    this.#setUi({ mode: "browse", confirmation: null });
     if (task?.kind === "tour") this.#options.onQuit("tour");
     else if (task?.kind === "command") this.tasks.enqueueCommand(task.words);
     else if (task?.kind === "timeOut") void this.tasks.timeOut(task);
@@ -287,10 +290,10 @@ export class Dashboard {
 
   #setUi(changes: Partial<UiState>): void {
     this.#ui = { ...this.#ui, ...changes };
-    this.#changed();
+    this.#notifyListeners();
   }
 
-  #changed(): void {
+  #notifyListeners(): void {
     for (const listener of this.#listeners) {
       listener();
     }

@@ -5,7 +5,7 @@ import type { UiState } from "../controls/ui-state.ts";
 /** Names, indexes and revisions mean something else in a rebuilt cluster. */
 export function afterRebuild(ui: UiState): UiState {
   return {
-    ...withoutQuestion(ui, "the cluster was rebuilt"),
+    ...cancelConfirmation(ui, "the cluster was rebuilt"),
     page: ui.page === "history" ? "keys" : ui.page === "compare" ? "nodes" : ui.page,
     anchor: null,
     selectedKey: null,
@@ -24,11 +24,11 @@ export function withSelectedNode(ui: UiState, { report }: ClusterState): UiState
   const selectedId = nodes[0]?.id ?? null;
   if (ui.selectedId === null) return { ...ui, selectedId };
   const page = ui.page === "node" ? "nodes" : ui.page;
-  return { ...withoutQuestion(ui, `${ui.selectedId} has left the cluster`), selectedId, page };
+  return { ...cancelConfirmation(ui, `${ui.selectedId} has left the cluster`), selectedId, page };
 }
 
-function withoutQuestion(ui: UiState, why: string): UiState {
+function cancelConfirmation(ui: UiState, why: string): UiState {
   if (ui.mode !== "confirm") return ui;
   const message = { severity: "warning", text: `cancelled: ${why}` } as const;
-  return { ...ui, mode: "browse", asked: null, message };
+  return { ...ui, mode: "browse", confirmation: null, message };
 }

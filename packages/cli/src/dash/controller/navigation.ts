@@ -2,7 +2,7 @@
 import { SIDES } from "../controls/cluster-actions.ts";
 import { filterFeed, indexInFeed } from "../../dash-state/event-feed.ts";
 import { graphemesOf } from "../text/format.ts";
-import type { Past, Moment } from "../../dash-state/moments.ts";
+import type { RewindBuffer, ClusterMoment } from "../../dash-state/moments.ts";
 import type { ViewAction } from "../controls/keymap.ts";
 import { rowOfChange, rowOfKey } from "../controls/lookups.ts";
 import { HELP_ROWS } from "../screens/help.ts";
@@ -17,9 +17,9 @@ type Change = Partial<UiState>;
 export interface Press {
   readonly key: string;
   readonly model: ScreenModel;
-  readonly past: Past;
+  readonly past: RewindBuffer;
   /** The moment that is shown. */
-  readonly shown: Moment;
+  readonly shown: ClusterMoment;
 }
 
 /** Distance and direction of each movement key. */
@@ -70,12 +70,12 @@ export function navigate(action: ViewAction, press: Press): Change {
     case "freeze":
       return freeze(press);
     case "step":
-      return at(past.step(shown, steps));
+      return freezeAt(past.step(shown, steps));
     case "election":
-      return at(past.election(shown, steps < 0 ? -1 : 1));
+      return freezeAt(past.findLeaderChange(shown, steps < 0 ? -1 : 1));
     case "live":
       return model.permissions.isReplay === true
-        ? at(past.step(shown, Infinity))
+        ? freezeAt(past.step(shown, Infinity))
         : { frozen: null, anchor: null, message: null };
     case "mark":
       return {
@@ -108,7 +108,7 @@ function warn(text: string): Change {
   return { message: { severity: "warning", text } };
 }
 
-function at(frozen: Moment | null): Change {
+function freezeAt(frozen: ClusterMoment | null): Change {
   return frozen === null
     ? warn("no leader change in that direction")
     : { frozen, isPlaying: false, anchor: null, message: null };
@@ -125,25 +125,25 @@ function cancel({ mode }: UiState): Change {
   return { ...back, message: { severity: "info", text: "cancelled" } };
 }
 
-function within(value: number, least: number, most: number): number {
+function clamp(value: number, least: number, most: number): number {
   return Math.max(least, Math.min(value, most));
 }
 
 function select({ view: { rows }, selected }: ScreenModel, steps: number): Change {
   const position = rows.findIndex((row) => row.id === selected?.id);
-  return { selectedId: rows[within(position + steps, 0, rows.length - 1)]?.id ?? null };
+  return { selectedId: rows[clamp(position + steps, 0, rows.length - 1)]?.id ?? null };
 }
 
 function changeSide({ ui, selected }: ScreenModel, steps: number): Change {
   if (selected === null) return {};
-  const side = within((ui.sides.get(selected.id) ?? 0) + steps, 0, SIDES.length - 1);
+  const side = clamp((ui.sides.get(selected.id) ?? 0) + steps, 0, SIDES.length - 1);
   return { sides: new Map(ui.sides).set(selected.id, side), message: null };
 }
 
 /** Scrolls the page's list. At the end of the log or the events, it resumes following new ones. */
 function move(model: ScreenModel, steps: number): Change {
   const { ui } = model;
-  if (ui.mode === "help") return { anchor: within((ui.anchor ?? 0) + steps, 0, HELP_ROWS - 1) };
+  if (ui.mode === "help") return { anchor: clamp((ui.anchor ?? 0) + steps, 0, HELP_ROWS - 1) };
   if (ui.mode === "partition") return select(model, steps);
   switch (ui.page) {
     case "keys":
@@ -167,13 +167,13 @@ function move(model: ScreenModel, steps: number): Change {
 
 function moveInKeys({ ui, lookups }: ScreenModel, steps: number): Change {
   const keys = lookups.keys ?? [];
-  const key = keys[within(rowOfKey(keys, ui.selectedKey) + steps, 0, keys.length - 1)];
+  const key = keys[clamp(rowOfKey(keys, ui.selectedKey) + steps, 0, keys.length - 1)];
   return key === undefined ? {} : { selectedKey: key.bytes };
 }
 
 function moveInHistory({ ui, lookups }: ScreenModel, steps: number): Change {
   const changes = lookups.history?.changes ?? [];
-  const row = within(rowOfChange(changes, ui.anchor) + steps, 0, changes.length - 1);
+  const row = clamp(rowOfChange(changes, ui.anchor) + steps, 0, changes.length - 1);
   return { anchor: row === 0 ? null : (changes[row]?.revision ?? null) };
 }
 

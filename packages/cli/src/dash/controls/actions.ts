@@ -24,20 +24,20 @@ export function isFaultAction(action: KeyAction): action is FaultAction {
 }
 
 /** Why the keys that change the cluster are disabled, or null if they are enabled. */
-export function changesRefused(permissions: Permissions): string | null {
+export function checkChangesAllowed(permissions: Permissions): string | null {
   if (permissions.isReplay === true) return "this is a recording, so nothing can be changed";
   if (permissions.isFrozen) return "the screen is frozen; press space to return to the live view";
   return permissions.readOnly ? "this dashboard is read-only" : null;
 }
 
 /** Why a process key cannot act on `row`, or null if it can. */
-export function faultRefused(
+export function checkFaultAllowed(
   action: FaultAction,
   row: NodeRow | null,
   permissions: Permissions,
 ): string | null {
-  const refused = changesRefused(permissions);
-  if (refused !== null) return refused;
+  const reason = checkChangesAllowed(permissions);
+  if (reason !== null) return reason;
   if (row === null) return action === "killLeader" ? "there is no leader" : "no node is selected";
   if (!permissions.hasLocalActions || row.local === null) {
     return `${row.id} was not started on this machine by quorate up`;
@@ -53,7 +53,7 @@ export function planFault(
   view: ClusterView,
   permissions: Permissions,
 ): Plan {
-  const why = faultRefused(action, row, permissions);
+  const why = checkFaultAllowed(action, row, permissions);
   const local = row?.local ?? null;
   if (why !== null || row === null || local === null) {
     return { kind: "refuse", why: why ?? "no node is selected" };
@@ -109,19 +109,21 @@ function describe(fault: Fault, result: LocalActionResult): StatusMessage {
   const facts = (more: string) => [pid, more].filter((fact) => fact !== "").join(", ");
   switch (kind) {
     case "kill":
-      return good(`killed ${nodeId} (${facts("SIGKILL")}); r on ${nodeId} starts it again`);
+      return successMessage(
+        `killed ${nodeId} (${facts("SIGKILL")}); r on ${nodeId} starts it again`,
+      );
     case "start":
-      return good(`started ${nodeId} (${facts("")})`);
+      return successMessage(`started ${nodeId} (${facts("")})`);
     case "restart":
-      return good(`restarted ${nodeId} (${facts("")})`);
+      return successMessage(`restarted ${nodeId} (${facts("")})`);
     case "pause":
-      return good(`paused ${nodeId} (${facts("SIGSTOP")}); p on ${nodeId} resumes it`);
+      return successMessage(`paused ${nodeId} (${facts("SIGSTOP")}); p on ${nodeId} resumes it`);
     case "resume":
-      return good(`resumed ${nodeId} (${facts("SIGCONT")})`);
+      return successMessage(`resumed ${nodeId} (${facts("SIGCONT")})`);
   }
 }
 
-function good(text: string): StatusMessage {
+function successMessage(text: string): StatusMessage {
   return { severity: "good", text: text.replace(" ()", "") };
 }
 

@@ -11,24 +11,24 @@ import type { UiState } from "./ui-state.ts";
 export const SIDES = ["A", "B", "C"] as const;
 
 /** Placeholder for a node that has no id yet. No real id contains a space. */
-const NEWCOMER = "new node";
+const NEW_NODE_ID = "new node";
 
 /** The state that decides which keys are enabled, and what they do. */
-export interface Situation {
+export interface KeyContext {
   readonly view: ClusterView;
   readonly ui: UiState;
   readonly selected: NodeRow | null;
   readonly permissions: Permissions;
 }
 
-export function planCommand(action: ClusterAction, situation: Situation): Plan {
-  const { selected } = situation;
+export function planCommand(action: ClusterAction, context: KeyContext): Plan {
+  const { selected } = context;
   if (selected === null) return refuse("no node is known");
   switch (action) {
     case "heal":
       return ask(["heal"], "heal? clears all partitions, link and disk faults, and gates");
     case "applyPartition": {
-      const groups = groupsOf(situation).map((group) => group.join(","));
+      const groups = partitionGroups(context).map((group) => group.join(","));
       if (groups.length < 2) return refuse("all nodes are on one side; → moves the selected node");
       // No confirmation: the editor has already shown the effect.
       return { kind: "run", task: { kind: "command", words: ["partition", "--", ...groups] } };
@@ -39,7 +39,7 @@ export function planCommand(action: ClusterAction, situation: Situation): Plan {
       return planTimeOut(selected);
     case "addNode":
     case "removeNode":
-      return planMembers(action, selected.id, situation);
+      return planMembers(action, selected.id, context);
     case "tour":
       return {
         kind: "ask",
@@ -49,7 +49,7 @@ export function planCommand(action: ClusterAction, situation: Situation): Plan {
   }
 }
 
-/** No confirmation: a split vote needs two timeouts within the flight of one message. */
+/** No confirmation, because a split vote needs two timeouts within one message delay. */
 function planTimeOut({ id, address, status, local }: NodeRow): Plan {
   // A node that has just been started may reply before its status arrives.
   if (status === null || (local !== null && local.state !== "running")) {
@@ -80,16 +80,16 @@ function refuse(why: string): Plan {
 function planMembers(
   action: "addNode" | "removeNode",
   id: NodeId,
-  { view: { report }, permissions: { hasLocalActions } }: Situation,
+  { view: { report }, permissions: { hasLocalActions } }: KeyContext,
 ): Plan {
   if (report.lossesSafe < 0) {
     return refuse("a membership change needs a quorum; try: quorate why no-leader");
   }
   const [voters = []] = votingGroups(report.members);
   const working = workingIds(report);
-  const effectOf = (after: readonly NodeId[], there: readonly NodeId[]): string => {
-    const safe = safeLosses([after], there, report.cuts);
-    const up = after.filter((one) => there.includes(one)).length;
+  const effectOf = (after: readonly NodeId[], available: readonly NodeId[]): string => {
+    const safe = safeLosses([after], available, report.cuts);
+    const up = after.filter((one) => available.includes(one)).length;
     return `then ${up}/${after.length} up, ${safe < 0 ? "no quorum" : `${safe} may fail`}`;
   };
   if (action === "removeNode") {
@@ -102,18 +102,18 @@ function planMembers(
   if (!hasLocalActions) return refuse("start the node on its host, then: quorate member add");
   return ask(
     ["add-node"],
-    `add a node? ${effectOf([...voters, NEWCOMER], [...working, NEWCOMER])}`,
+    `add a node? ${effectOf([...voters, NEW_NODE_ID], [...working, NEW_NODE_ID])}`,
   );
 }
 
 /** The editor opens with the sides of the current partition, or else as it was left. */
-export function initialSides({ view, ui }: Situation): UiState["sides"] {
+export function initialSides({ view, ui }: KeyContext): UiState["sides"] {
   const { sides } = liveScene(view, null);
   if (sides.length === 0 || sides.length > SIDES.length) return ui.sides;
   return new Map(sides.flatMap(({ nodes }, side) => nodes.map((id) => [id, side])));
 }
 
-function groupsOf({ view, ui }: Situation): NodeId[][] {
+function partitionGroups({ view, ui }: KeyContext): NodeId[][] {
   const ids = view.report.members.map(({ id }) => id);
   return SIDES.map((_, side) => ids.filter((id) => (ui.sides.get(id) ?? 0) === side)).filter(
     ({ length }) => length > 0,
@@ -121,9 +121,9 @@ function groupsOf({ view, ui }: Situation): NodeId[][] {
 }
 
 /** Describes the effect of the partition that is selected in the editor. */
-export function effectOfPartition(situation: Situation): string {
-  const { view } = situation;
-  const groups = groupsOf(situation);
+export function effectOfPartition(context: KeyContext): string {
+  const { view } = context;
+  const groups = partitionGroups(context);
   if (groups.length < 2) return "all nodes are on one side: no link would be cut";
   const voting = votingGroups(view.report.members);
   const working = workingIds(view.report);

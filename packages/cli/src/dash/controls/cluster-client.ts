@@ -9,24 +9,27 @@ import { streamClient } from "../../dash-state/stream.ts";
  */
 export class ClusterClient {
   readonly #cluster: () => ClusterState;
-  readonly #given: readonly string[];
+  readonly #initialEndpoints: readonly string[];
   #current: { readonly generation: number; readonly client: QuorateClient } | null = null;
   #isClosed = false;
 
-  constructor(given: readonly string[], cluster: () => ClusterState) {
-    this.#given = given;
+  constructor(initialEndpoints: readonly string[], cluster: () => ClusterState) {
+    this.#initialEndpoints = initialEndpoints;
     this.#cluster = cluster;
   }
 
   /** Where members reply now, or else the endpoints that the user gave. */
   get endpoints(): readonly string[] {
     const working = workingEndpoints(this.#cluster());
-    return working.length > 0 ? working : this.#given;
+    return working.length > 0 ? working : this.#initialEndpoints;
   }
 
   get(): QuorateClient {
     const { generation } = this.#cluster();
-    if (this.#current?.generation !== generation || this.#isStranded(this.#current.client)) {
+    if (
+      this.#current?.generation !== generation ||
+      this.#lacksWorkingEndpoint(this.#current.client)
+    ) {
       void this.#current?.client.close();
       this.#current = { generation, client: streamClient(this.endpoints) };
       if (this.#isClosed) void this.close();
@@ -39,7 +42,7 @@ export class ClusterClient {
     await this.#current?.client.close();
   }
 
-  #isStranded({ endpoints }: QuorateClient): boolean {
+  #lacksWorkingEndpoint({ endpoints }: QuorateClient): boolean {
     const working = workingEndpoints(this.#cluster());
     return working.length > 0 && !working.some((address) => endpoints.includes(address));
   }

@@ -1,5 +1,5 @@
 import { type Lease, type QuorateClient, RequestError } from "@quorate/client/lib";
-import { paced } from "../../connection/connection-settings.ts";
+import { scaleIfSlow } from "../../connection/connection-settings.ts";
 
 /** Keys are `PREFIX/LEASE-ID/NUMBER`. The id is random, so no existing key is overwritten. */
 export const LOAD_PREFIX = "quorate-demo-load/";
@@ -16,13 +16,13 @@ const IN_FLIGHT_MAX = 4;
 const LEASE_TTL_MS = 10_000;
 
 /** Longer than a failover. It also bounds how long quitting waits for the lease's revocation. */
-const limits = (): { timeoutMs: number } => ({ timeoutMs: paced(1_000) });
+const limits = (): { timeoutMs: number } => ({ timeoutMs: scaleIfSlow(1_000) });
 
 /** One period of load, from its start to its stop. */
-class Run {
+class LoadRun {
   readonly #client: QuorateClient;
   readonly #stopped = new AbortController();
-  readonly #timer = setInterval(() => void this.#send(), paced(1000) / LOAD_RATE);
+  readonly #timer = setInterval(() => void this.#send(), scaleIfSlow(1000) / LOAD_RATE);
   #lease: Lease | null = null;
   #granting: Promise<void> | null = null;
   #inFlight = 0;
@@ -61,7 +61,8 @@ class Run {
   /** Also replaces a lease that was lost while the cluster had no quorum. */
   async #grant(): Promise<void> {
     this.#lease =
-      (await this.#client.grantLease(paced(LEASE_TTL_MS), limits()).catch(ignoreFailure)) ?? null;
+      (await this.#client.grantLease(scaleIfSlow(LEASE_TTL_MS), limits()).catch(ignoreFailure)) ??
+      null;
     this.#granting = null;
   }
 }
@@ -74,7 +75,7 @@ function ignoreFailure(error: unknown): undefined {
 /** A few small writes and reads per second, so that an idle cluster has something to show. */
 export class DemoLoad {
   readonly #client: () => QuorateClient;
-  #run: Run | null = null;
+  #run: LoadRun | null = null;
   #stopping: Promise<unknown> = Promise.resolve();
   #isClosed = false;
 
@@ -83,7 +84,7 @@ export class DemoLoad {
   }
 
   setRunning(isWanted: boolean): void {
-    if (isWanted && !this.#isClosed) this.#run ??= new Run(this.#client());
+    if (isWanted && !this.#isClosed) this.#run ??= new LoadRun(this.#client());
     else if (this.#run !== null) {
       this.#stopping = Promise.all([this.#stopping, this.#run.stop()]).then(() => undefined);
       this.#run = null;

@@ -8,7 +8,7 @@ import {
 import { visibleStart } from "@quorate/wire/text";
 import type { NodeRow } from "../../dash-state/select.ts";
 import type { UiState } from "./ui-state.ts";
-import { paced } from "../../connection/connection-settings.ts";
+import { scaleIfSlow } from "../../connection/connection-settings.ts";
 
 export interface ShownKey {
   readonly key: string;
@@ -78,7 +78,7 @@ export class LookupClient {
     this.#connect = connect;
   }
 
-  of({ address, status }: NodeRow): QuorateClient {
+  clientFor({ address, status }: NodeRow): QuorateClient {
     const process = [address, status?.bootId].join();
     if (this.#current?.process !== process) {
       void this.#current?.client.close();
@@ -101,20 +101,20 @@ export async function lookUp(
   { id, address, status }: NodeRow,
   before: Lookups,
 ): Promise<Lookups> {
-  const found = { ...NO_LOOKUPS, nodeId: id };
+  const base = { ...NO_LOOKUPS, nodeId: id };
   try {
     if (ui.page === "history" && ui.selectedKey !== null) {
-      return { ...found, history: await lookUpHistory(client, ui.selectedKey, ui.anchor) };
+      return { ...base, history: await lookUpHistory(client, ui.selectedKey, ui.anchor) };
     }
     return ui.page === "keys"
-      ? { ...found, keys: await lookUpKeys(client, ui, address, before.keys ?? []) }
+      ? { ...base, keys: await lookUpKeys(client, ui, address, before.keys ?? []) }
       : {
-          ...found,
+          ...base,
           entries: await client.inspect(address).log(ROWS, ui.anchor ?? status?.lastLogIndex),
         };
   } catch (error) {
     if (!(error instanceof RequestError)) throw error;
-    return { ...found, problem: error.message };
+    return { ...base, problem: error.message };
   }
 }
 
@@ -125,16 +125,16 @@ async function listKeys(
   endpoint: string,
   limit: number,
 ): Promise<Omit<ShownKey, "key" | "value">[]> {
-  const reading = { consistency: "stale", endpoint } as const;
+  const readOptions = { consistency: "stale", endpoint } as const;
   const range = prefix === "" ? ALL_KEYS : { prefix };
   const records = [];
-  for await (const record of client.range(range, { ...reading, limit, keysOnly: true })) {
+  for await (const record of client.range(range, { ...readOptions, limit, keysOnly: true })) {
     records.push(record);
   }
   const last = records[limit - 1];
   const isInRange = selectedKey !== null && Buffer.from(selectedKey).indexOf(prefix) === 0;
   if (isInRange && last !== undefined && Buffer.compare(last.key, selectedKey) < 0) {
-    const { found } = await client.get(selectedKey, reading);
+    const { found } = await client.get(selectedKey, readOptions);
     if (found !== null) records.push({ ...found, key: selectedKey });
   }
   return records.map(({ key, modRevision, version }) => ({
@@ -168,9 +168,9 @@ async function lookUpKeys(
       const { found } = await client.get(bytes, { consistency: "stale", endpoint });
       if (found === null) continue;
       fetchedBytes += found.value.length;
-      value = shown(found.value);
+      value = previewBytes(found.value);
     }
-    keys.push({ ...record, key: shown(bytes), value });
+    keys.push({ ...record, key: previewBytes(bytes), value });
   }
   return keys;
 }
@@ -182,16 +182,16 @@ async function lookUpHistory(
 ): Promise<ShownHistory> {
   const stream = client.history(key, {
     limit: anchor === null ? ROWS : KEYS_MAX,
-    timeoutMs: paced(HISTORY_TIMEOUT_MS),
+    timeoutMs: scaleIfSlow(HISTORY_TIMEOUT_MS),
   });
   const changes: ShownChange[] = [];
   for await (const { revision, time, user, type, value } of stream) {
-    changes.push({ revision, time, user, type, value: shown(value) });
+    changes.push({ revision, time, user, type, value: previewBytes(value) });
     if ((changes.at(-ROWS)?.revision ?? Infinity) <= (anchor ?? 0)) break;
   }
   return { key, changes, compactRevision: stream.compactRevision };
 }
 
-export function shown(bytes: Uint8Array): string {
+export function previewBytes(bytes: Uint8Array): string {
   return visibleStart(bytes, SHOWN_MAX_BYTES);
 }

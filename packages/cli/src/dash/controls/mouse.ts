@@ -16,7 +16,9 @@ export function mouseTargets(input: string, lines: readonly string[]): MouseTarg
   return [...input.matchAll(PRESS)].flatMap(([, button = "", column, row]) => {
     const key = WHEEL[button];
     if (key !== undefined) return { key };
-    return button === "0" ? clicked(lines.map(byCell), Number(column) - 1, Number(row) - 1) : [];
+    return button === "0"
+      ? clickTargets(lines.map(byCell), Number(column) - 1, Number(row) - 1)
+      : [];
   });
 }
 
@@ -41,7 +43,7 @@ const KEYS_BY_LABEL: Readonly<Record<string, string>> = {
   v: "down",
 };
 
-function clicked(lines: readonly string[], column: number, row: number): MouseTarget[] {
+function clickTargets(lines: readonly string[], column: number, row: number): MouseTarget[] {
   const line = lines[row] ?? "";
   // Tabs and shortcuts are on and below the last horizontal rule. Each starts with its key, and two
   // spaces separate them.
@@ -75,13 +77,13 @@ const NODE_CHIP = /[ ▸>][^\s▸>](\S+) T\d+/gu;
 /** The diagram draws a node as a box with its name in the top edge, or as a one-line chip. */
 function nodeOfDiagram(lines: readonly string[], column: number, row: number): string | undefined {
   const line = lines[row] ?? "";
-  const around = (text: string, pattern: RegExp) =>
+  const matchAtColumn = (text: string, pattern: RegExp) =>
     [...text.matchAll(pattern)].find(
       ({ index, 0: found }) => index <= column && column < index + found.length,
     );
   for (let top = row; top > row - NODE_BOX_MAX_ROWS; top -= 1) {
-    const box = around(lines[top] ?? "", NODE_BOX);
+    const box = matchAtColumn(lines[top] ?? "", NODE_BOX);
     if (box !== undefined && /[╭╔│║╎╰╚+#|H:]/u.test(line.charAt(box.index))) return box[1];
   }
-  return around(line, NODE_CHIP)?.[1];
+  return matchAtColumn(line, NODE_CHIP)?.[1];
 }

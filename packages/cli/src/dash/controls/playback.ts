@@ -1,6 +1,6 @@
 /* The position in an episode of slow motion or in a story, and how it moves. Pure. */
 import type { Episode } from "../../playback/episode.ts";
-import { folded } from "../../playback/folded-steps.ts";
+import { foldEpisode } from "../../playback/folded-steps.ts";
 import type { KeyAction } from "./keymap.ts";
 
 /** Duration of a step at normal speed: enough to follow its message and to skim its sentence. */
@@ -77,7 +77,7 @@ function togglePause<Shown extends Playable>(playback: Playback<Shown>): Playbac
 
 /** Switches between the folded steps and all steps, and stays at the same time of the episode. */
 export function toggleFolding(playback: Playback): Playback {
-  const episode = playback.episode.unfolded ?? folded(playback.episode);
+  const episode = playback.episode.unfolded ?? foldEpisode(playback.episode);
   const { offsetMs = 0, sentence, message } = playback.episode.steps[playback.step] ?? {};
   const same = episode.steps.findIndex(
     (one) =>

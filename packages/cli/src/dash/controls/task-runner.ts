@@ -63,26 +63,26 @@ export class TaskRunner {
    * because the effect that the user confirmed was computed for the current members.
    */
   enqueueCommand(words: readonly string[]): void {
-    const what = words[0] === "heal" || words[0] === "partition" ? "faults" : "members";
-    const before = this.#commands.get(what);
-    if (before !== undefined && what === "members") {
+    const category = words[0] === "heal" || words[0] === "partition" ? "faults" : "members";
+    const before = this.#commands.get(category);
+    if (before !== undefined && category === "members") {
       const text = "not started: the previous change is still running";
       this.#showStatus({ severity: "warning", text });
       return;
     }
     const running = Promise.resolve(before).then(async () => {
       await this.#command(words);
-      if (this.#commands.get(what) === running) this.#commands.delete(what);
+      if (this.#commands.get(category) === running) this.#commands.delete(category);
     });
-    this.#commands.set(what, running);
+    this.#commands.set(category, running);
   }
 
   async runFault(fault: Fault): Promise<void> {
     const { localActions } = this.#options;
     if (localActions === null) return;
-    this.#showStatus({ severity: "info", text: `${PRESENT[fault.kind]} ${fault.nodeId} …` });
+    this.#showStatus({ severity: "info", text: `${PROGRESS_VERBS[fault.kind]} ${fault.nodeId} …` });
     const message = await runFault(fault, localActions);
-    if (message.severity === "good") this.#addToFeed(`${PAST[fault.kind]} ${fault.nodeId}`);
+    if (message.severity === "good") this.#addToFeed(`${DONE_VERBS[fault.kind]} ${fault.nodeId}`);
     this.#showStatus(message);
     await this.refreshLocal();
   }
@@ -131,7 +131,7 @@ export class TaskRunner {
   }
 }
 
-const PRESENT: Readonly<Record<Fault["kind"], string>> = {
+const PROGRESS_VERBS: Readonly<Record<Fault["kind"], string>> = {
   kill: "killing",
   start: "starting",
   restart: "restarting",
@@ -139,7 +139,7 @@ const PRESENT: Readonly<Record<Fault["kind"], string>> = {
   resume: "resuming",
 };
 
-const PAST: Readonly<Record<Fault["kind"], string>> = {
+const DONE_VERBS: Readonly<Record<Fault["kind"], string>> = {
   kill: "killed",
   start: "started",
   restart: "restarted",

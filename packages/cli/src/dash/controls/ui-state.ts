@@ -1,5 +1,5 @@
 import type { EventSeverity, NodeId } from "@quorate/wire";
-import type { Moment } from "../../dash-state/moments.ts";
+import type { ClusterMoment } from "../../dash-state/moments.ts";
 import type { Mode } from "./keymap.ts";
 import type { Playback } from "./playback.ts";
 
@@ -45,15 +45,15 @@ export interface UiState {
   /** The key that is marked on the keys page, and whose changes the history page lists. */
   readonly selectedKey: Uint8Array | null;
   /** The moment shown while the screen is frozen. */
-  readonly frozen: Moment | null;
+  readonly frozen: ClusterMoment | null;
   /** Whether a recording is playing. */
   readonly isPlaying: boolean;
   /** What the shown moment is compared with. */
-  readonly mark: Moment | null;
+  readonly mark: ClusterMoment | null;
   /** In mode `partition`: each node's side. The default is the first. */
   readonly sides: ReadonlyMap<NodeId, number>;
   /** In mode `confirm`: the task that awaits confirmation. */
-  readonly asked: { readonly task: Task; readonly question: string } | null;
+  readonly confirmation: { readonly task: Task; readonly question: string } | null;
   /** What was typed, in modes `write` and `filter`. */
   readonly draft: string;
   readonly message: StatusMessage | null;
@@ -84,7 +84,7 @@ export const INITIAL_UI: UiState = {
   isPlaying: false,
   mark: null,
   sides: new Map(),
-  asked: null,
+  confirmation: null,
   draft: "",
   message: null,
   playback: null,

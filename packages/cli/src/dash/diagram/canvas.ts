@@ -14,7 +14,7 @@ export interface Rect extends Point {
 }
 
 /** A tone, or the colour of a term. */
-export type Ink = Tone | { readonly term: number; readonly fill: "solid" | "open" };
+export type CellStyle = Tone | { readonly term: number; readonly fill: "solid" | "open" };
 
 /** A braille character has two columns of four dots. */
 export const DOTS = { x: 2, y: 4 } as const;
@@ -38,19 +38,19 @@ export class Canvas {
   readonly width: number;
   readonly height: number;
   readonly #glyphs: (string | undefined)[];
-  readonly #inks: Ink[];
+  readonly #styles: CellStyle[];
   readonly #dots: Uint8Array;
 
   constructor(width: number, height: number) {
     this.width = width;
     this.height = height;
     this.#glyphs = Array<string | undefined>(width * height).fill(undefined);
-    this.#inks = Array<Ink>(width * height).fill("plain");
+    this.#styles = Array<CellStyle>(width * height).fill("plain");
     this.#dots = new Uint8Array(width * height);
   }
 
   /** Writes `text` and returns the column after it. */
-  write({ x, y }: Point, text: string, ink: Ink): number {
+  write({ x, y }: Point, text: string, style: CellStyle): number {
     const cells = cellsOf(text);
     if (!this.#contains({ x, y }, cells.length)) return x;
     if (cells.length > 0) {
@@ -59,19 +59,19 @@ export class Canvas {
     }
     for (const [offset, glyph] of cells.entries()) {
       this.#glyphs[y * this.width + x + offset] = glyph;
-      this.#inks[y * this.width + x + offset] = ink;
+      this.#styles[y * this.width + x + offset] = style;
     }
     return x + cells.length;
   }
 
   /** Sets a dot. A cell has one colour, so it loses its dots of any other. */
-  plot(dot: Point, ink: Ink): void {
+  plot(dot: Point, style: CellStyle): void {
     const cell = cellAt(dot);
     if (!this.isFree(cell, 1)) return;
     const at = cell.y * this.width + cell.x;
-    const kept = this.#inks[at] === ink ? (this.#dots[at] ?? 0) : 0;
+    const kept = this.#styles[at] === style ? (this.#dots[at] ?? 0) : 0;
     this.#dots[at] = kept | (BRAILLE_BITS[(dot.y % DOTS.y) * DOTS.x + (dot.x % DOTS.x)] ?? 0);
-    this.#inks[at] = ink;
+    this.#styles[at] = style;
   }
 
   /** Whether `length` cells from `start` are on the canvas and hold no text. */
@@ -104,14 +104,14 @@ export class Canvas {
   #line(y: number, paint: Paint): string {
     let line = "";
     let run = "";
-    let ink: Ink = "plain";
+    let style: CellStyle = "plain";
     const painted = (): string =>
-      typeof ink === "string" ? paint.tone(ink, run) : paint.term(ink.term, run, ink.fill);
+      typeof style === "string" ? paint.tone(style, run) : paint.term(style.term, run, style.fill);
     for (let at = y * this.width; at < (y + 1) * this.width; at++) {
-      const next = this.#inks[at] ?? "plain";
-      if (next !== ink) {
+      const next = this.#styles[at] ?? "plain";
+      if (next !== style) {
         line += painted();
-        [run, ink] = ["", next];
+        [run, style] = ["", next];
       }
       const dots = this.#dots[at] ?? 0;
       run += this.#glyphs[at] ?? (dots === 0 ? " " : String.fromCodePoint(BRAILLE_BLANK + dots));

@@ -12,7 +12,7 @@ const TONES = { request: "accent", granted: "leader", refused: "bad", lost: "bad
 /** A label that would be more columns than this from its arrow gives way to its short form. */
 const LABEL_REACH = 9;
 
-/** How far a lost message gets. */
+/** The fraction of its path that a lost message travels. */
 export const LOST_AT = 0.6;
 
 /** Draws exactly `size.rows` painted lines of `size.columns`; null if the scene does not fit. */
@@ -74,8 +74,8 @@ function drawWall(canvas: Canvas, x: number): void {
 function drawSummary(canvas: Canvas, sides: readonly SceneSide[]): void {
   if (sides.length === 0) return;
   const quorum = sides.find(({ hasQuorum }) => hasQuorum);
-  const verdict = quorum === undefined ? "✗ no quorum" : `quorum: ${quorum.nodes.join(" ")}`;
-  const text = shorten(`${sides.length} sides, ${verdict}`, canvas.width);
+  const quorumText = quorum === undefined ? "✗ no quorum" : `quorum: ${quorum.nodes.join(" ")}`;
+  const text = shorten(`${sides.length} sides, ${quorumText}`, canvas.width);
   const x = Math.floor((canvas.width - cellsOf(text).length) / 2);
   canvas.write({ x, y: 0 }, text, quorum === undefined ? "bad" : "warning");
 }

@@ -32,14 +32,14 @@ export function assignLanes(
       lanes.set(id, [...own, { message, isIncoming, peers: [peer ?? "client"] }]);
       return true;
     }
-    const alike = own.find(
+    const matching = own.find(
       (lane) =>
         lane.isIncoming === isIncoming &&
         lane.message.label === message.label &&
         lane.message.verdict === message.verdict,
     );
-    alike?.peers.push(peer ?? "client");
-    return alike !== undefined;
+    matching?.peers.push(peer ?? "client");
+    return matching !== undefined;
   };
   for (const isRoutine of [false, true]) {
     const group = messages.filter((message) => (message.isRoutine === true) === isRoutine);

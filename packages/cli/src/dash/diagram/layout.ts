@@ -21,7 +21,10 @@ const BOXES: readonly BoxSize[] = [
   { width: 9, height: 1, gap: { x: 1, y: 0 } },
 ];
 
-/** These must hold a count, so they give up the space between them before their width. */
+/**
+ * The sizes for a slow cluster. These boxes must show a tally, so the gaps shrink before the widths
+ * do.
+ */
 const MOVING_BOXES: readonly BoxSize[] = [
   { width: 29, height: 4, gap: { x: 12, y: 3 } },
   { width: 27, height: 3, gap: { x: 12, y: 2 } },
@@ -33,7 +36,7 @@ const MOVING_BOXES: readonly BoxSize[] = [
 /** A ring is at most this many columns wide per row. Cells are about twice as high as wide. */
 const RING_ASPECT_MAX = 4.2;
 /** From this height on, an empty row separates the headings of a partition from its nodes. */
-const ROOMY_ROWS = 22;
+const HEADING_GAP_MIN_ROWS = 22;
 /** Boxes shrink by up to this many sizes, if then no link passes behind a third node. */
 const SHRINKS_MAX = 2;
 /** Rows between two boxes in which a message can be seen to travel. */
@@ -63,11 +66,11 @@ interface Group {
 
 /** Places the largest boxes that fit; null if even the smallest do not. */
 export function layOut(scene: Scene, width: number, height: number): Layout | null {
-  const headingRows = height >= ROOMY_ROWS ? 2 : 1;
+  const headingRows = height >= HEADING_GAP_MIN_ROWS ? 2 : 1;
   const top = scene.sides.length > 0 ? headingRows : 0;
   const area = { x: 0, y: top, width, height: height - top };
   const whole = [{ ids: scene.nodes.map(({ id }) => id), side: null }];
-  // Separate sides say more than large boxes do.
+  // Drawing the sides apart matters more than large boxes.
   for (const groups of scene.sides.length > 0 ? [groupsOf(scene), whole] : [whole]) {
     const fitting: Layout[] = [];
     for (const box of scene.isMoving === true ? MOVING_BOXES : BOXES) {
@@ -94,7 +97,7 @@ function place(groups: readonly Group[], area: Rect, box: BoxSize, scene: Scene)
   const boxes = new Map<NodeId, Rect>();
   let hidden = 0;
   for (const [at, { ids }] of groups.entries()) {
-    const ring = ringIn(regions[at] ?? area, ids.length, box, scene.isMoving === true);
+    const ring = layOutRing(regions[at] ?? area, ids.length, box, scene.isMoving === true);
     if (ring === null) return null;
     for (const [index, rect] of ring.entries()) boxes.set(ids[index] ?? "", rect);
     hidden += hiddenLinks(ring);
@@ -108,10 +111,10 @@ function place(groups: readonly Group[], area: Rect, box: BoxSize, scene: Scene)
   if (!scene.hasClient) return layout;
   if (scene.isMoving === true) {
     const region = regions[groups.findIndex((group) => servesClient(group, scene))] ?? area;
-    return { ...layout, client: clientAmong(region, [...boxes.values()]) };
+    return { ...layout, client: placeClientInMiddle(region, [...boxes.values()]) };
   }
   const leader = boxes.get(scene.nodes.find(({ role }) => role === "leader")?.id ?? "");
-  const client = clientIn(area, [...boxes.values()], leader, box);
+  const client = placeClientInCorner(area, [...boxes.values()], leader, box);
   return client === null ? null : { ...layout, client };
 }
 
@@ -122,7 +125,7 @@ function servesClient({ ids }: Group, { messages }: Scene): boolean {
 }
 
 /** The free place that is nearest to the middle, from where every node of a ring is in sight. */
-function clientAmong(area: Rect, taken: readonly Rect[]): Rect | null {
+function placeClientInMiddle(area: Rect, taken: readonly Rect[]): Rect | null {
   const middle = middleOf(area);
   // The link between two nodes runs through the middle.
   const isPair = taken.filter(({ x }) => x >= area.x && x < area.x + area.width).length === 2;
@@ -156,7 +159,7 @@ function weightOf({ ids }: Group): number {
   return ids.length <= 2 ? ids.length / 2 : ids.length;
 }
 
-function ringIn(area: Rect, count: number, box: BoxSize, isWide: boolean): Rect[] | null {
+function layOutRing(area: Rect, count: number, box: BoxSize, isWide: boolean): Rect[] | null {
   if (area.width < box.width || area.height < box.height) return null;
   // A few nodes look lost at the edges of a large area.
   const height = Math.min(
@@ -166,11 +169,11 @@ function ringIn(area: Rect, count: number, box: BoxSize, isWide: boolean): Rect[
   const round = Math.min(area.width, Math.max(3 * box.width, Math.round(height * RING_ASPECT_MAX)));
   let fallback: Rect[] | null = null;
   for (const width of isWide ? [Math.min(area.width, 4 * box.width)] : [round, area.width]) {
-    const room = { x: width - box.width, y: height - box.height };
+    const extent = { x: width - box.width, y: height - box.height };
     const left = area.x + Math.floor((area.width - width) / 2);
     const top = area.y + Math.floor((area.height - height) / 2);
-    for (const shape of shapesOf(count, room, box)) {
-      const rects = stretch(shape, room).map(({ x, y }) => ({
+    for (const shape of shapesOf(count, extent, box)) {
+      const rects = stretch(shape, extent).map(({ x, y }) => ({
         x: left + x,
         y: top + y,
         width: box.width,
@@ -185,13 +188,13 @@ function ringIn(area: Rect, count: number, box: BoxSize, isWide: boolean): Rect[
 }
 
 /** Arrangements of `count` points, best first. */
-function* shapesOf(count: number, room: Point, box: BoxSize): Generator<Point[]> {
+function* shapesOf(count: number, extent: Point, box: BoxSize): Generator<Point[]> {
   const polygon = (turn: number): Point[] =>
     Array.from({ length: count }, (_, at) => onCurve(turn + at / count, 1));
   if (count === 2) yield polygon(-0.25);
   yield polygon(0);
-  yield spacedEvenly(count, room, box, 0);
-  yield spacedEvenly(count, room, box, 0.5);
+  yield spacedEvenly(count, extent, box, 0);
+  yield spacedEvenly(count, extent, box, 0.5);
   if (count === 3) yield polygon(-1 / 12);
 }
 
@@ -203,7 +206,7 @@ function onCurve(turn: number, roundness: number): Point {
 }
 
 /** Points on a rounded square, equally far apart when distance is measured in boxes. */
-function spacedEvenly(count: number, room: Point, box: BoxSize, offset: number): Point[] {
+function spacedEvenly(count: number, extent: Point, box: BoxSize, offset: number): Point[] {
   const curve = Array.from({ length: CURVE_SAMPLES + 1 }, (_, at) =>
     onCurve(at / CURVE_SAMPLES, 0.7),
   );
@@ -211,8 +214,8 @@ function spacedEvenly(count: number, room: Point, box: BoxSize, offset: number):
   const distances = curve.map((point, at) => {
     const before = curve[at - 1] ?? point;
     length += Math.max(
-      (Math.abs(point.x - before.x) * room.x) / (box.width + box.gap.x),
-      (Math.abs(point.y - before.y) * room.y) / (box.height + box.gap.y),
+      (Math.abs(point.x - before.x) * extent.x) / (box.width + box.gap.x),
+      (Math.abs(point.y - before.y) * extent.y) / (box.height + box.gap.y),
     );
     return length;
   });
@@ -222,38 +225,43 @@ function spacedEvenly(count: number, room: Point, box: BoxSize, offset: number):
   });
 }
 
-/** Scales the points to whole cells from 0 to `room`. */
-function stretch(points: readonly Point[], room: Point): Point[] {
+/** Scales the points to whole cells from 0 to `extent`. */
+function stretch(points: readonly Point[], extent: Point): Point[] {
   const scale = (axis: "x" | "y", value: number): number => {
     const values = points.map((point) => point[axis]);
     const [least, most] = [Math.min(...values), Math.max(...values)];
     const share = most - least < 1e-6 ? 0.5 : (value - least) / (most - least);
     // Mirrored points must round alike, although their coordinates differ in the last digits.
-    return Math.round(Number(share.toFixed(6)) * room[axis]);
+    return Math.round(Number(share.toFixed(6)) * extent[axis]);
   };
   return points.map(({ x, y }) => ({ x: scale("x", x), y: scale("y", y) }));
 }
 
 /** The client takes a corner that the ring leaves free, if possible in sight of the leader. */
-function clientIn(
+function placeClientInCorner(
   area: Rect,
   taken: readonly Rect[],
   leader: Rect | undefined,
   box: BoxSize,
 ): Rect | null {
   const size = { width: CLIENT_WIDTH, height: box.height >= 3 ? 3 : 1 };
-  const room = { x: area.width - size.width, y: area.height - size.height };
-  if (room.x < 0 || room.y < 0) return null;
-  const left = Math.max(0, Math.min(room.x, ...taken.map(({ x }) => x - size.width)));
-  const top = Math.max(area.y, Math.min(area.y + room.y, ...taken.map(({ y }) => y - size.height)));
+  const extent = { x: area.width - size.width, y: area.height - size.height };
+  if (extent.x < 0 || extent.y < 0) return null;
+  const left = Math.max(0, Math.min(extent.x, ...taken.map(({ x }) => x - size.width)));
+  const top = Math.max(
+    area.y,
+    Math.min(area.y + extent.y, ...taken.map(({ y }) => y - size.height)),
+  );
   const spots = [
     { x: left, y: top },
     { x: 0, y: area.y },
-    { x: room.x, y: area.y },
-    { x: 0, y: area.y + room.y },
-    { x: room.x, y: area.y + room.y },
+    { x: extent.x, y: area.y },
+    { x: 0, y: area.y + extent.y },
+    { x: extent.x, y: area.y + extent.y },
     // In the middle it would be in the way of the links.
-    ...(box.height < 3 ? [{ x: Math.floor(room.x / 2), y: area.y + Math.floor(room.y / 2) }] : []),
+    ...(box.height < 3
+      ? [{ x: Math.floor(extent.x / 2), y: area.y + Math.floor(extent.y / 2) }]
+      : []),
   ].map(({ x, y }) => ({ x, y, width: size.width, height: size.height }));
   const gap = { x: box.gap.x, y: Math.min(1, box.gap.y) };
   const free = spots.filter((spot) => isClear(spot, taken, gap));
@@ -289,10 +297,10 @@ function middleOf({ x, y, width, height }: Rect): Point {
 
 /** A line that only grazes the box's frame, or the padding of one without a frame, does not count. */
 function crosses(start: Point, end: Point, box: Rect): boolean {
-  const grace = box.height >= 3 ? { x: 0.5, y: 0.5 } : { x: 2, y: 0.25 };
+  const inset = box.height >= 3 ? { x: 0.5, y: 0.5 } : { x: 2, y: 0.25 };
   // The shares of the line between which it is within the box's extent on one axis.
   const within = (axis: "x" | "y", size: number): number[] =>
-    [box[axis] + grace[axis], box[axis] + size - grace[axis]]
+    [box[axis] + inset[axis], box[axis] + size - inset[axis]]
       .map((edge) => (edge - start[axis]) / (end[axis] - start[axis]))
       .toSorted((a, b) => (a < b ? -1 : 1));
   const [[left = 0, right = 0], [top = 0, bottom = 0]] = [

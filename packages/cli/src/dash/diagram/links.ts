@@ -1,4 +1,4 @@
-import { count, milliseconds } from "../text/format.ts";
+import { compactCount, milliseconds } from "../text/format.ts";
 import type { Tone } from "../text/paint.ts";
 import type { Canvas, Rect } from "./canvas.ts";
 import type { Layout } from "./layout.ts";
@@ -16,11 +16,11 @@ import {
 } from "./path.ts";
 import type { Scene, SceneLink, SceneNode } from "./scene.ts";
 
-/** Both directions between two nodes. `there` leads from `a` to `b`. */
+/** Both directions between two nodes. `forward` leads from `a` to `b`. */
 interface Pair {
   readonly a: SceneNode;
   readonly b: SceneNode;
-  readonly there: SceneLink | undefined;
+  readonly forward: SceneLink | undefined;
   readonly back: SceneLink | undefined;
 }
 
@@ -60,7 +60,7 @@ export function drawLinks(canvas: Canvas, scene: Scene, layout: Layout): Line[] 
     const ends = style?.towards === pair.a ? [pair.b, pair.a] : [pair.a, pair.b];
     const [from, to] = ends.map(({ id }) => layout.boxes.get(id));
     if (style === null || from === undefined || to === undefined) return [];
-    // A message on this line says it better.
+    // A message in flight between the two nodes is drawn instead of the line.
     const isInUse = scene.messages.some((one) =>
       ends.every(({ id }) => id === one.from || id === one.to),
     );
@@ -85,14 +85,14 @@ function pairsOf({ nodes, links }: Scene): Pair[] {
   const linkOf = (from: SceneNode, to: SceneNode) =>
     links.find((link) => link.from === from.id && link.to === to.id);
   return nodes.flatMap((a, at) =>
-    nodes.slice(at + 1).map((b) => ({ a, b, there: linkOf(a, b), back: linkOf(b, a) })),
+    nodes.slice(at + 1).map((b) => ({ a, b, forward: linkOf(a, b), back: linkOf(b, a) })),
   );
 }
 
 function styleOf(pair: Pair, scene: Scene, { regions, boxes }: Layout): LineStyle | null {
-  const { a, b, there, back } = pair;
+  const { a, b, forward, back } = pair;
   if ([a, b].some(({ role }) => role === "down" || role === "killed")) return null;
-  if (there?.state === "cut" && back?.state === "cut") {
+  if (forward?.state === "cut" && back?.state === "cut") {
     const regionOf = ({ id }: SceneNode) =>
       regions.find(({ side }) => side?.nodes.includes(id) === true);
     // The wall between two sides stands for all of their cut links.
@@ -108,25 +108,25 @@ function styleOf(pair: Pair, scene: Scene, { regions, boxes }: Layout): LineStyl
   );
 }
 
-function idleStyle({ a, b, there, back }: Pair, { nodes, isMoving }: Scene): LineStyle | null {
+function idleStyle({ a, b, forward, back }: Pair, { nodes, isMoving }: Scene): LineStyle | null {
   // Followers exchange no messages, and their links would distract from those that travel.
   if (isMoving === true && a.role === "follower" && b.role === "follower") return null;
   if (a.role === "unknown" || b.role === "unknown") return null;
-  return (there ?? back) !== undefined && nodes.length <= IDLE_LINKS_NODES_MAX ? IDLE : null;
+  return (forward ?? back) !== undefined && nodes.length <= IDLE_LINKS_NODES_MAX ? IDLE : null;
 }
 
-function faultStyle({ a, b, there, back }: Pair): LineStyle | null {
-  const links = [there, back].filter((link) => link !== undefined);
+function faultStyle({ a, b, forward, back }: Pair): LineStyle | null {
+  const links = [forward, back].filter((link) => link !== undefined);
   const cut = links.find(({ state }) => state === "cut");
   if (cut !== undefined) {
-    const way = `${cut.from}→${cut.to}`;
-    const labels = [`✗ ${way} cut`, `✗${way}`, "✗"];
+    const direction = `${cut.from}→${cut.to}`;
+    const labels = [`✗ ${direction} cut`, `✗${direction}`, "✗"];
     // The arrowhead shows the direction that still works.
     return {
       rank: RANKS.oneWayCut,
       stroke: "dashed",
       tone: "bad",
-      towards: cut === there ? a : b,
+      towards: cut === forward ? a : b,
       labels,
     };
   }
@@ -136,26 +136,27 @@ function faultStyle({ a, b, there, back }: Pair): LineStyle | null {
       ? { rank: RANKS.cut, stroke: "dotted", tone: "bad", labels: ["no link", "✗"] }
       : IDLE;
   }
-  const weak = links.filter((link) => troubleOf(link, "") !== "");
+  const weak = links.filter((link) => describeImpairment(link, "") !== "");
   const [first] = weak;
   if (first === undefined) return null;
-  const isEven = weak.length === 2 && new Set(weak.map((link) => troubleOf(link, ""))).size === 1;
+  const isSymmetric =
+    weak.length === 2 && new Set(weak.map((link) => describeImpairment(link, ""))).size === 1;
   const describe = (loss: string): string =>
-    isEven
-      ? troubleOf(first, loss)
-      : weak.map((link) => `→${link.to} ${troubleOf(link, loss)}`).join(" ");
+    isSymmetric
+      ? describeImpairment(first, loss)
+      : weak.map((link) => `→${link.to} ${describeImpairment(link, loss)}`).join(" ");
   return {
     rank: RANKS.weak,
     stroke: weak.some(({ lossRate }) => lossRate > 0) ? "dashed" : "solid",
     tone: "warning",
-    ...(there?.isReplicating === true ? { towards: b } : {}),
+    ...(forward?.isReplicating === true ? { towards: b } : {}),
     ...(back?.isReplicating === true ? { towards: a } : {}),
-    labels: [describe(" loss"), describe(""), troubleOf(first, ""), "△"],
+    labels: [describe(" loss"), describe(""), describeImpairment(first, ""), "△"],
   };
 }
 
 /** For example `+50ms 10% loss`; empty for a healthy link. */
-function troubleOf({ delayMs, lossRate }: SceneLink, loss: string): string {
+function describeImpairment({ delayMs, lossRate }: SceneLink, loss: string): string {
   return [
     ...(delayMs !== null && delayMs > 0 ? [`+${Math.round(delayMs)}ms`] : []),
     ...(lossRate > 0 ? [`${Number((100 * lossRate).toPrecision(2))}%${loss}`] : []),
@@ -171,16 +172,16 @@ function voteStyle({ a, b }: Pair): LineStyle | null {
   return { rank: RANKS.vote, stroke: "solid", tone: "good", towards: candidate, labels };
 }
 
-function trafficStyle({ a, b, there, back }: Pair, boxHeight: number): LineStyle | null {
+function trafficStyle({ a, b, forward, back }: Pair, boxHeight: number): LineStyle | null {
   const link =
-    [there, back].find((one) => one?.isReplicating === true) ??
-    (rateOf(there) >= rateOf(back) ? there : back);
+    [forward, back].find((one) => one?.isReplicating === true) ??
+    (rateOf(forward) >= rateOf(back) ? forward : back);
   if (link === undefined || (link.isReplicating !== true && rateOf(link) === 0)) return null;
-  const [sender, towards] = link === there ? [a, b] : [b, a];
+  const [sender, towards] = link === forward ? [a, b] : [b, a];
   const stroke = rateOf(link) >= BUSY_PER_SECOND ? "thick" : "solid";
   if (link.isReplicating !== true) return { rank: RANKS.traffic, stroke, tone: "dim", labels: [] };
   const tone = sender.role === "leader" ? "good" : "warning";
-  return { rank: RANKS.traffic, stroke, tone, towards, labels: figuresOf(link, boxHeight) };
+  return { rank: RANKS.traffic, stroke, tone, towards, labels: trafficLabels(link, boxHeight) };
 }
 
 function rateOf(link: SceneLink | undefined): number {
@@ -188,12 +189,12 @@ function rateOf(link: SceneLink | undefined): number {
 }
 
 /** The smaller the boxes, the less room there is between them for figures. */
-function figuresOf({ perSecond, roundTripMs = null }: SceneLink, boxHeight: number): string[] {
+function trafficLabels({ perSecond, roundTripMs = null }: SceneLink, boxHeight: number): string[] {
   // The rate is of the last complete second, so under a new leader it is still 0.
   const rate =
     perSecond === null || perSecond === 0 || boxHeight < 3
       ? []
-      : [`${count(Math.round(perSecond), 4)} msg/s`];
+      : [`${compactCount(Math.round(perSecond), 4)} msg/s`];
   const delay = roundTripMs === null || boxHeight < 4 ? [] : [`${milliseconds(roundTripMs)}ms`];
   return delay.length === 0 ? rate : [[...rate, ...delay].join(" "), ...rate];
 }

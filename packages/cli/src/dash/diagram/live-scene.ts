@@ -1,7 +1,7 @@
 import type { LinkFault, MemberStatus, NodeId, NodeStatus } from "@quorate/wire";
-import { type LinkCut, sidesOf } from "../../cluster/health/link-cuts.ts";
+import { type LinkCut, partitionSides } from "../../cluster/health/link-cuts.ts";
 import { safeLosses, votingGroups } from "../../cluster/health/safe-losses.ts";
-import { span } from "../text/format.ts";
+import { compactDuration } from "../text/format.ts";
 import type { ClusterView, NodeCondition, NodeRow } from "../../dash-state/select.ts";
 import type { Scene, SceneLink, SceneNode, SceneSide } from "./scene.ts";
 
@@ -9,13 +9,13 @@ import type { Scene, SceneLink, SceneNode, SceneSide } from "./scene.ts";
 export function liveScene(view: ClusterView, selectedId: NodeId | null): Scene {
   const { rows } = view;
   return {
-    nodes: rows.map((row) => nodeOf(row, view, row.id === selectedId)),
+    nodes: rows.map((row) => toSceneNode(row, view, row.id === selectedId)),
     links: rows.flatMap((from) =>
-      rows.flatMap((to) => (from === to ? [] : linkOf(from, to, view.report.cuts))),
+      rows.flatMap((to) => (from === to ? [] : toSceneLink(from, to, view.report.cuts))),
     ),
     sides: sceneSides(
       rows.map(({ id }) => id),
-      rows.filter((row) => currentOf(row) !== null).map(({ id }) => id),
+      rows.filter((row) => currentStatus(row) !== null).map(({ id }) => id),
       view.report.cuts,
       votingGroups(view.report.members),
     ),
@@ -25,7 +25,7 @@ export function liveScene(view: ClusterView, selectedId: NodeId | null): Scene {
 }
 
 /** A node's status, unless it is from before contact was lost. */
-function currentOf({ isStale, status }: NodeRow): NodeStatus | null {
+function currentStatus({ isStale, status }: NodeRow): NodeStatus | null {
   return isStale ? null : status;
 }
 
@@ -39,8 +39,8 @@ const NOTES: Partial<Readonly<Record<NodeCondition, string>>> = {
   connecting: "connecting",
 };
 
-function nodeOf(row: NodeRow, view: ClusterView, isFocus: boolean): SceneNode {
-  const status = currentOf(row);
+function toSceneNode(row: NodeRow, view: ClusterView, isFocus: boolean): SceneNode {
+  const status = currentStatus(row);
   const role = roleOf(row, view);
   const known = {
     id: row.id,
@@ -64,12 +64,12 @@ function nodeOf(row: NodeRow, view: ClusterView, isFocus: boolean): SceneNode {
 }
 
 function roleOf(row: NodeRow, { rows }: ClusterView): SceneNode["role"] {
-  const status = currentOf(row);
+  const status = currentStatus(row);
   if (status === null) {
     return row.condition === "down" || row.condition === "paused" ? row.condition : "unknown";
   }
   const isSuperseded = rows
-    .map(currentOf)
+    .map(currentStatus)
     .some(
       (other) =>
         other !== null && other.leaderId !== null && other.currentTerm > status.currentTerm,
@@ -79,8 +79,8 @@ function roleOf(row: NodeRow, { rows }: ClusterView): SceneNode["role"] {
 
 function noteOf(row: NodeRow, role: SceneNode["role"]): string | null {
   if (role === "deposedLeader") return "cannot commit";
-  const status = currentOf(row);
-  if (status === null) return row.forMs === null ? null : `for ${span(row.forMs)}`;
+  const status = currentStatus(row);
+  if (status === null) return row.forMs === null ? null : `for ${compactDuration(row.forMs)}`;
   if (typeof status.storageLoss === "string") return "lost files";
   return status.storageState === "ok" ? null : `disk ${status.storageState}`;
 }
@@ -106,8 +106,8 @@ function votesOf(candidate: NodeStatus, { rows }: ClusterView): SceneNode["votes
   return { from: rows.filter(isVoter).map(({ id }) => id), needed, granted: votesGranted };
 }
 
-function linkOf(from: NodeRow, to: NodeRow, cuts: readonly LinkCut[]): SceneLink[] {
-  const [sender, receiver] = [currentOf(from), currentOf(to)];
+function toSceneLink(from: NodeRow, to: NodeRow, cuts: readonly LinkCut[]): SceneLink[] {
+  const [sender, receiver] = [currentStatus(from), currentStatus(to)];
   const peer = sender?.peers.find(({ id }) => id === to.id);
   const isCut = cuts.some((cut) => cut.from === from.id && cut.to === to.id);
   if (peer === undefined && !isCut) return [];
@@ -149,9 +149,9 @@ export function sceneSides(
 ): SceneSide[] {
   if (cuts.length === 0) return [];
   // Two unavailable nodes report no cut between them, so they must not connect their sides.
-  const sides = sidesOf(live, cuts);
+  const sides = partitionSides(live, cuts);
   for (const id of ids.filter((one) => !live.includes(one))) {
-    const side = sides.find((nodes) => sidesOf([nodes[0] ?? id, id], cuts).length === 1);
+    const side = sides.find((nodes) => partitionSides([nodes[0] ?? id, id], cuts).length === 1);
     if (side === undefined) sides.push([id]);
     else side.push(id);
   }

@@ -1,11 +1,11 @@
-import { count } from "../text/format.ts";
+import { compactCount } from "../text/format.ts";
 import type { Tone } from "../text/paint.ts";
-import { type Canvas, cellsOf, type Ink, type Rect } from "./canvas.ts";
+import { type Canvas, cellsOf, type CellStyle, type Rect } from "./canvas.ts";
 import { shorten, type Span, widthOfSpans, writeSpans } from "./spans.ts";
 import { tallyVariants } from "./tally.ts";
-import type { SceneNode, Workings } from "./scene.ts";
+import type { SceneNode, NodeInternals } from "./scene.ts";
 
-interface Look {
+interface RoleStyle {
   readonly glyph: string;
   /** Longest first. */
   readonly words: readonly string[];
@@ -18,7 +18,7 @@ const ROUND = "╭╮╰╯─│";
 const DOUBLE = "╔╗╚╝═║";
 const DASHED = "╭╮╰╯╌╎";
 
-const LOOKS: Readonly<Record<SceneNode["role"], Look>> = {
+const ROLE_STYLES: Readonly<Record<SceneNode["role"], RoleStyle>> = {
   leader: { glyph: "★", words: ["LEADER"], tone: "leader", frame: DOUBLE },
   deposedLeader: {
     glyph: "☆",
@@ -49,38 +49,45 @@ const TIMER_LEVELS = "▁▂▃▄▅▆▇";
 /** Draws a node with as much detail as `rect` has room for. */
 export function drawNode(canvas: Canvas, node: SceneNode, rect: Rect): void {
   if (rect.height < 3) return drawChip(canvas, node, rect);
-  const { frame, tone } = LOOKS[node.role];
+  const { frame, tone } = ROLE_STYLES[node.role];
   const edge = tone === "plain" ? (node.isFocus ? "accent" : "dim") : tone;
   drawFrame(canvas, rect, frame, edge);
   drawTitle(canvas, node, rect);
-  if (node.workings !== undefined) return drawWorkings(canvas, node, node.workings, rect);
+  if (node.workings !== undefined) return drawInternals(canvas, node, node.workings, rect);
   const margin = rect.width >= 18 ? 2 : 1;
   const width = rect.width - 2 * margin;
-  const body = bodyOf(node, width, rect.height - 2);
+  const body = bodyRows(node, width, rect.height - 2);
   for (const [row, spans] of body.entries()) {
     writeSpans(canvas, { x: rect.x + margin, y: rect.y + 1 + row }, spans, width);
   }
-  const said = body.flat().map(([text]) => text);
+  const shownTexts = body.flat().map(([text]) => text);
   const tag = [node.member === "voter" ? null : node.member, node.note].find(
     (text) =>
-      text !== null && text.length <= rect.width - 4 && !said.some((shown) => shown.includes(text)),
+      text !== null &&
+      text.length <= rect.width - 4 &&
+      !shownTexts.some((shown) => shown.includes(text)),
   );
   const label: Span[] = typeof tag === "string" ? [[` ${tag} `, "warning"]] : [];
-  const room = rect.width - 2 - widthOfSpans(label);
-  const timer = rect.height < 6 && room > 2 ? timerOf(node, room, edge) : [];
+  const freeWidth = rect.width - 2 - widthOfSpans(label);
+  const timer = rect.height < 6 && freeWidth > 2 ? timerSpans(node, freeWidth, edge) : [];
   const start = { x: rect.x + 1, y: rect.y + rect.height - 1 };
   writeSpans(canvas, start, [...timer, ...label], rect.width - 2);
 }
 
 /** A slow node's role and what it is counting, with its timer in the bottom edge. */
-function drawWorkings(canvas: Canvas, node: SceneNode, { tally }: Workings, rect: Rect): void {
+function drawInternals(
+  canvas: Canvas,
+  node: SceneNode,
+  { tally }: NodeInternals,
+  rect: Rect,
+): void {
   const margin = rect.width > 21 ? 2 : 1;
   const width = rect.width - 2 * margin;
-  const role = roleOf(node, width, false);
+  const role = roleSpans(node, width, false);
   const isTall = rect.height > 3;
-  const room = isTall ? width : width - widthOfSpans(role) - 1;
-  const details = tally === null ? remarksOn(node) : tallyVariants(tally);
-  const detail = details.find((spans) => widthOfSpans(spans) <= room) ?? [];
+  const freeWidth = isTall ? width : width - widthOfSpans(role) - 1;
+  const details = tally === null ? noteVariants(node) : tallyVariants(tally);
+  const detail = details.find((spans) => widthOfSpans(spans) <= freeWidth) ?? [];
   const rows: Span[][] = isTall ? [role, detail] : [[...role, [" ", "plain"], ...detail]];
   for (const [row, spans] of rows.entries()) {
     writeSpans(canvas, { x: rect.x + margin, y: rect.y + 1 + row }, spans, width);
@@ -90,8 +97,8 @@ function drawWorkings(canvas: Canvas, node: SceneNode, { tally }: Workings, rect
 }
 
 /** What is left of a slow node's election timeout. */
-export function timerBar({ workings }: SceneNode, width: number): Span[] {
-  const timer = workings?.timer ?? null;
+export function timerBar({ workings: internals }: SceneNode, width: number): Span[] {
+  const timer = internals?.timer ?? null;
   if (timer === null) return [];
   const share = Math.min(1, Math.max(0, timer.leftMs / timer.longestMs));
   const bar = "━".repeat(Math.ceil(share * (width - 5)));
@@ -99,7 +106,7 @@ export function timerBar({ workings }: SceneNode, width: number): Span[] {
 }
 
 /** Ways to show a node's note, or else its vote. Longest first. */
-export function remarksOn({ votedFor, note, role, id }: SceneNode): Span[][] {
+export function noteVariants({ votedFor, note, role, id }: SceneNode): Span[][] {
   if (note !== null) return [[[note, "warning"]]];
   if (role !== "follower" || votedFor === null || votedFor === id) return [];
   return ["voted for ", "voted "].map((words) => [[words + votedFor, "dim"]]);
@@ -115,55 +122,68 @@ export function drawClient(canvas: Canvas, rect: Rect): void {
   canvas.write({ x: rect.x + 2, y: rect.y + 1 }, "client", "bold");
 }
 
-function drawFrame(canvas: Canvas, { x, y, width, height }: Rect, frame: string, ink: Ink): void {
+function drawFrame(
+  canvas: Canvas,
+  { x, y, width, height }: Rect,
+  frame: string,
+  style: CellStyle,
+): void {
   const across = frame.charAt(4).repeat(width - 2);
-  canvas.write({ x, y }, frame.charAt(0) + across + frame.charAt(1), ink);
+  canvas.write({ x, y }, frame.charAt(0) + across + frame.charAt(1), style);
   for (let row = 1; row < height - 1; row++) {
-    canvas.write({ x, y: y + row }, frame.charAt(5) + " ".repeat(width - 2) + frame.charAt(5), ink);
+    canvas.write(
+      { x, y: y + row },
+      frame.charAt(5) + " ".repeat(width - 2) + frame.charAt(5),
+      style,
+    );
   }
-  canvas.write({ x, y: y + height - 1 }, frame.charAt(2) + across + frame.charAt(3), ink);
+  canvas.write({ x, y: y + height - 1 }, frame.charAt(2) + across + frame.charAt(3), style);
 }
 
 function drawTitle(canvas: Canvas, node: SceneNode, { x, y, width }: Rect): void {
   const name = cellsOf(node.id).length;
-  const number = node.term === null ? null : count(node.term, 4);
+  const number = node.term === null ? null : compactCount(node.term, 4);
   const terms = number === null ? [] : [` term ${number} `, ` T${number} `];
   const term = terms.find((text) => text.length + name + 7 <= width) ?? terms[1]?.trim() ?? "";
-  const title = `${node.isFocus ? "▸" : " "}${nameOf(node, width - term.length - 4)} `;
+  const title = `${node.isFocus ? "▸" : " "}${shortenName(node, width - term.length - 4)} `;
   canvas.write({ x: x + 1, y }, title, node.isFocus ? "accent" : "bold");
-  canvas.write({ x: x + width - 1 - term.length, y }, term, termInk(node));
+  canvas.write({ x: x + width - 1 - term.length, y }, term, termStyle(node));
 }
 
 /** The term of an unavailable node is only the last that it reported. */
-export function termInk({ role, term }: SceneNode): Ink {
-  const { frame } = LOOKS[role];
+export function termStyle({ role, term }: SceneNode): CellStyle {
+  const { frame } = ROLE_STYLES[role];
   if (term === null || frame === DASHED) return "dim";
   return { term, fill: frame === DOUBLE ? "solid" : "open" };
 }
 
-function bodyOf(node: SceneNode, width: number, rows: number): (readonly Span[])[] {
-  const role = roleOf(node, width, rows === 1 || node.note !== null);
-  const [detail, log] = [detailOf(node, width), logOf(node, width)];
+function bodyRows(node: SceneNode, width: number, rows: number): (readonly Span[])[] {
+  const role = roleSpans(node, width, rows === 1 || node.note !== null);
+  const [detail, log] = [detailSpans(node, width), logSpans(node, width)];
   const body = node.isLogFirst === true ? [role, log, detail] : [role, detail, log];
-  const timer = timerOf(node, width - 6, "dim");
+  const timer = timerSpans(node, width - 6, "dim");
   return [...body, timer.length === 0 ? [] : [["timer ", "dim"] as const, ...timer]].slice(0, rows);
 }
 
-export function roleOf(node: SceneNode, width: number, hasTally: boolean): Span[] {
-  const { glyph, words, tone } = LOOKS[node.role];
+export function roleSpans(node: SceneNode, width: number, hasTally: boolean): Span[] {
+  const { glyph, words, tone } = ROLE_STYLES[node.role];
   if (node.role === "follower" && node.member !== "voter") {
     return [[`${MEMBER_GLYPHS[node.member]} ${node.member}`, tone]];
   }
-  const tally = hasTally && node.votes !== null ? ` ${tallyOf(node.votes)}` : "";
+  const tally = hasTally && node.votes !== null ? ` ${formatVoteCount(node.votes)}` : "";
   const texts = words.map((word) => `${glyph} ${word}${tally}`);
   return [[texts.find((text) => text.length <= width) ?? texts.at(-1) ?? "", tone]];
 }
 
-function tallyOf({ from, needed, granted = from.length }: NonNullable<SceneNode["votes"]>): string {
+function formatVoteCount({
+  from,
+  needed,
+  granted = from.length,
+}: NonNullable<SceneNode["votes"]>): string {
   return `${granted}/${needed}`;
 }
 
-function detailOf({ note, votes, votedFor, id }: SceneNode, width: number): Span[] {
+function detailSpans({ note, votes, votedFor, id }: SceneNode, width: number): Span[] {
   if (note !== null) return [[note, "warning"]];
   if (votes === null) {
     if (votedFor === null) return [];
@@ -174,51 +194,51 @@ function detailOf({ note, votes, votedFor, id }: SceneNode, width: number): Span
   const ballots: Span[] = [
     ["■".repeat(granted), "good"],
     ["□".repeat(Math.max(0, votes.needed - granted)), "dim"],
-    [` ${tallyOf(votes)}`, "bold"],
+    [` ${formatVoteCount(votes)}`, "bold"],
   ];
   const names = ` ${votes.from.join(" ")}`;
   const fits = granted === votes.from.length && widthOfSpans(ballots) + names.length <= width;
   return [...ballots, [fits ? names : " votes", "dim"]];
 }
 
-function logOf({ lastIndex, commitIndex }: SceneNode, width: number): Span[] {
+function logSpans({ lastIndex, commitIndex }: SceneNode, width: number): Span[] {
   if (lastIndex === null || commitIndex === null) return [];
-  const [last, commit] = [count(lastIndex, 6), count(commitIndex, 6)];
+  const [last, commit] = [compactCount(lastIndex, 6), compactCount(commitIndex, 6)];
   const long = `log ${last} commit ${commit}`;
   return [[long.length <= width ? long : `commit ${commit}`, "dim"]];
 }
 
-function timerOf({ electionTimer }: SceneNode, width: number, spent: Ink): Span[] {
+function timerSpans({ electionTimer }: SceneNode, width: number, elapsedStyle: CellStyle): Span[] {
   if (electionTimer === null) return [];
   const left = Math.ceil(Math.min(1, Math.max(0, electionTimer)) * width);
   return [
     ["━".repeat(left), electionTimer < TIMER_LOW ? "warning" : "good"],
-    ["─".repeat(width - left), spent],
+    ["─".repeat(width - left), elapsedStyle],
   ];
 }
 
 /** A node without a frame: its role's glyph, name, term and timer, and the role below if it fits. */
 function drawChip(canvas: Canvas, node: SceneNode, { x, y, width, height }: Rect): void {
-  const { glyph, tone } = LOOKS[node.role];
-  const term = node.term === null ? "" : `T${count(node.term, 3)}`;
+  const { glyph, tone } = ROLE_STYLES[node.role];
+  const term = node.term === null ? "" : `T${compactCount(node.term, 3)}`;
   const mark = node.role === "follower" ? MEMBER_GLYPHS[node.member] : glyph;
-  const name = nameOf(node, width - term.length - 3);
+  const name = shortenName(node, width - term.length - 3);
   const level = Math.round(Math.min(1, Math.max(0, node.electionTimer ?? 0)) * 6);
   const isLow = (node.electionTimer ?? 1) < TIMER_LOW;
   const title: Span[] = [
     [`${node.isFocus ? "▸" : " "}${mark}`, tone],
     [`${name} `, tone === "plain" ? "bold" : tone],
-    [term, termInk(node)],
+    [term, termStyle(node)],
   ];
   const extra: Span =
     node.votes !== null && height === 1
-      ? [` ${tallyOf(node.votes)}`, "warning"]
+      ? [` ${formatVoteCount(node.votes)}`, "warning"]
       : [
           node.electionTimer === null ? "" : ` ${TIMER_LEVELS.charAt(level)}`,
           isLow ? "warning" : "good",
         ];
   const fits = widthOfSpans([...title, extra]) <= width;
-  const rows = [fits ? [...title, extra] : title, roleOf(node, width, true)];
+  const rows = [fits ? [...title, extra] : title, roleSpans(node, width, true)];
   for (const [row, spans] of rows.slice(0, height).entries()) {
     canvas.write({ x, y: y + row }, " ".repeat(width), "plain");
     const indent = Math.max(0, Math.floor((width - widthOfSpans(spans)) / 2));
@@ -227,7 +247,7 @@ function drawChip(canvas: Canvas, node: SceneNode, { x, y, width, height }: Rect
 }
 
 /** Long names usually differ at their ends, as in `quorate-0`, so they lose their middles. */
-export function nameOf({ id }: SceneNode, width: number): string {
+export function shortenName({ id }: SceneNode, width: number): string {
   const cells = cellsOf(id);
   if (cells.length <= width) return id;
   const tail = cells.slice(-Math.max(2, Math.floor(width / 2)));

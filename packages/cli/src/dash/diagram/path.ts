@@ -1,4 +1,12 @@
-import { type Canvas, cellAt, cellsOf, DOTS, type Ink, type Point, type Rect } from "./canvas.ts";
+import {
+  type Canvas,
+  cellAt,
+  cellsOf,
+  DOTS,
+  type CellStyle,
+  type Point,
+  type Rect,
+} from "./canvas.ts";
 
 /** The braille dots of a straight line, in order. */
 export type Path = readonly Point[];
@@ -33,14 +41,14 @@ function covers(rect: Rect, { x, y }: Point): boolean {
 export type Stroke = "dotted" | "dashed" | "solid" | "thick";
 
 /** Draws a line behind all text. */
-export function drawPath(canvas: Canvas, path: Path, stroke: Stroke, ink: Ink): void {
+export function drawPath(canvas: Canvas, path: Path, stroke: Stroke, style: CellStyle): void {
   const { x: across, y: down } = directionOf(path);
   const isFlat = Math.abs(across) > Math.abs(down);
   for (const [at, dot] of path.entries()) {
     if ((stroke === "dotted" && at % 4 !== 0) || (stroke === "dashed" && at % 6 > 2)) continue;
-    canvas.plot(dot, ink);
+    canvas.plot(dot, style);
     if (stroke !== "thick") continue;
-    canvas.plot(isFlat ? { x: dot.x, y: dot.y + 1 } : { x: dot.x + 1, y: dot.y }, ink);
+    canvas.plot(isFlat ? { x: dot.x, y: dot.y + 1 } : { x: dot.x + 1, y: dot.y }, style);
   }
 }
 
@@ -57,7 +65,10 @@ export function arrowOf(path: Path): string {
   return y > 0 ? "▼" : "▲";
 }
 
-/** The arrowhead at the end of a path to `box`. Without a frame to touch, it turns to the text. */
+/**
+ * The arrowhead at the end of a path to `box`. If the box has no frame, it points up or down at the
+ * box's text.
+ */
 export function arrowInto(path: Path, box: Rect): string {
   const y = cellAlong(path, 1)?.y ?? box.y;
   if (box.height >= 3 || (y >= box.y && y < box.y + box.height)) return arrowOf(path);
@@ -71,8 +82,8 @@ export function cellAlong(path: Path, share: number): Point | null {
 }
 
 /** Writes one glyph, unless other text is there. */
-export function mark(canvas: Canvas, cell: Point | null, glyph: string, ink: Ink): void {
-  if (cell !== null && canvas.isFree(cell, 1)) canvas.write(cell, glyph, ink);
+export function mark(canvas: Canvas, cell: Point | null, glyph: string, style: CellStyle): void {
+  if (cell !== null && canvas.isFree(cell, 1)) canvas.write(cell, glyph, style);
 }
 
 /** Where a label is tried, as shares of the path. */
@@ -97,7 +108,7 @@ export function label(
   canvas: Canvas,
   spots: readonly Point[],
   texts: readonly string[],
-  ink: Ink,
+  style: CellStyle,
 ): void {
   for (const text of texts) {
     const padded = text.length > 1 ? ` ${text} ` : text;
@@ -106,7 +117,7 @@ export function label(
       .map(({ x, y }) => ({ x: x - Math.floor(length / 2), y }))
       .find((spot) => canvas.isFree(spot, length));
     if (start === undefined) continue;
-    canvas.write(start, padded, ink);
+    canvas.write(start, padded, style);
     return;
   }
 }

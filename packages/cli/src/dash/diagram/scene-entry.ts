@@ -14,7 +14,7 @@ const FIGURE_ENTRY = /^put log=\d/u;
 /** C_new may be appended by a later leader than C_old,new. */
 const TERMS_SEARCHED = 20;
 
-interface HeldEntry {
+interface StoredEntry {
   readonly index: number;
   readonly term: number;
   readonly isCommitted: boolean;
@@ -24,13 +24,13 @@ interface HeldEntry {
 type EntryLookup = (index: number, term: number) => DescribedEntry | undefined;
 
 /** An entry of one node's log. It counts as applied only if a node has reported that outcome. */
-export function sceneEntry(held: HeldEntry, entryAt: EntryLookup): SceneEntry {
-  const { index, term } = held;
+export function sceneEntry(stored: StoredEntry, entryAt: EntryLookup): SceneEntry {
+  const { index, term } = stored;
   const entry = entryAt(index, term);
-  const unnamed = { index, term, name: null, stage: stageOf(held, entry?.outcome) };
+  const unnamed = { index, term, name: null, stage: stageOf(stored, entry?.outcome) };
   if (entry === undefined || FIGURE_ENTRY.test(entry.text)) return { ...unnamed, kind: "bare" };
   const { kind, text } = entry;
-  if (kind === "members" && followsJoint(held, entryAt)) return { ...unnamed, kind: "new" };
+  if (kind === "members" && followsJoint(stored, entryAt)) return { ...unnamed, kind: "new" };
   if (kind === "noop" || kind === "joint" || kind === "members") return { ...unnamed, kind };
   if (isBookkeeping(entry)) return unnamed;
   const name = NAMES.get(entry) ?? truncate(printable(text.replace(/^put /u, "")), NAME_COLUMNS);
@@ -38,9 +38,9 @@ export function sceneEntry(held: HeldEntry, entryAt: EntryLookup): SceneEntry {
   return { ...unnamed, name };
 }
 
-function followsJoint(held: HeldEntry, entryAt: EntryLookup): boolean {
-  let [index, term] = [held.index - 1, held.term];
-  while (index > 0 && term >= held.term - TERMS_SEARCHED) {
+function followsJoint(stored: StoredEntry, entryAt: EntryLookup): boolean {
+  let [index, term] = [stored.index - 1, stored.term];
+  while (index > 0 && term >= stored.term - TERMS_SEARCHED) {
     const kind = entryAt(index, term)?.kind;
     if (kind === "joint" || kind === "members") return kind === "joint";
     if (kind === undefined) term -= 1;
@@ -49,7 +49,7 @@ function followsJoint(held: HeldEntry, entryAt: EntryLookup): boolean {
   return false;
 }
 
-function stageOf({ isCommitted, isApplied }: HeldEntry, outcome?: string): SceneEntry["stage"] {
+function stageOf({ isCommitted, isApplied }: StoredEntry, outcome?: string): SceneEntry["stage"] {
   if (!isCommitted) return "stored";
   const isKnown = outcome === "applied" || outcome === "duplicate" || outcome === "refused";
   return isApplied && isKnown ? outcome : "committed";

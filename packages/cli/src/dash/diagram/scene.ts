@@ -50,13 +50,13 @@ export interface SceneNode {
   readonly isLogFirst?: boolean;
   /** Whether it is selected, or the subject of the current step. */
   readonly isFocus: boolean;
-  /** In a replay, which has no `workings`: the terms of its latest entries. */
+  /** In a replay, which has no `internals`: the terms of its latest entries. */
   readonly logTail?: NodeStatus["logTail"] | undefined;
-  readonly workings?: Workings;
+  readonly workings?: NodeInternals;
 }
 
-/** What changes too quickly to be watched, except on a slow cluster. */
-export interface Workings {
+/** A node's internal Raft state, which changes too quickly to be watched except on a slow cluster. */
+export interface NodeInternals {
   /** The end of its log, without gaps. A node that is down keeps its log. */
   readonly log: readonly SceneEntry[];
   /** The last entry that its snapshot stands for. */

@@ -1,8 +1,8 @@
 import { printable, truncate } from "../text/format.ts";
-import { type Canvas, cellsOf, type Ink, type Point } from "./canvas.ts";
+import { type Canvas, cellsOf, type CellStyle, type Point } from "./canvas.ts";
 
 /** A piece of text in one colour. */
-export type Span = readonly [text: string, ink: Ink];
+export type Span = readonly [text: string, ink: CellStyle];
 
 export function widthOfSpans(spans: readonly Span[]): number {
   return spans.reduce((sum, [text]) => sum + cellsOf(text).length, 0);
@@ -14,13 +14,16 @@ export function shorten(text: string, width: number): string {
   return cells.length <= width ? text : truncate(printable(cells.join("")), width);
 }
 
-/** A number that is cut reads as another number, so a label loses its words first. */
+/**
+ * Shortens a label's words before its trailing number, because a truncated number would read as a
+ * different one.
+ */
 export function shortenLabel(label: string, width: number): string {
   const [, words, number = ""] = /^(.*?)(\d[\d-]*)$/u.exec(label) ?? [];
   if (words === undefined || cellsOf(label).length <= width) return shorten(label, width);
   if (!words.endsWith(" ") || number.length > width) return shorten(`${words}…`, width);
-  const room = width - number.length - 1;
-  return room > 3 ? `${shorten(words, room)} ${number}` : number;
+  const wordsWidth = width - number.length - 1;
+  return wordsWidth > 3 ? `${shorten(words, wordsWidth)} ${number}` : number;
 }
 
 export function writeSpans(
@@ -30,7 +33,7 @@ export function writeSpans(
   width: number,
 ): void {
   let { x } = start;
-  for (const [text, ink] of spans) {
-    x = canvas.write({ x, y: start.y }, shorten(text, start.x + width - x), ink);
+  for (const [text, style] of spans) {
+    x = canvas.write({ x, y: start.y }, shorten(text, start.x + width - x), style);
   }
 }

@@ -11,7 +11,7 @@ function ballots({ count, needed }: Majority): Span[] {
   ];
 }
 
-function verdict({ count, needed }: Majority): string {
+function majorityText({ count, needed }: Majority): string {
   return count < needed ? `, needs ${needed}` : ": majority";
 }
 
@@ -24,9 +24,9 @@ export function tallyVariants(tally: Tally, joint: Scene["joint"] = null): Span[
     // More copies may be drawn than the leader has heard of.
     const texts =
       index === undefined
-        ? [counted + subject + verdict(tally), counted + verdict(tally), counted, ""]
+        ? [counted + subject + majorityText(tally), counted + majorityText(tally), counted, ""]
         : [
-            ` knows of${counted}${subject}${verdict(tally)}`,
+            ` knows of${counted}${subject}${majorityText(tally)}`,
             ` entry ${index}: ${count} known`,
             ` #${index}: ${count} known`,
             ` entry ${index}`,
@@ -35,29 +35,37 @@ export function tallyVariants(tally: Tally, joint: Scene["joint"] = null): Span[
           ];
     return texts.map((text) => ballots(tally).concat([[text, "bold"]]));
   }
-  const both = (oldName: string, newName: string, hasVerdict: boolean): Span[] => [
+  const jointSpans = (oldName: string, newName: string, showsMajority: boolean): Span[] => [
     [`${oldName} `, "bold"],
     ...ballots(tally),
-    [`${hasVerdict ? ` ${count}${verdict(tally)};` : ""} ${newName} `, "bold"],
+    [`${showsMajority ? ` ${count}${majorityText(tally)};` : ""} ${newName} `, "bold"],
     ...ballots(inNew),
-    [hasVerdict ? ` ${inNew.count}${verdict(inNew)}` : "", "bold"],
+    [showsMajority ? ` ${inNew.count}${majorityText(inNew)}` : "", "bold"],
   ];
   const start = `${of === "copies" ? "known " : ""}${of}${subject} in C_old`;
   return [
     ...(joint === null
       ? []
-      : [both(`${start} (${joint.old.join(" ")})`, `in C_new (${joint.new.join(" ")})`, true)]),
-    both(start, "in C_new", true),
-    both(start, "in C_new", false),
-    index === undefined ? both("C_old", "C_new", false) : both(`#${index}: old`, "new", false),
-    both("old", "new", false),
+      : [
+          jointSpans(
+            `${start} (${joint.old.join(" ")})`,
+            `in C_new (${joint.new.join(" ")})`,
+            true,
+          ),
+        ]),
+    jointSpans(start, "in C_new", true),
+    jointSpans(start, "in C_new", false),
+    index === undefined
+      ? jointSpans("C_old", "C_new", false)
+      : jointSpans(`#${index}: old`, "new", false),
+    jointSpans("old", "new", false),
   ];
 }
 
 /** What all nodes are counting, on one line, or else the two halves of a joint configuration. */
 export function countingVariants({ nodes, joint = null }: Scene): Span[][] {
-  const counts = nodes.flatMap(({ id, workings }) => {
-    const tally = workings?.tally ?? null;
+  const counts = nodes.flatMap(({ id, workings: internals }) => {
+    const tally = internals?.tally ?? null;
     return tally === null ? [] : [{ id, variants: tallyVariants(tally, joint) }];
   });
   if (counts.length === 0 && joint !== null) {

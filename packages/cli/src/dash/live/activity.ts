@@ -1,8 +1,11 @@
 import type { DescribedEntry, NodeId } from "@quorate/wire";
-import { isExchange, type Message, type TraceEvent } from "../../playback/trace-event.ts";
+import { isMessageEvent, type Message, type TraceEvent } from "../../playback/trace-event.ts";
 
 export interface LiveEvent extends TraceEvent {
-  /** On a send whose fate is known in advance, as in a story. Null: it never arrives. */
+  /**
+   * The arrival time of a sent message, if it is known in advance, as in a story. Null if it never
+   * arrives.
+   */
   readonly arrivesAtMs?: number | null;
 }
 
@@ -26,7 +29,7 @@ export function isIdle(event: TraceEvent): boolean {
   const { before, after, detail, detailBefore, previous } = event;
   // Only the leader's end knows whether a read waits for a new round.
   const isReading = (detail?.round ?? detailBefore?.round ?? null) !== null;
-  if (!isExchange(event) || !repeats(event.fact.message, previous, isReading)) return false;
+  if (!isMessageEvent(event) || !repeats(event.fact.message, previous, isReading)) return false;
   return (
     before.role === after.role &&
     before.term === after.term &&

@@ -4,15 +4,20 @@ import { sceneEntry } from "../diagram/scene-entry.ts";
 import type { Activity, LiveEvent } from "./activity.ts";
 
 /** Only a command needs its description: the trace tells what any other entry is. */
-function shown(
+function toSceneEntry(
   { nodeId, index, term, kind }: LoggedEntry,
   { entryAt }: Activity,
   commitIndex = 0,
   lastApplied = 0,
 ): SceneEntry {
-  const held = { index, term, isCommitted: index <= commitIndex, isApplied: index <= lastApplied };
-  if (kind === "command") return sceneEntry(held, (...id) => entryAt(...id, nodeId));
-  return { index, term, kind, name: null, stage: held.isCommitted ? "committed" : "stored" };
+  const stored = {
+    index,
+    term,
+    isCommitted: index <= commitIndex,
+    isApplied: index <= lastApplied,
+  };
+  if (kind === "command") return sceneEntry(stored, (...id) => entryAt(...id, nodeId));
+  return { index, term, kind, name: null, stage: stored.isCommitted ? "committed" : "stored" };
 }
 
 export function sceneLog(
@@ -20,31 +25,32 @@ export function sceneLog(
   commitIndex: number,
   activity: Activity,
 ): SceneEntry[] {
-  return log.map((entry) => shown(entry, activity, commitIndex, lastApplied));
+  return log.map((entry) => toSceneEntry(entry, activity, commitIndex, lastApplied));
 }
 
-/** An entry that is worth a mention. */
-export interface Named extends LoggedEntry {
+/** A log entry with the name by which the narration refers to it. */
+export interface NamedEntry extends LoggedEntry {
   /** Such as `x=1`, `C_new` or `entry 4`. */
   readonly name: string;
   readonly isWrite: boolean;
 }
 
 /** Leaves out bookkeeping, and commands whose content is not known yet. */
-export function named(entries: readonly LoggedEntry[], activity: Activity): Named[] {
-  return entries.flatMap((entry): Named[] => {
+export function namedEntries(entries: readonly LoggedEntry[], activity: Activity): NamedEntry[] {
+  return entries.flatMap((entry): NamedEntry[] => {
     const { index, term } = entry;
-    const { name, kind } = shown(entry, activity);
+    const { name, kind } = toSceneEntry(entry, activity);
     if (name !== null) return [{ ...entry, name, isWrite: true }];
     if (kind === "joint") return [{ ...entry, name: "C_old,new", isWrite: false }];
     if (kind === "new") return [{ ...entry, name: "C_new", isWrite: false }];
-    const isOfFigure = kind === "bare" && activity.entryAt(index, term, entry.nodeId) !== undefined;
-    return isOfFigure ? [{ ...entry, name: `entry ${index}`, isWrite: false }] : [];
+    const isFromPaperFigure =
+      kind === "bare" && activity.entryAt(index, term, entry.nodeId) !== undefined;
+    return isFromPaperFigure ? [{ ...entry, name: `entry ${index}`, isWrite: false }] : [];
   });
 }
 
 /** The entries of a node's log after `afterIndex`, up to `lastIndex`. */
-export function between(
+export function entriesBetween(
   { detail }: LiveEvent,
   afterIndex: number,
   lastIndex: number = Infinity,
@@ -57,12 +63,12 @@ export function committedBy(event: LiveEvent): LoggedEntry[] {
   const { before, after, fact } = event;
   // A leader that commits its own removal steps down in the same moment.
   const isOwn = before.role === "leader" && before.term === after.term && fact.kind !== "snapshot";
-  return isOwn ? between(event, before.commitIndex, after.commitIndex) : [];
+  return isOwn ? entriesBetween(event, before.commitIndex, after.commitIndex) : [];
 }
 
 /** The entries that a leader appends in this event. */
 export function appendedBy(event: LiveEvent): LoggedEntry[] {
   const { after, detail, detailBefore } = event;
   if (after.role !== "leader" || detail?.log === detailBefore?.log) return [];
-  return between(event, (detailBefore?.log.at(-1) ?? detailBefore?.snapshot)?.index ?? 0);
+  return entriesBetween(event, (detailBefore?.log.at(-1) ?? detailBefore?.snapshot)?.index ?? 0);
 }

@@ -2,17 +2,17 @@ import { isSlow, type NodeId, type NodeStatus } from "@quorate/wire";
 import type { ClusterState } from "../../dash-state/cluster-state.ts";
 import type { ClusterView } from "../../dash-state/select.ts";
 import type { NodeRecord, TraceEvent } from "../../playback/trace-event.ts";
-import { type Moment, momentOf } from "./moment.ts";
-import { outsideOf } from "./outside.ts";
-import { type Inspector, TraceFollower } from "./trace-follower.ts";
+import { type LiveFrame, buildLiveFrame } from "./live-frame.ts";
+import { observedFacts } from "./observed-facts.ts";
+import { type Inspector, TraceTailer } from "./trace-tailer.ts";
 
-/** Longer than any election or write that a sentence tells. */
+/** How far back events are used. It exceeds the duration of any election or write that is narrated. */
 const WINDOW_MS = 30_000;
 const RETRY_MS = 1000;
 /** A smaller difference between two clocks may be only the age of the last row. */
 const SKEW_MIN_MS = 200;
 
-interface Polled {
+interface PollState {
   nextReadMs: number;
   problem: string | null;
   /** The processes whose traces have been read. */
@@ -23,15 +23,15 @@ interface Polled {
 export class LiveTraces {
   readonly #inspect: (address: string) => Inspector;
   readonly #nowMs: () => number;
-  readonly #nodes = new Map<string, Polled>();
+  readonly #nodes = new Map<string, PollState>();
   readonly #readUntilMs = new Map<NodeId, number>();
-  #follower: TraceFollower;
+  #tailer: TraceTailer;
   #generation = 0;
 
   constructor(inspect: (address: string) => Inspector, nowMs: () => number) {
     this.#inspect = inspect;
     this.#nowMs = nowMs;
-    this.#follower = new TraceFollower(nowMs);
+    this.#tailer = new TraceTailer(nowMs);
   }
 
   get isFollowing(): boolean {
@@ -43,20 +43,20 @@ export class LiveTraces {
     if (generation !== this.#generation) {
       this.#generation = generation;
       this.#nodes.clear();
-      this.#follower = new TraceFollower(this.#nowMs);
+      this.#tailer = new TraceTailer(this.#nowMs);
     }
     for (const address of this.#nodes.keys()) if (!links.has(address)) this.#nodes.delete(address);
-    for (const { address, status, verdict } of links.values()) {
+    for (const { address, status, verdict: linkState } of links.values()) {
       if (status === null || !isSlow(status)) continue;
       const node = this.#nodes.get(address) ?? { nextReadMs: 0, problem: null, bootIds: new Set() };
       this.#nodes.set(address, node);
-      if (verdict !== "live" || status.members.length === 0) node.problem = null;
+      if (linkState !== "live" || status.members.length === 0) node.problem = null;
       else if (node.nextReadMs <= this.#nowMs()) void this.#read(node, address, status);
     }
   }
 
   /** Null unless the cluster is slow. */
-  at(view: ClusterView, selectedId: NodeId | null): Moment | null {
+  at(view: ClusterView, selectedId: NodeId | null): LiveFrame | null {
     if (!this.isFollowing) return null;
     const nodes = [...this.#nodes.values()];
     // A status is better than a trace that has stopped, or that belongs to an earlier process.
@@ -64,20 +64,20 @@ export class LiveTraces {
       const bootId = view.rows.find(({ id }) => id === nodeId)?.status?.bootId ?? "";
       return nodes.some(({ problem, bootIds }) => problem === null && bootIds.has(bootId));
     };
-    const { records, entryAt } = this.#follower;
+    const { records, entryAt } = this.#tailer;
     const events = records.filter(isCurrent).flatMap((one) => eventsUntil(one, view.nowMs));
     events.sort((one, other) => one.atMs - other.atMs);
     const problem = nodes.find((node) => node.problem !== null)?.problem ?? null;
     const activity = { events, entryAt, problem, readUntilMs: this.#readUntilMs };
-    return momentOf(activity, outsideOf(view, selectedId));
+    return buildLiveFrame(activity, observedFacts(view, selectedId));
   }
 
-  async #read(node: Polled, address: string, { nodeId, bootId }: NodeStatus): Promise<void> {
+  async #read(node: PollState, address: string, { nodeId, bootId }: NodeStatus): Promise<void> {
     const isRetry = node.nextReadMs > 0;
     const startMs = this.#nowMs();
     node.nextReadMs = Infinity;
     try {
-      await this.#follower.read(nodeId, this.#inspect(address));
+      await this.#tailer.read(nodeId, this.#inspect(address));
       this.#readUntilMs.set(nodeId, startMs);
       node.bootIds.add(bootId);
       node.problem = null;

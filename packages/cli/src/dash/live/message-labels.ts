@@ -1,71 +1,75 @@
 import type { AppendEntriesReply, InstallSnapshot } from "@quorate/wire";
 import type { LoggedEntry } from "../../playback/node-detail.ts";
-import type { Append, Exchanged, TraceEvent } from "../../playback/trace-event.ts";
+import type { Append, MessageFact, TraceEvent } from "../../playback/trace-event.ts";
 import type { SceneMessage } from "../diagram/scene.ts";
-import { between, named } from "./entries.ts";
-import { confirmers, isClientRead, type Situation } from "./situation.ts";
+import { entriesBetween, namedEntries } from "./entries.ts";
+import { confirmers, isClientRead, type LiveContext } from "./live-context.ts";
 
 type Labels = Pick<SceneMessage, "label" | "shortLabel" | "isRoutine">;
 
-function notable(label: string, shortLabel = label): Labels {
+function nonRoutineLabels(label: string, shortLabel = label): Labels {
   return { label, shortLabel, isRoutine: false };
 }
 
-export function labelsOf(event: TraceEvent<Exchanged>, situation: Situation): Labels {
+export function messageLabels(event: TraceEvent<MessageFact>, context: LiveContext): Labels {
   const { message } = event.fact;
-  if ("requestId" in message && !isClientRead(message.requestId, situation)) {
+  if ("requestId" in message && !isClientRead(message.requestId, context)) {
     return { label: message.type, isRoutine: true };
   }
   switch (message.type) {
     case "AppendEntries":
-      return appendLabels(message, event, situation);
+      return appendLabels(message, event, context);
     case "AppendEntriesReply":
-      return message.success ? successLabels(message, event, situation) : rejectionLabels(message);
+      return message.success ? successLabels(message, event, context) : rejectionLabels(message);
     case "RequestVoteReply":
       return message.voteGranted
-        ? notable("vote granted", "vote")
-        : notable("vote refused", "no vote");
+        ? nonRoutineLabels("vote granted", "vote")
+        : nonRoutineLabels("vote refused", "no vote");
     case "PreVoteReply":
       return message.voteGranted
-        ? notable("pre-vote granted", "pre-vote")
-        : notable("pre-vote refused", "no pre-vote");
+        ? nonRoutineLabels("pre-vote granted", "pre-vote")
+        : nonRoutineLabels("pre-vote refused", "no pre-vote");
     case "InstallSnapshot":
       return chunkLabels(message);
     case "InstallSnapshotReply":
       if (message.lastIncludedIndex === 0) {
-        return notable(`rejected: term is ${message.term}`, "rejected");
+        return nonRoutineLabels(`rejected: term is ${message.term}`, "rejected");
       }
       return message.installed
-        ? notable(`has 1-${message.lastIncludedIndex}`)
-        : notable("next chunk");
+        ? nonRoutineLabels(`has 1-${message.lastIncludedIndex}`)
+        : nonRoutineLabels("next chunk");
     case "ReadIndexReply":
-      return notable(message.readIndex === null ? "read refused" : `read at ${message.readIndex}`);
+      return nonRoutineLabels(
+        message.readIndex === null ? "read refused" : `read at ${message.readIndex}`,
+      );
     default:
-      return notable(message.type);
+      return nonRoutineLabels(message.type);
   }
 }
 
 function chunkLabels({ lastIncludedIndex, offset, done }: InstallSnapshot): Labels {
   const chunk = done ? "last chunk" : "chunk";
   const part = offset === 0 && done ? `1-${lastIncludedIndex}` : chunk;
-  return notable(`InstallSnapshot ${part}`, "snapshot");
+  return nonRoutineLabels(`InstallSnapshot ${part}`, "snapshot");
 }
 
-function appendLabels(message: Append, event: TraceEvent, situation: Situation): Labels {
+function appendLabels(message: Append, event: TraceEvent, context: LiveContext): Labels {
   const { prevLogIndex, prevLogTerm, lastIndex, lastTerm, term } = message;
-  if (lastIndex === prevLogIndex) return heartbeatLabels(message, event, situation);
+  if (lastIndex === prevLogIndex) return heartbeatLabels(message, event, context);
   if (lastIndex > prevLogIndex + 1) {
     const range = `${prevLogIndex + 1}-${lastIndex}`;
-    const isRoutine = isBookkeeping(between(event, prevLogIndex, lastIndex), term, situation);
+    const isRoutine = isBookkeeping(entriesBetween(event, prevLogIndex, lastIndex), term, context);
     return { label: `AppendEntries ${range}`, shortLabel: `entries ${range}`, isRoutine };
   }
   // A receiver that has rejected the message may have another entry at its index.
-  const carried = between(event, prevLogIndex, lastIndex).filter((one) => one.term === lastTerm);
-  const [{ name } = { name: carried[0]?.kind === "noop" ? "no-op" : null }] = named(
-    carried,
-    situation,
+  const carried = entriesBetween(event, prevLogIndex, lastIndex).filter(
+    (one) => one.term === lastTerm,
   );
-  if (name !== null) return notable(`AppendEntries ${name.replace(/^entry /u, "")}`, name);
+  const [{ name } = { name: carried[0]?.kind === "noop" ? "no-op" : null }] = namedEntries(
+    carried,
+    context,
+  );
+  if (name !== null) return nonRoutineLabels(`AppendEntries ${name.replace(/^entry /u, "")}`, name);
   return {
     label: `AppendEntries ${lastIndex}`,
     shortLabel: `entry ${lastIndex}`,
@@ -73,19 +77,19 @@ function appendLabels(message: Append, event: TraceEvent, situation: Situation):
   };
 }
 
-function heartbeatLabels(message: Append, event: TraceEvent, situation: Situation): Labels {
+function heartbeatLabels(message: Append, event: TraceEvent, context: LiveContext): Labels {
   const { previous, detail, fact } = event;
   if (fact.kind === "send" && previous?.type === "AppendEntries") {
-    if (message.round > previous.round && confirmers(detail, situation) !== null) {
-      return notable("heartbeat: still leader?", "still leader?");
+    if (message.round > previous.round && confirmers(detail, context) !== null) {
+      return nonRoutineLabels("heartbeat: still leader?", "still leader?");
     }
-    const committed = named(
-      between(event, previous.leaderCommit, message.leaderCommit),
-      situation,
+    const committed = namedEntries(
+      entriesBetween(event, previous.leaderCommit, message.leaderCommit),
+      context,
     ).at(-1);
     if (committed !== undefined) {
       const isLast = committed.isWrite && committed.index === message.leaderCommit;
-      return notable(
+      return nonRoutineLabels(
         `commit ${isLast ? committed.name : `up to ${message.leaderCommit}`}`,
         "commit",
       );
@@ -96,19 +100,19 @@ function heartbeatLabels(message: Append, event: TraceEvent, situation: Situatio
 
 function successLabels(
   reply: AppendEntriesReply,
-  event: TraceEvent<Exchanged>,
-  situation: Situation,
+  event: TraceEvent<MessageFact>,
+  context: LiveContext,
 ): Labels {
   const { prevLogIndex, matchIndex, round } = reply;
-  const stored = between(event, prevLogIndex, matchIndex);
-  if (stored.length > 0 && !isBookkeeping(stored, reply.term, situation)) {
-    return notable(`stored up to ${matchIndex}`, `stored ${matchIndex}`);
+  const stored = entriesBetween(event, prevLogIndex, matchIndex);
+  if (stored.length > 0 && !isBookkeeping(stored, reply.term, context)) {
+    return nonRoutineLabels(`stored up to ${matchIndex}`, `stored ${matchIndex}`);
   }
   const { previous } = event;
   const isEcho =
-    previous?.type === reply.type && round > previous.round && isReadRound(reply, situation);
-  if (isEcho) return notable("confirmed");
-  const peer = situation.events.findLast(
+    previous?.type === reply.type && round > previous.round && isReadRound(reply, context);
+  if (isEcho) return nonRoutineLabels("confirmed");
+  const peer = context.events.findLast(
     ({ nodeId, atMs }) => nodeId === event.fact.peer && atMs <= event.atMs,
   );
   // "ok" would suggest that the two logs are equal.
@@ -121,23 +125,23 @@ function successLabels(
 function isBookkeeping(
   entries: readonly LoggedEntry[],
   term: number,
-  situation: Situation,
+  context: LiveContext,
 ): boolean {
   return (
     entries.length > 0 &&
     entries.every((one) => one.term === term && one.kind !== "noop") &&
-    named(entries, situation).length === 0
+    namedEntries(entries, context).length === 0
   );
 }
 
-function isReadRound({ term, round }: AppendEntriesReply, situation: Situation): boolean {
-  return situation.recent.some(
+function isReadRound({ term, round }: AppendEntriesReply, context: LiveContext): boolean {
+  return context.recent.some(
     ({ fact, detail }) =>
       fact.kind === "send" &&
       fact.message.type === "AppendEntries" &&
       fact.message.term === term &&
       fact.message.round === round &&
-      confirmers(detail, situation) !== null,
+      confirmers(detail, context) !== null,
   );
 }
 
@@ -147,10 +151,10 @@ function rejectionLabels({
   conflictIndex,
   conflictTerm,
 }: AppendEntriesReply): Labels {
-  if (conflictIndex === 0) return notable(`rejected: term is ${term}`, "rejected");
+  if (conflictIndex === 0) return nonRoutineLabels(`rejected: term is ${term}`, "rejected");
   const why =
     conflictTerm === null
       ? `log ends at ${conflictIndex - 1}`
       : `${prevLogIndex} is of term ${conflictTerm}`;
-  return notable(`rejected: ${why}`, "rejected");
+  return nonRoutineLabels(`rejected: ${why}`, "rejected");
 }

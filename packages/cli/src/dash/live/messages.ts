@@ -1,43 +1,52 @@
 /* The arrows. One reaches its receiver only if the receiver's own trace shows the message. */
-import { verdictOf } from "../../playback/message-wording.ts";
+import { classifyMessage } from "../../playback/message-wording.ts";
 import {
-  endsOf,
-  type Exchanged,
-  isExchange,
-  keyOf,
+  messageEndpoints,
+  type MessageFact,
+  isMessageEvent,
+  messageKey,
   type TraceEvent,
 } from "../../playback/trace-event.ts";
 import type { SceneMessage } from "../diagram/scene.ts";
 import type { LiveEvent } from "./activity.ts";
-import { appendedBy, committedBy, named } from "./entries.ts";
-import { labelsOf } from "./message-labels.ts";
-import { type Situation, stillLeading } from "./situation.ts";
+import { appendedBy, committedBy, namedEntries } from "./entries.ts";
+import { messageLabels } from "./message-labels.ts";
+import { type LiveContext, stillLeading } from "./live-context.ts";
 
-/** Durations, in flights of a message. */
-const FLIGHTS = { linger: 0.3, overdue: 1.5, missed: 3, client: 0.4, clientShown: 4 } as const;
+/** Durations, as multiples of the message delay. */
+const DURATION_FACTORS = {
+  linger: 0.3,
+  overdue: 1.5,
+  missed: 3,
+  client: 0.4,
+  clientShown: 4,
+} as const;
 
 /** How far an arrow gets while its arrival is unknown. */
-const UNCONFIRMED = 0.75;
+const UNCONFIRMED_PROGRESS = 0.75;
 
-type Exchange = LiveEvent & TraceEvent<Exchanged>;
+type Exchange = LiveEvent & TraceEvent<MessageFact>;
 
 /** A line has room for one message: the latest, but a heartbeat never hides anything else. */
-export function messagesInFlight(situation: Situation): SceneMessage[] {
-  const { events, nodes, nowMs, flightMs, links } = situation;
+export function messagesInFlight(context: LiveContext): SceneMessage[] {
+  const { events, nodes, nowMs, messageDelayMs, links } = context;
   const longestMs =
-    FLIGHTS.missed * flightMs + Math.max(0, ...links.map(({ delayMs }) => delayMs ?? 0));
+    DURATION_FACTORS.missed * messageDelayMs +
+    Math.max(0, ...links.map(({ delayMs }) => delayMs ?? 0));
   const exchanges: Exchange[] = events
     .filter(({ atMs, arrivesAtMs }) => nowMs - (arrivesAtMs ?? atMs) < longestMs)
-    .filter(isExchange);
-  const copies = Map.groupBy(exchanges, keyOf);
+    .filter(isMessageEvent);
+  const copies = Map.groupBy(exchanges, messageKey);
   const byLine = new Map<string, SceneMessage>();
   for (const event of exchanges) {
     const ends = [event.nodeId, event.fact.peer].toSorted();
     if (!ends.every((end) => nodes.some(({ id }) => id === end))) continue;
-    const draw = event.fact.kind === "send" ? onItsWay : arrived;
-    const message = draw(event, copies.get(keyOf(event)) ?? [], situation);
-    const rival = byLine.get(ends.join());
-    if (message === null || (rival !== undefined && rankOf(rival) > rankOf(message))) continue;
+    const draw = event.fact.kind === "send" ? inFlightArrow : arrivedArrow;
+    const message = draw(event, copies.get(messageKey(event)) ?? [], context);
+    const existing = byLine.get(ends.join());
+    if (message === null || (existing !== undefined && rankOf(existing) > rankOf(message))) {
+      continue;
+    }
     byLine.set(ends.join(), message);
   }
   return [...byLine.values()];
@@ -47,56 +56,64 @@ function rankOf({ isRoutine, progress }: SceneMessage): number {
   return (isRoutine === true ? 0 : 2) + (progress < 1 ? 1 : 0);
 }
 
-function arrowOf(event: Exchange, progress: number, situation: Situation): SceneMessage {
-  const verdict = verdictOf(event.fact.message);
-  return { ...endsOf(event), verdict, progress, ...labelsOf(event, situation) };
+function arrowOf(event: Exchange, progress: number, context: LiveContext): SceneMessage {
+  const verdict = classifyMessage(event.fact.message);
+  return { ...messageEndpoints(event), verdict, progress, ...messageLabels(event, context) };
 }
 
-function arrived(
+function arrivedArrow(
   receipt: Exchange,
   copies: readonly Exchange[],
-  situation: Situation,
+  context: LiveContext,
 ): SceneMessage | null {
-  if (situation.nowMs - receipt.atMs >= FLIGHTS.linger * situation.flightMs) return null;
+  if (context.nowMs - receipt.atMs >= DURATION_FACTORS.linger * context.messageDelayMs) return null;
   const send = copies.findLast(({ fact, atMs }) => fact.kind === "send" && atMs < receipt.atMs);
-  return arrowOf(send ?? receipt, 1, situation);
+  return arrowOf(send ?? receipt, 1, context);
 }
 
-function onItsWay(
+function inFlightArrow(
   send: Exchange,
   copies: readonly Exchange[],
-  situation: Situation,
+  context: LiveContext,
 ): SceneMessage | null {
-  const { nowMs, flightMs, links, nodes } = situation;
+  const { nowMs, messageDelayMs, links, nodes } = context;
   const { atMs, arrivesAtMs } = send;
-  const { from, to } = endsOf(send);
+  const { from, to } = messageEndpoints(send);
   const ageMs = nowMs - atMs;
   if (typeof arrivesAtMs === "number") {
-    return nowMs < arrivesAtMs ? arrowOf(send, ageMs / (arrivesAtMs - atMs), situation) : null;
+    return nowMs < arrivesAtMs ? arrowOf(send, ageMs / (arrivesAtMs - atMs), context) : null;
   }
   const { absence } = nodes.find(({ id }) => id === to) ?? {};
   if (absence === "down" || absence === "killed") return null;
   const { state = "up", delayMs = null } =
     links.find((one) => one.from === from && one.to === to) ?? {};
-  if (arrivesAtMs === null) return lost(send, situation);
+  if (arrivesAtMs === null) return lostArrow(send, context);
   if (copies.some((one) => one.fact.kind === "receive" && one.atMs > atMs)) return null;
-  if (state === "cut") return lost(send, situation);
-  return state === "up" ? unconfirmed(send, flightMs + (delayMs ?? 0), situation) : null;
+  if (state === "cut") return lostArrow(send, context);
+  return state === "up" ? unconfirmedArrow(send, messageDelayMs + (delayMs ?? 0), context) : null;
 }
 
-function lost(send: Exchange, situation: Situation): SceneMessage | null {
-  const progress = (situation.nowMs - send.atMs) / situation.flightMs;
-  const arrow = arrowOf(send, progress, situation);
-  return progress > FLIGHTS.overdue || arrow.isRoutine === true
+function lostArrow(send: Exchange, context: LiveContext): SceneMessage | null {
+  const progress = (context.nowMs - send.atMs) / context.messageDelayMs;
+  const arrow = arrowOf(send, progress, context);
+  return progress > DURATION_FACTORS.overdue || arrow.isRoutine === true
     ? null
     : { ...arrow, verdict: "lost" };
 }
 
 /** An overdue message may have been dropped, or be held somewhere. */
-function unconfirmed(send: Exchange, tripMs: number, situation: Situation): SceneMessage | null {
-  const { nowMs, flightMs, readUntilMs, states } = situation;
-  const arrow = arrowOf(send, Math.min(UNCONFIRMED, (nowMs - send.atMs) / tripMs), situation);
-  const dueMs = send.atMs + tripMs + (FLIGHTS.overdue - 1) * flightMs;
+function unconfirmedArrow(
+  send: Exchange,
+  tripMs: number,
+  context: LiveContext,
+): SceneMessage | null {
+  const { nowMs, messageDelayMs, readUntilMs, states } = context;
+  const arrow = arrowOf(
+    send,
+    Math.min(UNCONFIRMED_PROGRESS, (nowMs - send.atMs) / tripMs),
+    context,
+  );
+  const dueMs = send.atMs + tripMs + (DURATION_FACTORS.overdue - 1) * messageDelayMs;
   if (nowMs < dueMs) return arrow;
   if (!states.has(arrow.to ?? "") || (readUntilMs?.get(send.fact.peer) ?? nowMs) < dueMs) {
     return null;
@@ -111,25 +128,25 @@ function unconfirmed(send: Exchange, tripMs: number, situation: Situation): Scen
 }
 
 /** No trace shows a reply leaving for the client, so it is drawn as ready, and stays near its node. */
-export function clientMessages(situation: Situation): SceneMessage[] {
-  const { recent, nowMs, flightMs } = situation;
+export function clientMessages(context: LiveContext): SceneMessage[] {
+  const { recent, nowMs, messageDelayMs } = context;
   for (const event of recent.toReversed()) {
-    const flights = (nowMs - event.atMs) / flightMs;
-    if (flights > FLIGHTS.clientShown) break;
-    if (stillLeading(event, situation) === undefined) continue;
+    const ageInDelays = (nowMs - event.atMs) / messageDelayMs;
+    if (ageInDelays > DURATION_FACTORS.clientShown) break;
+    if (stillLeading(event, context) === undefined) continue;
     const { nodeId, fact, term } = event;
-    const progress = Math.min(1, flights / FLIGHTS.client);
+    const progress = Math.min(1, ageInDelays / DURATION_FACTORS.client);
     const label =
       fact.kind === "read"
         ? "read"
-        : named(appendedBy(event), situation).findLast(({ isWrite }) => isWrite)?.name;
+        : namedEntries(appendedBy(event), context).findLast(({ isWrite }) => isWrite)?.name;
     if (label !== undefined) {
       return [{ from: null, to: nodeId, label, verdict: "request", progress }];
     }
     const isDone =
       fact.kind === "readDone"
         ? fact.isConfirmed
-        : named(committedBy(event), situation).some((one) => one.isWrite && one.term === term);
+        : namedEntries(committedBy(event), context).some((one) => one.isWrite && one.term === term);
     if (isDone) {
       return [
         {

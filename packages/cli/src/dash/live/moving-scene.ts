@@ -1,10 +1,10 @@
 import type { Configuration, NodeId } from "@quorate/wire";
 import { sceneSides } from "../diagram/live-scene.ts";
-import type { Scene, SceneNode, Workings } from "../diagram/scene.ts";
+import type { Scene, SceneNode, NodeInternals } from "../diagram/scene.ts";
 import { sceneLog } from "./entries.ts";
 import { clientMessages, messagesInFlight } from "./messages.ts";
-import type { OutsideNode } from "./outside.ts";
-import type { Situation } from "./situation.ts";
+import type { ObservedNode } from "./observed-facts.ts";
+import type { LiveContext } from "./live-context.ts";
 import { tallyOf } from "./tally.ts";
 
 const UNKNOWN = {
@@ -19,41 +19,41 @@ const UNKNOWN = {
 const NO_LOG = { log: [], snapshot: null, lastApplied: 0 };
 
 /** The scene that the traces describe. */
-export function movingScene(situation: Situation): Scene {
-  const { links, configuration } = situation;
-  const nodes = situation.nodes.map((node) => nodeOf(node, situation));
+export function movingScene(context: LiveContext): Scene {
+  const { links, configuration } = context;
+  const nodes = context.nodes.map((node) => toSceneNode(node, context));
   const ids = nodes.map(({ id }) => id);
   const { voters = ids, votersOutgoing = [] } = configuration ?? {};
   const isJoint = votersOutgoing.length > 0;
-  const ofClient = clientMessages(situation);
+  const clientArrows = clientMessages(context);
   return {
     nodes,
     // The messages themselves are drawn, so a link shows only its faults.
     links: links.map((link) => ({ ...link, perSecond: null, isReplicating: false })),
     sides: sceneSides(
       ids,
-      situation.nodes.filter(({ absence }) => absence === null).map(({ id }) => id),
+      context.nodes.filter(({ absence }) => absence === null).map(({ id }) => id),
       links.filter(({ state }) => state === "cut"),
       isJoint ? [voters, votersOutgoing] : [voters],
     ),
-    messages: [...ofClient, ...messagesInFlight(situation)],
-    hasClient: ofClient.length > 0,
+    messages: [...clientArrows, ...messagesInFlight(context)],
+    hasClient: clientArrows.length > 0,
     isMoving: true,
     joint: isJoint ? { old: votersOutgoing, new: voters } : null,
   };
 }
 
-function nodeOf(node: OutsideNode, situation: Situation): SceneNode {
+function toSceneNode(node: ObservedNode, context: LiveContext): SceneNode {
   const { id, absence, reported } = node;
-  const { states, configuration, selectedId } = situation;
+  const { states, configuration, selectedId } = context;
   const state = states.get(id)?.after ?? reported ?? UNKNOWN;
   const { term, lastIndex, commitIndex } = state;
   const role =
     absence ??
-    (state.role === "leader" && isOutdated(term, situation) ? "deposedLeader" : state.role);
+    (state.role === "leader" && isOutdated(term, context) ? "deposedLeader" : state.role);
   const { votedFor, votes } = absence === null ? state : UNKNOWN;
-  const workings = workingsOf(node, commitIndex, situation);
-  const { timer } = workings;
+  const internals = nodeInternals(node, commitIndex, context);
+  const { timer } = internals;
   return {
     id,
     role,
@@ -64,19 +64,19 @@ function nodeOf(node: OutsideNode, situation: Situation): SceneNode {
     electionTimer: timer === null ? null : timer.leftMs / timer.longestMs,
     lastIndex,
     commitIndex,
-    note: role === "deposedLeader" ? "outdated" : noteOf(node, situation),
+    note: role === "deposedLeader" ? "outdated" : noteOf(node, context),
     isFocus: id === selectedId,
-    workings,
+    workings: internals,
   };
 }
 
 /** Whether a later term is known to have had a leader. */
-function isOutdated(term: number | null, { states }: Situation): boolean {
+function isOutdated(term: number | null, { states }: LiveContext): boolean {
   return [...states.values()].some(({ after, detail }) => {
-    const isLed =
+    const knowsLeader =
       after.role === "leader" ||
       (after.role === "follower" && typeof detail?.leaderId === "string");
-    const ledTerm = isLed
+    const ledTerm = knowsLeader
       ? after.term
       : detail?.log.findLast(({ index }) => index <= after.lastIndex)?.term;
     return (ledTerm ?? 0) > (term ?? Infinity);
@@ -93,8 +93,8 @@ function isMember(id: NodeId, { voters, votersOutgoing, learners }: Configuratio
 }
 
 function noteOf(
-  { id, note = null }: OutsideNode,
-  { configuration, events }: Situation,
+  { id, note = null }: ObservedNode,
+  { configuration, events }: LiveContext,
 ): string | null {
   if (configuration === null || isMember(id, configuration)) return note;
   return events.some((event) => isMember(id, event.configuration))
@@ -102,17 +102,21 @@ function noteOf(
     : (note ?? "not a member");
 }
 
-function workingsOf(node: OutsideNode, commitIndex: number | null, situation: Situation): Workings {
+function nodeInternals(
+  node: ObservedNode,
+  commitIndex: number | null,
+  context: LiveContext,
+): NodeInternals {
   const { id, absence, timer = null, reportedLog = NO_LOG } = node;
-  const state = situation.states.get(id);
+  const state = context.states.get(id);
   const end = state?.detail ?? reportedLog;
   // The detail is from the end of an input, which may have several events.
   const lastIndex = state?.after.lastIndex ?? Infinity;
-  const log = sceneLog(end, commitIndex ?? 0, situation).filter(({ index }) => index <= lastIndex);
+  const log = sceneLog(end, commitIndex ?? 0, context).filter(({ index }) => index <= lastIndex);
   const kept = { log, snapshot: end.snapshot };
   if (absence !== null) return { ...kept, timer: null, tally: null };
   if (state === undefined) return { ...kept, timer, tally: null };
-  const tally = tallyOf(state, situation);
+  const tally = tallyOf(state, context);
   if (state.after.role !== "leader") return { ...kept, timer, tally };
   const followers = state.detail?.peers.filter(({ isDeparting }) => !isDeparting);
   const nextIndex = new Map(followers?.map((peer) => [peer.id, peer.nextIndex]));

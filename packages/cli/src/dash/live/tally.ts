@@ -1,54 +1,51 @@
 import type { NodeId } from "@quorate/wire";
-import { isExchange, isTurn } from "../../playback/trace-event.ts";
+import { isMessageEvent, isTransition } from "../../playback/trace-event.ts";
 import type { Tally } from "../diagram/scene.ts";
 import type { LiveEvent } from "./activity.ts";
-import { between, committedBy, named } from "./entries.ts";
-import { confirmers, countIn, knownCopies, type Situation } from "./situation.ts";
+import { entriesBetween, committedBy, namedEntries } from "./entries.ts";
+import { confirmers, countVoters, knownCopies, type LiveContext } from "./live-context.ts";
 
 /** What a node is counting. It includes only the replies that the node has received. */
-export function tallyOf(state: LiveEvent, situation: Situation): Tally | null {
+export function tallyOf(state: LiveEvent, context: LiveContext): Tally | null {
   const { nodeId, after, detail, configuration } = state;
-  if (after.votes !== null) return { of: "votes", ...countIn(configuration, after.votes.from) };
+  if (after.votes !== null) return { of: "votes", ...countVoters(configuration, after.votes.from) };
   if (after.role !== "leader" || detail === undefined) return null;
-  const confirmedBy = confirmers(detail, situation);
-  if (confirmedBy !== null) return confirmations(state, confirmedBy);
-  const own = situation.recent.filter(
+  const confirmedBy = confirmers(detail, context);
+  if (confirmedBy !== null) return confirmationsTally(state, confirmedBy);
+  const own = context.recent.filter(
     (one) => one.nodeId === nodeId && one.after.term === after.term,
   );
-  const pending = between(state, after.commitIndex);
-  const awaited = named(pending, situation).at(-1);
-  const win = own.find((event) => isTurn(event, "won"));
-  if (
-    awaited !== undefined &&
-    (awaited.term === after.term || situation.lacksCommitRule === true)
-  ) {
-    return copies(state, awaited.index);
+  const pending = entriesBetween(state, after.commitIndex);
+  const awaited = namedEntries(pending, context).at(-1);
+  const win = own.find((event) => isTransition(event, "won"));
+  if (awaited !== undefined && (awaited.term === after.term || context.lacksCommitRule === true)) {
+    return copiesTally(state, awaited.index);
   }
   // The copies of an older term's entry decide nothing (Raft §5.4.2).
   const first = pending.find(({ term }) => term === after.term);
-  const hasJustWon = win !== undefined && situation.nowMs - win.atMs < situation.flightMs;
+  const hasJustWon = win !== undefined && context.nowMs - win.atMs < context.messageDelayMs;
   if (awaited !== undefined && first !== undefined && !hasJustWon) {
-    return copies(state, first.index);
+    return copiesTally(state, first.index);
   }
-  return lastMajority(state, own, situation);
+  return lastMajority(state, own, context);
 }
 
 /** The replies arrive almost together, so a count that has reached its majority stays for a while. */
 function lastMajority(
   state: LiveEvent,
   own: readonly LiveEvent[],
-  situation: Situation,
+  context: LiveContext,
 ): Tally | null {
   for (const event of own.toReversed()) {
     const { fact, detail, detailBefore, after, configuration } = event;
-    if (isTurn(event, "won")) {
-      return { of: "votes", ...countIn(configuration, votersOf(event, own)) };
+    if (isTransition(event, "won")) {
+      return { of: "votes", ...countVoters(configuration, votersOf(event, own)) };
     }
     const committed = committedBy(event);
-    if (named(committed, situation).length > 0) return copies(state, after.commitIndex);
-    const earlier = confirmers(detailBefore, situation);
+    if (namedEntries(committed, context).length > 0) return copiesTally(state, after.commitIndex);
+    const earlier = confirmers(detailBefore, context);
     if (fact.kind === "receive" && earlier !== null && detail?.round === null) {
-      return confirmations(event, [...earlier, fact.peer]);
+      return confirmationsTally(event, [...earlier, fact.peer]);
     }
   }
   return null;
@@ -56,7 +53,7 @@ function lastMajority(
 
 function votersOf({ before }: LiveEvent, own: readonly LiveEvent[]): NodeId[] {
   const late = own
-    .filter(isExchange)
+    .filter(isMessageEvent)
     .filter(
       ({ fact: { kind, message } }) =>
         kind === "receive" &&
@@ -67,10 +64,10 @@ function votersOf({ before }: LiveEvent, own: readonly LiveEvent[]): NodeId[] {
   return [...(before.votes?.from ?? []), ...late.map(({ fact }) => fact.peer)];
 }
 
-function copies(state: LiveEvent, index: number): Tally {
-  return { of: "copies", index, ...countIn(state.configuration, knownCopies(state, index)) };
+function copiesTally(state: LiveEvent, index: number): Tally {
+  return { of: "copies", index, ...countVoters(state.configuration, knownCopies(state, index)) };
 }
 
-function confirmations({ nodeId, configuration }: LiveEvent, from: readonly NodeId[]): Tally {
-  return { of: "confirmations", ...countIn(configuration, [nodeId, ...from]) };
+function confirmationsTally({ nodeId, configuration }: LiveEvent, from: readonly NodeId[]): Tally {
+  return { of: "confirmations", ...countVoters(configuration, [nodeId, ...from]) };
 }

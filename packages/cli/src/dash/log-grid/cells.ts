@@ -1,4 +1,4 @@
-import type { Ink } from "../diagram/canvas.ts";
+import type { CellStyle } from "../diagram/canvas.ts";
 import type { SceneEntry } from "../diagram/scene.ts";
 import type { Sign } from "./legend.ts";
 import { type GridLog, isConflict } from "./logs.ts";
@@ -8,7 +8,7 @@ export type Detail = "all" | "commands" | "terms";
 
 export interface Cell {
   readonly text: string;
-  readonly ink: Ink;
+  readonly ink: CellStyle;
   readonly signs: readonly Sign[];
 }
 

@@ -8,7 +8,7 @@ export interface Column {
   readonly from: number;
   readonly to: number;
   readonly isFolded: boolean;
-  /** Without its walls. */
+  /** Excluding its vertical borders. */
   readonly width: number;
   /** By log. Null where a log has ended, or has a snapshot instead. */
   readonly cells: readonly (Cell | null)[];
@@ -19,7 +19,7 @@ interface Style {
   readonly isPadded: boolean;
 }
 
-/** The last wall, and a mark for nextIndex after it. */
+/** The last border, and a mark for nextIndex after it. */
 const END_WIDTH = 2;
 const FOLD_WIDTH = 2;
 const SNAPSHOT_WIDTH = "snapshot".length;
@@ -50,8 +50,11 @@ export function latestColumns(
   return withFolds(logs, columns);
 }
 
-/** Whole logs if they fit. Otherwise the entries on which all agree give way, bookkeeping first. */
-export function tellingColumns(logs: readonly GridLog[], width: number): Column[] {
+/**
+ * Whole logs if they fit. Otherwise the entries on which all logs agree are left out, bookkeeping
+ * first.
+ */
+export function mostRelevantColumns(logs: readonly GridLog[], width: number): Column[] {
   const ranked = rankIndexes(logs, width);
   const block = Math.min(
     ...logs.map(({ snapshotIndex }) => snapshotIndex).filter((index) => index > 0),
@@ -67,7 +70,8 @@ export function tellingColumns(logs: readonly GridLog[], width: number): Column[
   }
   const chosen: Column[] = [];
   for (const index of ranked) {
-    // A write without its command looks like bookkeeping, so it is rather left out.
+    // A write without its command would look like bookkeeping, so it is left out unless it is
+    // essential.
     const details: Detail[] = logs.some((log) => isEssential(log, index))
       ? ["commands", "terms"]
       : ["commands"];
@@ -94,21 +98,21 @@ function rankIndexes(logs: readonly GridLog[], width: number): number[] {
   const near = [...new Set(ends)].flatMap((end) =>
     Array.from({ length: width }, (_, back) => end - back),
   );
-  const held = [...new Set(near)].filter((index) =>
+  const stored = [...new Set(near)].filter((index) =>
     logs.some((log) => index > log.snapshotIndex && log.entryAt(index) !== null),
   );
-  const where = (holds: typeof isConflict): number[] =>
-    held.filter((index) =>
+  const where = (matches: typeof isConflict): number[] =>
+    stored.filter((index) =>
       logs.some((log) => {
         const entry = log.entryAt(index);
-        return entry !== null && holds(log, entry);
+        return entry !== null && matches(log, entry);
       }),
     );
   const named = where((_, entry) => isNamed(entry));
   const bare = where((_, { kind }) => kind === "bare");
   const noops = where((_, { kind }) => kind === "noop");
   const conflicts = where(isConflict);
-  const marked = held.filter((index) =>
+  const marked = stored.filter((index) =>
     logs.some((log) => log.nextIndex === index + 1 || log.commitIndex === index),
   );
   const order = [
@@ -120,7 +124,7 @@ function rankIndexes(logs: readonly GridLog[], width: number): number[] {
     named,
     bare,
     noops.slice(0, 1),
-    held,
+    stored,
   ];
   return [...new Set(order.flat())].filter((index) => index > 0);
 }
@@ -131,7 +135,7 @@ function columnAt(logs: readonly GridLog[], from: number, to: number, style: Sty
     const index = Math.min(to, log.lastIndex);
     if (index < from || index <= log.snapshotIndex) return null;
     const cell = entryCell(log, index, style.detail);
-    // The mark for nextIndex replaces a wall, unless the commit index is on that wall.
+    // The mark for nextIndex replaces a border, unless the commit index is marked on that border.
     const holdsMark = from === to && log.nextIndex === from && log.commitIndex === from - 1;
     const left = holdsMark && from > 1 ? " " : margin;
     return { ...cell, text: left + cell.text + (cell.text.endsWith("!") ? "" : margin) };

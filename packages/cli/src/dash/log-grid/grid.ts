@@ -15,7 +15,7 @@ interface Grid {
 }
 
 interface PlacedColumn extends Column {
-  /** Of its left wall. */
+  /** The position of its left border. */
   readonly x: number;
 }
 
@@ -50,37 +50,37 @@ export function drawGrid(canvas: Canvas, left: number, { logs, columns, pitch }:
   });
   drawIndexes(canvas, placed, left + gridWidth(columns));
   const signs = new Set<Sign>();
-  const walls = logs.map((log, row) => {
+  const borders = logs.map((log, row) => {
     const y = lineOfLog(row, pitch);
-    const held = placed.filter(({ from }) => from <= log.lastIndex);
-    const own = held.length === 0 ? [] : [left];
-    const block = held.findLast(({ cells }) => cells[row] === null);
+    const occupied = placed.filter(({ from }) => from <= log.lastIndex);
+    const own = occupied.length === 0 ? [] : [left];
+    const block = occupied.findLast(({ cells }) => cells[row] === null);
     if (block !== undefined) {
-      own.push(rightWall(block));
-      drawSnapshot(canvas, { x: left + 1, y }, rightWall(block) - left - 1, log);
+      own.push(rightBorder(block));
+      drawSnapshot(canvas, { x: left + 1, y }, rightBorder(block) - left - 1, log);
       signs.add("snapshot");
     }
-    for (const column of held) {
+    for (const column of occupied) {
       const cell = column.cells[row] ?? null;
       if (cell === null) continue;
       const padding = " ".repeat(column.width - cellsOf(cell.text).length);
       canvas.write({ x: column.x + 1, y }, cell.text + padding, cell.ink);
-      own.push(rightWall(column));
+      own.push(rightBorder(column));
       for (const sign of cell.signs) signs.add(sign);
     }
     for (const x of own) canvas.write({ x, y }, "│", "dim");
     for (const sign of drawMarks(canvas, y, log, placed)) signs.add(sign);
     return own;
   });
-  for (const [row, own] of pitch === 1 ? [] : walls.entries()) {
-    const [above = [], below = []] = pitch === 2 ? [walls[row - 1], walls[row + 1]] : [];
+  for (const [row, own] of pitch === 1 ? [] : borders.entries()) {
+    const [above = [], below = []] = pitch === 2 ? [borders[row - 1], borders[row + 1]] : [];
     drawEdge(canvas, lineOfLog(row, pitch) - 1, above, own);
     drawEdge(canvas, lineOfLog(row, pitch) + 1, own, below);
   }
   return signs;
 }
 
-function rightWall({ x, width }: PlacedColumn): number {
+function rightBorder({ x, width }: PlacedColumn): number {
   return x + width + 1;
 }
 
@@ -108,7 +108,7 @@ function drawSnapshot(canvas: Canvas, start: Point, width: number, log: GridLog)
   canvas.write({ x, y: start.y }, label, log.isStale ? "dim" : "bold");
 }
 
-/** Marks the commit index and nextIndex on the walls. */
+/** Marks the commit index and nextIndex on the cell borders. */
 function drawMarks(
   canvas: Canvas,
   y: number,
@@ -122,7 +122,7 @@ function drawMarks(
   const committed = columns.findLast(
     ({ from, to }) => from <= lastIndex && Math.min(to, lastIndex) <= commitIndex,
   );
-  const commitX = committed === undefined ? first.x : rightWall(committed);
+  const commitX = committed === undefined ? first.x : rightBorder(committed);
   if (lastIndex > 0 && commitIndex <= last.to) {
     canvas.write({ x: commitX, y }, "┃", log.isStale ? "dim" : "leader");
     signs.push("commit");
@@ -143,12 +143,12 @@ function nextMarkColumn(
   if (nextIndex === null || last === undefined || last.from !== last.to) return null;
   const next = columns.find(({ from }) => from === nextIndex);
   if (next === undefined && nextIndex !== last.to + 1) return null;
-  const x = next?.x ?? rightWall(last);
+  const x = next?.x ?? rightBorder(last);
   const isBeside = nextIndex > lastIndex || (x === commitX && nextIndex > 1);
   return isBeside ? x + 1 : x;
 }
 
-/** A horizontal edge that joins the walls above it and below it. */
+/** A horizontal edge that joins the vertical borders above it and below it. */
 function drawEdge(
   canvas: Canvas,
   y: number,

@@ -65,8 +65,8 @@ export function sceneLogs(scene: Scene): GridLog[] {
 }
 
 function entryIn(node: SceneNode, index: number): SceneEntry | null {
-  const { workings, logTail = [], lastIndex, commitIndex } = node;
-  if (workings !== undefined) return workings.log[index - (workings.log[0]?.index ?? 0)] ?? null;
+  const { workings: internals, logTail = [], lastIndex, commitIndex } = node;
+  if (internals !== undefined) return internals.log[index - (internals.log[0]?.index ?? 0)] ?? null;
   const term = reportedTermAt({ lastLogIndex: lastIndex ?? 0, logTail }, index);
   const stage = index <= (commitIndex ?? 0) ? "committed" : "stored";
   return term === null ? null : { index, term, name: null, kind: "bare", stage };

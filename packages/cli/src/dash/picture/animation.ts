@@ -1,4 +1,4 @@
-import { markupOf, type Piece, piecesOf, svgAround } from "./svg.ts";
+import { renderPieces, type Piece, splitIntoPieces, svgDocument } from "./svg.ts";
 
 /** One screen of an animation. */
 export interface Frame {
@@ -20,7 +20,7 @@ interface Layer {
  *
  * @param still The index of the frame for readers who prefer reduced motion.
  */
-export function animatedSvgOf(
+export function renderAnimatedSvg(
   frames: readonly Frame[],
   still: number,
   columns: number,
@@ -33,14 +33,14 @@ export function animatedSvgOf(
     `svg>g{animation:${totalMs}ms step-end infinite}`,
     "@media(prefers-reduced-motion:reduce){svg>g{animation:none!important}}",
   ];
-  const groups = layersOf(frames).map((layer, at) => {
-    if (layer.frames.size === frames.length) return markupOf(layer.pieces);
+  const groups = splitIntoLayers(frames).map((layer, at) => {
+    if (layer.frames.size === frames.length) return renderPieces(layer.pieces);
     rules.push(`@keyframes k${at}{${keyframesOf(layer.frames, starts)}}`);
     const hidden = layer.frames.has(still) ? "" : ' visibility="hidden"';
-    return `<g style="animation-name:k${at}"${hidden}>${markupOf(layer.pieces)}</g>`;
+    return `<g style="animation-name:k${at}"${hidden}>${renderPieces(layer.pieces)}</g>`;
   });
   const rows = Math.max(...frames.map(({ lines }) => lines.length));
-  return svgAround(
+  return svgDocument(
     [`<style>\n${rules.join("\n")}\n</style>`, ...shareText(groups)],
     { columns, rows },
     title,
@@ -66,10 +66,10 @@ function shareText(groups: readonly string[]): string[] {
 }
 
 /** Backgrounds first, because their text may be in another layer. */
-function layersOf(frames: readonly Frame[]): Layer[] {
+function splitIntoLayers(frames: readonly Frame[]): Layer[] {
   const seen = new Map<string, { piece: Piece; shown: Set<number> }>();
   for (const [at, { lines }] of frames.entries()) {
-    for (const piece of piecesOf(lines)) {
+    for (const piece of splitIntoPieces(lines)) {
       const key = JSON.stringify(piece);
       const known = seen.get(key) ?? { piece, shown: new Set<number>() };
       seen.set(key, known);

@@ -76,13 +76,13 @@ const SINGLES: Readonly<Record<string, readonly [Pen, string]>> = {
 };
 
 /** The source of a regular expression for one piece of text that {@link shapeOf} can draw. */
-export const SHAPED: string = [
+export const SHAPE_PATTERN: string = [
   String.raw`[\u2800-\u28FF]+`,
   ...Object.keys(BANDS).map((glyph) => `${glyph}+`),
   `[${Object.keys(SINGLES).join("")}]`,
 ].join("|");
 
-/** The shape of a piece that matches {@link SHAPED}; null for other text. */
+/** The shape of a piece that matches {@link SHAPE_PATTERN}; null for other text. */
 export function shapeOf(piece: string): Shape | null {
   if (/^[\u2800-\u28FF]+$/u.test(piece)) return { pen: "dots", data: dotsOf(piece) };
   const [pen, data] = BANDS[piece.charAt(0)] ?? SINGLES[piece] ?? [];

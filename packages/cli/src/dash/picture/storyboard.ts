@@ -1,5 +1,5 @@
 import type { Episode } from "../../playback/episode.ts";
-import type { Past, Moment } from "../../dash-state/moments.ts";
+import type { RewindBuffer, ClusterMoment } from "../../dash-state/moments.ts";
 import { frameLines } from "../screens/frame.ts";
 import type { ScreenModel, ScreenSize } from "../screens/model.ts";
 import { selectView } from "../../dash-state/select.ts";
@@ -10,8 +10,8 @@ import { createPaint } from "../text/paint.ts";
 import type { Frame } from "./animation.ts";
 
 /** The recording around an election, and how to draw it. */
-export interface Footage {
-  readonly past: Past;
+export interface StoryboardInput {
+  readonly past: RewindBuffer;
   readonly election: Episode;
   /** Supplies everything but the cluster's state and the page. */
   readonly model: ScreenModel;
@@ -21,7 +21,7 @@ export interface Footage {
 
 /** What one frame shows. */
 interface Shot {
-  readonly moment: Moment;
+  readonly moment: ClusterMoment;
   readonly ui: Partial<UiState>;
   readonly durationMs: number;
 }
@@ -33,7 +33,7 @@ const REAL_TIME_FRAME_MS = 500;
 /** The last frame stays this much longer, so that the start of the loop is noticed. */
 const END_MS = 1500;
 
-/** How long the first sight of the leader's loss is held. */
+/** How long the first frame without a leader is shown. */
 const LOSS_MS = 2000;
 
 /** A sentence that repeats an earlier one for other nodes needs less time to read. */
@@ -46,8 +46,8 @@ const FLIGHT = { elapsed: [0.15, 0.3, 0.45], frameMs: 130 } as const;
  * The frames of a failover: the seconds before it, the loss of the leader, each step of the election,
  * and the seconds after it. `still` is the frame that stands for all of them.
  */
-export function storyboard(footage: Footage): { frames: Frame[]; still: number } {
-  const { past, election } = footage;
+export function storyboard(input: StoryboardInput): { frames: Frame[]; still: number } {
+  const { past, election } = input;
   // The statuses from during the election would give its result away.
   const startMs = election.atMs - (election.steps.at(-1)?.offsetMs ?? 0);
   // The statuses may miss the loss, if the next leader is elected between two of them.
@@ -62,17 +62,17 @@ export function storyboard(footage: Footage): { frames: Frame[]; still: number }
   const chapters = Object.entries({
     "before, in real time": realTime(past, startMs - 1 - BEFORE_MS, startMs),
     "no leader": loss === undefined ? [] : [{ moment: loss, ui: {}, durationMs: LOSS_MS }],
-    "the election, in slow motion": during === undefined ? [] : slowMotion(footage, during),
+    "the election, in slow motion": during === undefined ? [] : slowMotion(input, during),
     "after, in real time": realTime(past, afterMs, afterMs + AFTER_MS),
   }).filter(([, shots]) => shots.length > 0);
   const titles = chapters.map(([title]) => title);
-  const shots = chapters.flatMap(([title, ofChapter]) =>
-    ofChapter.map((shot) => ({ ...shot, title })),
+  const shots = chapters.flatMap(([title, chapterShots]) =>
+    chapterShots.map((shot) => ({ ...shot, title })),
   );
   const frames = shots.map((shot, at) => {
     const caption = captionOf(titles, shot.title);
     return {
-      lines: [...linesOf(footage, shot), footage.ascii ? toAscii(caption) : caption],
+      lines: [...renderShot(input, shot), input.ascii ? toAscii(caption) : caption],
       durationMs: shot.durationMs + (at === shots.length - 1 ? END_MS : 0),
     };
   });
@@ -80,7 +80,7 @@ export function storyboard(footage: Footage): { frames: Frame[]; still: number }
 }
 
 /** Evenly spaced shots of the part of this period that was recorded. */
-function realTime(past: Past, fromMs: number, toMs: number): Shot[] {
+function realTime(past: RewindBuffer, fromMs: number, toMs: number): Shot[] {
   const endMs = Math.min(toMs, (past.moments.at(-1)?.atMs ?? 0) + REAL_TIME_FRAME_MS);
   const shots: Shot[] = [];
   for (let atMs = fromMs; atMs < endMs; atMs += REAL_TIME_FRAME_MS) {
@@ -90,7 +90,7 @@ function realTime(past: Past, fromMs: number, toMs: number): Shot[] {
   return shots;
 }
 
-function slowMotion({ election, past }: Footage, during: Moment): Shot[] {
+function slowMotion({ election, past }: StoryboardInput, during: ClusterMoment): Shot[] {
   // The header comes from the statuses, and must not say "no leader" above a diagram that has one.
   const term = Math.max(
     ...Array.from(election.steps.at(-1)?.states.values() ?? [], (one) => one.term),
@@ -129,7 +129,7 @@ function decisiveShot({ steps }: Episode, shots: readonly Shot[]): number {
 }
 
 /** The screen, without its last row, which is the caption's. */
-function linesOf({ model, past, size, ascii }: Footage, { moment, ui }: Shot): string[] {
+function renderShot({ model, past, size, ascii }: StoryboardInput, { moment, ui }: Shot): string[] {
   const shown: ScreenModel = {
     ...model,
     view: selectView(moment.cluster, moment.atMs),

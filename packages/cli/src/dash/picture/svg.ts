@@ -1,5 +1,5 @@
 import { graphemesOf, widthOf } from "../text/format.ts";
-import { CELL, PENS, SHAPED, shapeOf } from "./shapes.ts";
+import { CELL, PENS, SHAPE_PATTERN, shapeOf } from "./shapes.ts";
 
 const MARGIN = 10;
 const BASELINE = 12;
@@ -16,12 +16,16 @@ export function escapeMarkup(text: string): string {
 }
 
 /** Renders lines painted in 256 colours as a self-contained SVG. */
-export function svgOf(lines: readonly string[], columns: number, title: string): string {
-  return svgAround([markupOf(piecesOf(lines))], { columns, rows: lines.length }, title);
+export function renderSvg(lines: readonly string[], columns: number, title: string): string {
+  return svgDocument(
+    [renderPieces(splitIntoPieces(lines))],
+    { columns, rows: lines.length },
+    title,
+  );
 }
 
 /** An SVG document of a screen of `size`, with these elements on its background. */
-export function svgAround(
+export function svgDocument(
   elements: readonly string[],
   size: { readonly columns: number; readonly rows: number },
   title: string,
@@ -31,14 +35,14 @@ export function svgAround(
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" role="img" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}" font-family="'DejaVu Sans Mono',Menlo,Consolas,monospace" font-size="${FONT_SIZE}">`,
     `<title>${escapeMarkup(title)}</title>`,
-    `<rect width="100%" height="100%" rx="6" fill="${PAPER}"/>`,
+    `<rect width="100%" height="100%" rx="6" fill="${BACKGROUND}"/>`,
     ...elements,
     "</svg>\n",
   ].join("\n");
 }
 
 /** The elements that draw these pieces: one path for each pen and colour, and then the text. */
-export function markupOf(pieces: readonly Piece[]): string {
+export function renderPieces(pieces: readonly Piece[]): string {
   const paths = new Map<string, string>();
   const texts = new Map<string, string>();
   for (const piece of pieces) {
@@ -85,8 +89,8 @@ export interface Piece {
   readonly isBold: boolean;
 }
 
-const PAPER = "#14181f";
-const INK = "#d8dee9";
+const BACKGROUND = "#14181f";
+const FOREGROUND = "#d8dee9";
 
 /** One of xterm's colours from 16 on: a cube of 6x6x6, and then 24 greys. */
 function hexOf(colour: number): string {
@@ -103,10 +107,10 @@ const CODE = new RegExp(String.raw`${String.fromCharCode(27)}\[([\d;]*)m`, "u");
 /** Symbols often come from a fallback font of another width, so each starts a new piece. */
 const SYMBOL = String.raw`[\u2010-\u2BFF](?:\u200D\S|[\p{M}\p{Emoji_Modifier}])*`;
 const WORD = String.raw`(?:\u200D\S|\p{M}|[^\s\u2010-\u2BFF])+`;
-const PIECE = new RegExp(`${SHAPED}|(?:${SYMBOL}|${WORD})(?: ${WORD})*`, "gu");
+const PIECE = new RegExp(`${SHAPE_PATTERN}|(?:${SYMBOL}|${WORD})(?: ${WORD})*`, "gu");
 
 /** Splits lines painted in 256 colours into pieces. */
-export function piecesOf(lines: readonly string[]): Piece[] {
+export function splitIntoPieces(lines: readonly string[]): Piece[] {
   return lines.flatMap((line, row) => {
     const parts = ["0", ...line.split(CODE)];
     const pieces: Piece[] = [];
@@ -121,16 +125,16 @@ export function piecesOf(lines: readonly string[]): Piece[] {
 }
 
 function piecesOfRun(codes: readonly string[], run: string, row: number, start: number): Piece[] {
-  const colour = codes.at(-2) === "5" ? hexOf(Number(codes.at(-1))) : INK;
+  const colour = codes.at(-2) === "5" ? hexOf(Number(codes.at(-1))) : FOREGROUND;
   const isSolid = codes.includes("48") && run !== "";
   const pieces = [...run.matchAll(PIECE)].map(({ index, 0: text }) => ({
     row,
     column: start + widthOf(run.slice(0, index)),
     text,
-    colour: isSolid ? PAPER : colour,
+    colour: isSolid ? BACKGROUND : colour,
     isBold: codes[0] === "1",
   }));
   if (!isSolid) return pieces;
-  const ground = { row, column: start, text: "█".repeat(widthOf(run)), colour, isBold: false };
-  return [ground, ...pieces];
+  const background = { row, column: start, text: "█".repeat(widthOf(run)), colour, isBold: false };
+  return [background, ...pieces];
 }

@@ -1,9 +1,9 @@
 import { effectOfPartition } from "../controls/cluster-actions.ts";
-import { count, paintedWidthOf, printable, timeOfDay, truncate } from "../text/format.ts";
+import { compactCount, paintedWidthOf, printable, timeOfDay, truncate } from "../text/format.ts";
 import type { NodeLink } from "../../dash-state/node-link.ts";
 import { stepSentences, withNotices } from "../slow-motion/notices.ts";
 import { toAscii } from "../text/ascii.ts";
-import { blanks, FRAME_ROWS, note, panel } from "../widgets/layout.ts";
+import { blanks, FRAME_ROWS, noteLine, panel } from "../widgets/layout.ts";
 import { type ColourDepth, createPaint, type Paint } from "../text/paint.ts";
 import { comparePage, logPage } from "./log-page.ts";
 import { helpLines } from "./help.ts";
@@ -98,7 +98,7 @@ function unreachablePage(model: ScreenModel, size: ScreenSize, paint: Paint): re
   const rows = Math.min(size.rows, texts.length + FRAME_ROWS);
   return [
     ...panel({ title: "No node is reachable" }, { ...size, rows }, paint, ({ columns }) =>
-      texts.map((text) => note(text, columns)),
+      texts.map((text) => noteLine(text, columns)),
     ),
     ...feedPanel(model, { ...size, rows: size.rows - rows }, paint),
   ];
@@ -161,7 +161,7 @@ function summaryLines(model: ScreenModel, size: ScreenSize, paint: Paint): reado
   if (!isTall) return [];
   const { leader } = view.traffic;
   if (!isKnown || leader === null) return [""];
-  const keys = `${count(leader.keyCount, 7)} ${leader.keyCount === 1 ? "key" : "keys"}`;
+  const keys = `${compactCount(leader.keyCount, 7)} ${leader.keyCount === 1 ? "key" : "keys"}`;
   const commitIndex = Math.max(leader.commitIndex, lastCommitEvent(model));
   const text = ` quorum: ${votesText(quorum)} · committed up to entry ${commitIndex} · ${keys}`;
   return [paint.tone("dim", truncate(text, size.columns))];

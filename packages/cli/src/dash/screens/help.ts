@@ -1,7 +1,7 @@
 import { fit, widthOf } from "../text/format.ts";
 import { KEYMAP, keyLabel } from "../controls/keymap.ts";
 import { LOG_SYMBOLS } from "../log-grid/legend.ts";
-import { beside, panel, shares } from "../widgets/layout.ts";
+import { sideBySide, panel, splitEvenly } from "../widgets/layout.ts";
 import type { Paint, Tone } from "../text/paint.ts";
 import type { ScreenSize } from "./model.ts";
 import { wrapWords } from "../text/sentences.ts";
@@ -85,8 +85,8 @@ export function helpLines(size: ScreenSize, paint: Paint, firstRow = 0): readonl
   if (size.columns < TWO_PANELS_MIN_COLUMNS) {
     return draw("Keys and symbols", [KEYS, ...SYMBOLS], size.columns, caption);
   }
-  const right = Math.max(SYMBOLS_COLUMNS, shares(size.columns, 3)[0] ?? 0);
-  return beside(
+  const right = Math.max(SYMBOLS_COLUMNS, splitEvenly(size.columns, 3)[0] ?? 0);
+  return sideBySide(
     draw("Keys", [KEYS], size.columns - right, ""),
     draw("Symbols", SYMBOLS, right, caption),
   );

@@ -1,9 +1,9 @@
 import { filterFeed, indexInFeed } from "../../dash-state/event-feed.ts";
 import { formatTime } from "../../input/typed-time.ts";
 import { printable } from "../text/format.ts";
-import { KEYS_MAX, rowOfChange, rowOfKey, shown as shownText } from "../controls/lookups.ts";
+import { KEYS_MAX, rowOfChange, rowOfKey, previewBytes as shownText } from "../controls/lookups.ts";
 import { eventLines } from "../widgets/event-lines.ts";
-import { grid, note, panel } from "../widgets/layout.ts";
+import { grid, noteLine, panel } from "../widgets/layout.ts";
 import { leaderBand } from "../widgets/leader-band.ts";
 import type { Paint } from "../text/paint.ts";
 import { whyNoContents } from "./log-page.ts";
@@ -44,7 +44,7 @@ export function keysPage(model: ScreenModel, size: ScreenSize, paint: Paint): re
   const none = ui.prefix === "" ? "no keys; press w to write one" : "no key has this prefix";
   const why = whyNoContents(model) ?? (keys.length === 0 ? none : null);
   return panel(heading, size, paint, ({ columns, rows }) => {
-    if (why !== null) return [note(why, columns)];
+    if (why !== null) return [noteLine(why, columns)];
     const row = rowOfKey(keys, ui.selectedKey);
     // The headings and the note take a row each.
     const first = Math.max(0, row - Math.max(0, rows - 3));
@@ -56,7 +56,7 @@ export function keysPage(model: ScreenModel, size: ScreenSize, paint: Paint): re
       ...table.map((line, at) => (first + at - 1 === row ? line.replace(" ", "▸") : line)),
       ...(keys.length < KEYS_MAX
         ? []
-        : [note("there may be more keys; press / to filter by prefix", columns)]),
+        : [noteLine("there may be more keys; press / to filter by prefix", columns)]),
     ];
   });
 }
@@ -67,7 +67,7 @@ export function historyPage(model: ScreenModel, size: ScreenSize, paint: Paint):
   const title = `History of ${printable(shownText(ui.selectedKey ?? new Uint8Array()))}`;
   const why = whyNoContents(model);
   return panel({ title, caption: "↑↓ scroll, Esc keys" }, size, paint, ({ columns, rows }) => {
-    if (why !== null) return [note(why, columns)];
+    if (why !== null) return [noteLine(why, columns)];
     const { changes = [], compactRevision = 0 } = lookups.history ?? {};
     const lines = changes
       .slice(rowOfChange(changes, ui.anchor))
@@ -87,7 +87,7 @@ export function historyPage(model: ScreenModel, size: ScreenSize, paint: Paint):
           : [];
     return [
       ...grid([["REVISION", "TIME", "USER", "TYPE", "VALUE"], ...lines], columns, paint),
-      ...notes.map((text) => note(text, columns)),
+      ...notes.map((text) => noteLine(text, columns)),
     ];
   });
 }

@@ -20,7 +20,8 @@ export function livePage(model: ScreenModel, size: ScreenSize, paint: Paint): re
   const { columns } = size;
   const top = caption === null ? [] : captionLines(caption, columns, paint);
   if (moment === null) return [...top, "", paint.tone("dim", " The nodes are starting…")];
-  // A caption hands over a story's cluster, and refers to its logs.
+  // A caption appears when the user takes over a story's cluster. It refers to the logs, so they
+  // must be drawn.
   const shown = caption === null ? moment : { ...moment, needsLogs: true };
   return [...top, ...sceneLines(shown, { columns, rows: size.rows - top.length }, paint)];
 }

@@ -1,5 +1,5 @@
 import type { DescribedEntry } from "@quorate/wire";
-import { FRAME_ROWS, grid, note, panel } from "../widgets/layout.ts";
+import { FRAME_ROWS, grid, noteLine, panel } from "../widgets/layout.ts";
 import { logPanel } from "../widgets/log-panel.ts";
 import { termIn } from "../log-grid/logs.ts";
 import type { Paint } from "../text/paint.ts";
@@ -14,7 +14,9 @@ const RESERVED_ROWS = 9;
 
 const LOADING = "loading …";
 
-const FACTS: Readonly<Record<string, (row: NodeRow) => string | number | null | undefined>> = {
+const COMPARED_FIELDS: Readonly<
+  Record<string, (row: NodeRow) => string | number | null | undefined>
+> = {
   ROLE: ({ condition }) => condition.replaceAll(/[A-Z]/gu, (first) => ` ${first.toLowerCase()}`),
   TERM: ({ status }) => status?.currentTerm,
   COMMIT: ({ status }) => status?.commitIndex,
@@ -71,7 +73,7 @@ function entryLines(model: ScreenModel, { columns, rows }: ScreenSize, paint: Pa
   const { selected, lookups, view, ui } = model;
   const why = whyNoContents(model);
   const status = selected?.status ?? null;
-  if (why !== null || status === null) return [note(why ?? "no status received", columns)];
+  if (why !== null || status === null) return [noteLine(why ?? "no status received", columns)];
   const holdersOf = ({ index, term }: DescribedEntry): string =>
     view.rows
       .filter((row) => row.status !== null && termIn(row.status, index, view.scale) === term)
@@ -110,8 +112,8 @@ export function comparePage(
   const ids = new Set([...first.rows, ...second.rows].map(({ id }) => id));
   const lines = Array.from(ids, (id) => {
     const both = [first, second].map((moment) => moment.rows.find((row) => row.id === id));
-    const cells = Object.values(FACTS).map((of) =>
-      [...new Set(both.map((row) => (row === undefined ? null : of(row)) ?? "-"))].join("→"),
+    const cells = Object.values(COMPARED_FIELDS).map((getField) =>
+      [...new Set(both.map((row) => (row === undefined ? null : getField(row)) ?? "-"))].join("→"),
     );
     return [id, ...cells];
   });
@@ -123,7 +125,7 @@ export function comparePage(
   const tableRows = Math.min(rows, lines.length + 1 + FRAME_ROWS);
   return [
     ...panel(heading, { columns, rows: tableRows }, paint, (inner) =>
-      grid([["NODE", ...Object.keys(FACTS)], ...lines], inner.columns, paint),
+      grid([["NODE", ...Object.keys(COMPARED_FIELDS)], ...lines], inner.columns, paint),
     ),
     ...panel(
       { title: `Events in between: ${between.length}` },

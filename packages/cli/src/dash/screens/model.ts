@@ -1,14 +1,14 @@
-import type { Moment } from "../live/moment.ts";
+import type { LiveFrame } from "../live/live-frame.ts";
 import type { Caption } from "../story/caption.ts";
 import type { Lookups } from "../controls/lookups.ts";
 import type { NodeRow } from "../../dash-state/select.ts";
-import type { Situation } from "../controls/cluster-actions.ts";
+import type { KeyContext } from "../controls/cluster-actions.ts";
 
 /** Everything that is needed to draw a frame. */
-export interface ScreenModel extends Situation {
+export interface ScreenModel extends KeyContext {
   readonly lookups: Lookups;
   /** Only for a slow cluster that is shown live. */
-  readonly moment?: Moment | null;
+  readonly moment?: LiveFrame | null;
   /** Only above a cluster that the tour or a story has handed over. */
   readonly caption?: Caption | null;
   /** Position of the displayed moment among the past ones, such as "12/40". */
@@ -27,12 +27,12 @@ export interface ScreenSize {
 }
 
 /** As many rows as fit: the leader first, then a window around the selected one. */
-export function visibleRows(model: ScreenModel, fits: number): readonly NodeRow[] {
+export function visibleRows(model: ScreenModel, maxRows: number): readonly NodeRow[] {
   const { rows } = model.view;
-  if (rows.length <= fits) return rows;
+  if (rows.length <= maxRows) return rows;
   const leader = rows.find((row) => row.condition === "leader");
   const others = rows.filter((row) => row !== leader);
-  const available = Math.max(0, fits - (leader === undefined ? 0 : 1));
+  const available = Math.max(0, maxRows - (leader === undefined ? 0 : 1));
   const at = others.findIndex((row) => row.id === model.selected?.id);
   const start = Math.max(0, Math.min(at - Math.floor(available / 2), others.length - available));
   return [...(leader === undefined ? [] : [leader]), ...others.slice(start, start + available)];

@@ -1,8 +1,8 @@
 import { describeFault, type NodeStatus } from "@quorate/wire";
-import { bytes, milliseconds, span } from "../text/format.ts";
+import { bytes, milliseconds, compactDuration } from "../text/format.ts";
 import type { ClusterView } from "../../dash-state/select.ts";
-import { FRAME_ROWS, grid, note, panel } from "../widgets/layout.ts";
-import { conditionWords } from "../widgets/node-table.ts";
+import { FRAME_ROWS, grid, noteLine, panel } from "../widgets/layout.ts";
+import { formatCondition } from "../widgets/node-table.ts";
 import type { Paint } from "../text/paint.ts";
 import { entriesPanel } from "./log-page.ts";
 import type { ScreenModel, ScreenSize } from "./model.ts";
@@ -20,25 +20,25 @@ export function nodePage(
   if (selected === null) return [];
   const { id, status, isStale } = selected;
   const heading = {
-    title: `${id}  ${conditionWords(selected, true)}${isStale ? ", last known state" : ""}`,
+    title: `${id}  ${formatCondition(selected, true)}${isStale ? ", last known state" : ""}`,
     caption: "Esc back",
   };
   if (status === null) {
     return panel(heading, { columns, rows }, paint, (inner) => [
-      note(selected.note ?? "no status received", inner.columns),
+      noteLine(selected.note ?? "no status received", inner.columns),
     ]);
   }
-  const about = [
-    ...facts(status, view),
+  const details = [
+    ...detailLines(status, view),
     ...(selected.note === null ? [] : [`contact ${selected.note}`]),
   ]
-    .map((text) => note(` ${text}`, columns - 2))
+    .map((text) => noteLine(` ${text}`, columns - 2))
     .map((line) => paint.tone("dim", line.slice(0, LABEL_COLUMNS)) + line.slice(LABEL_COLUMNS));
   const peers = grid(peerRows(status), columns - 2, paint);
-  const spare = rows - FRAME_ROWS - about.length - peers.length - ENTRIES_MIN_ROWS;
+  const spare = rows - FRAME_ROWS - details.length - peers.length - ENTRIES_MIN_ROWS;
   // If the page does not fit, scrolling the entries hides the facts.
   const lines = [
-    ...(spare < 0 && model.ui.anchor !== null ? [] : about),
+    ...(spare < 0 && model.ui.anchor !== null ? [] : details),
     ...(spare > 2 ? [""] : []),
     ...peers,
   ];
@@ -49,11 +49,11 @@ export function nodePage(
   ];
 }
 
-function facts(status: NodeStatus, { timeline, nowMs }: ClusterView): string[] {
-  const stints = timeline.stints.filter(({ id }) => id === status.nodeId);
-  const roles = stints.map(
+function detailLines(status: NodeStatus, { timeline, nowMs }: ClusterView): string[] {
+  const periods = timeline.rolePeriods.filter(({ id }) => id === status.nodeId);
+  const roles = periods.map(
     ({ role, term, atMs }, at) =>
-      `${role === "preCandidate" ? "pre-candidate" : role}${term === null ? "" : ` T${term}`} ${span((stints[at + 1]?.atMs ?? nowMs) - atMs)}`,
+      `${role === "preCandidate" ? "pre-candidate" : role}${term === null ? "" : ` T${term}`} ${compactDuration((periods[at + 1]?.atMs ?? nowMs) - atMs)}`,
   );
   const snapshot =
     status.snapshotIndex === 0
@@ -63,7 +63,7 @@ function facts(status: NodeStatus, { timeline, nowMs }: ClusterView): string[] {
     `roles   ${roles.toReversed().join(" ← ")}`,
     `log     ${status.firstLogIndex}–${status.lastLogIndex} · stored ${status.durableIndex} · committed ${status.commitIndex} · applied ${status.lastApplied} · voted for ${status.votedFor ?? "nobody"}`,
     `disk    ${status.storageState} · ${bytes(status.storageBytes)} · sync p99 ${milliseconds(status.persistP99Ms)} ms · ${snapshot} · ${status.dataDirectory}`,
-    `process pid ${status.pid} · up ${span(status.uptimeMs)} · ${bytes(status.residentBytes)} · v${status.softwareVersion} · ${status.address}`,
+    `process pid ${status.pid} · up ${compactDuration(status.uptimeMs)} · ${bytes(status.residentBytes)} · v${status.softwareVersion} · ${status.address}`,
     ...(status.aimedFaults ?? []).map((fault) => `fault   ${describeFault(fault)}`),
   ];
 }

@@ -1,11 +1,11 @@
 import type { FeedLine } from "../../dash-state/event-feed.ts";
 import { diagramLines } from "../diagram/draw.ts";
 import { liveScene } from "../diagram/live-scene.ts";
-import { loadRefused } from "../controls/load-key.ts";
+import { checkLoadAllowed } from "../controls/load-key.ts";
 import { eventLines } from "../widgets/event-lines.ts";
-import { graphGrid, highestOf } from "../widgets/graph.ts";
+import { graphGrid, maxValue } from "../widgets/graph.ts";
 import { latestEntries } from "../widgets/latest-entries.ts";
-import { beside, FRAME_ROWS, panel } from "../widgets/layout.ts";
+import { sideBySide, FRAME_ROWS, panel } from "../widgets/layout.ts";
 import { leaderBand } from "../widgets/leader-band.ts";
 import { legendFooter } from "../log-grid/legend.ts";
 import { logPanel } from "../widgets/log-panel.ts";
@@ -32,27 +32,27 @@ const EVENTS_MIN_ROWS = FRAME_ROWS + 2;
 const GRAPH_MIN_ROWS = FRAME_ROWS + 2;
 
 /** From this size, the diagram has the table and the graphs beside it, and the logs below. */
-const ROOMY: ScreenSize = { columns: 110, rows: 26 };
+const LARGE: ScreenSize = { columns: 110, rows: 26 };
 
 /** From this width, a small diagram has the table beside it. */
-const SNUG = { columns: 80, tableColumns: 48, diagramRows: 12 } as const;
+const COMPACT = { columns: 80, tableColumns: 48, diagramRows: 12 } as const;
 
 /** From this height, a narrow screen gives the diagram its whole width, above the table. */
 const TALL = { rows: 33, diagramRowsMax: 22 } as const;
 
 /** The first page: the diagram, nodes, logs, traffic and events, as far as they fit. */
 export function nodesPage(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
-  const isRoomy = size.columns >= ROOMY.columns && size.rows >= ROOMY.rows;
+  const isLarge = size.columns >= LARGE.columns && size.rows >= LARGE.rows;
   const top =
-    (isRoomy ? roomyTop(model, size, paint) : null) ??
-    tallTop(model, size, paint) ??
-    snugTop(model, size, paint) ??
-    stackedTop(model, size, paint);
+    (isLarge ? largeLayout(model, size, paint) : null) ??
+    tallLayout(model, size, paint) ??
+    compactLayout(model, size, paint) ??
+    stackedLayout(model, size, paint);
   return [...top, ...feedPanel(model, { ...size, rows: size.rows - top.length }, paint)];
 }
 
 /** Everything above the events, on a large screen. Null if there is no room for the diagram. */
-function roomyTop(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] | null {
+function largeLayout(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] | null {
   const all = tableRows(model, Infinity);
   const left = Math.min(size.columns - 62, Math.round(size.columns * 0.48));
   const right = size.columns - left;
@@ -71,32 +71,36 @@ function roomyTop(model: ScreenModel, size: ScreenSize, paint: Paint): readonly 
     activity.length > 0
       ? [...table, ...activity]
       : tablePanel(model, all, { columns: right, hasLog: false, spare: rest.rows }, paint);
-  return [...beside(diagram, column), ...logs];
+  return [...sideBySide(diagram, column), ...logs];
 }
 
 /** The diagram above the table and the traffic. Null if the screen is too low. */
-function tallTop(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] | null {
+function tallLayout(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] | null {
   if (size.rows < TALL.rows || !model.hasKeys) return null;
   const rows = Math.min(TALL.diagramRowsMax, Math.round(size.rows * 0.46));
   const diagram = diagramPanel(model, { ...size, rows }, paint);
   if (diagram === null) return null;
-  return [...diagram, ...stackedTop(model, { ...size, rows: size.rows - rows }, paint)];
+  return [...diagram, ...stackedLayout(model, { ...size, rows: size.rows - rows }, paint)];
 }
 
 /**
  * A small diagram beside the table and the traffic. Null if it does not fit, or if a
  * frame that is printed as text needs the whole table.
  */
-function snugTop(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] | null {
-  if (size.columns < SNUG.columns || !model.hasKeys) return null;
-  const left = Math.min(size.columns - SNUG.tableColumns, Math.round(size.columns * 0.42));
+function compactLayout(
+  model: ScreenModel,
+  size: ScreenSize,
+  paint: Paint,
+): readonly string[] | null {
+  if (size.columns < COMPACT.columns || !model.hasKeys) return null;
+  const left = Math.min(size.columns - COMPACT.tableColumns, Math.round(size.columns * 0.42));
   const columns = size.columns - left;
   const all = tableRows(model, Infinity);
   const tableHeight = all.rows.length + TABLE_ROWS;
   const rows = Math.max(
     tableHeight + GRAPH_MIN_ROWS,
     Math.round(size.rows * 0.6),
-    SNUG.diagramRows,
+    COMPACT.diagramRows,
   );
   if (size.rows - rows < EVENTS_MIN_ROWS + 2) return null;
   const diagram = diagramPanel(model, { columns: left, rows }, paint);
@@ -104,11 +108,11 @@ function snugTop(model: ScreenModel, size: ScreenSize, paint: Paint): readonly s
   const activity = activityPanels(model, { columns, rows: rows - tableHeight }, paint);
   const spare = rows - tableHeight - activity.length;
   const table = tablePanel(model, all, { columns, hasLog: true, spare }, paint);
-  return beside(diagram, [...table, ...activity]);
+  return sideBySide(diagram, [...table, ...activity]);
 }
 
 /** Everything above the events, in one column: the table with the logs in it, and the traffic. */
-function stackedTop(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
+function stackedLayout(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
   const { columns } = size;
   const shown = tableRows(model, Math.max(1, size.rows - TABLE_ROWS - EVENTS_MIN_ROWS + 1));
   const table = tablePanel(model, shown, { columns, hasLog: true }, paint);
@@ -117,8 +121,8 @@ function stackedTop(model: ScreenModel, size: ScreenSize, paint: Paint): readonl
   return [...table, ...activityPanels(model, { columns, rows }, paint)];
 }
 
-function tableRows(model: ScreenModel, fits: number): TableRows {
-  return { rows: visibleRows(model, fits), selectedId: selectedIdOf(model) };
+function tableRows(model: ScreenModel, maxRows: number): TableRows {
+  return { rows: visibleRows(model, maxRows), selectedId: selectedIdOf(model) };
 }
 
 function selectedIdOf({ hasKeys, selected }: ScreenModel): string | null {
@@ -133,8 +137,8 @@ function tablePanel(
 ): readonly string[] {
   const { length } = shown.rows;
   const table = nodeTable(view, shown, { ...layout, columns: layout.columns - 2 }, paint);
-  const about = layout.hasLog ? `LOG: ${table.caption}` : "";
-  const caption = length < view.rows.length ? `${length} of ${view.rows.length}` : about;
+  const logCaption = layout.hasLog ? `LOG: ${table.caption}` : "";
+  const caption = length < view.rows.length ? `${length} of ${view.rows.length}` : logCaption;
   const size = { columns: layout.columns, rows: length + TABLE_ROWS + (layout.spare ?? 0) };
   const footer = layout.hasLog
     ? legendFooter(table.signs, size.columns, paint)
@@ -163,7 +167,7 @@ function activityPanels(model: ScreenModel, size: ScreenSize, paint: Paint): rea
   if (hasLoad(view.traffic)) return trafficPanels(model, size, paint);
   // A frame for a bug report must not contain values.
   if (!hasKeys || view.scale.entries.size === 0) return [];
-  const canLoad = !ui.isLoadRunning && loadRefused(model) === null;
+  const canLoad = !ui.isLoadRunning && checkLoadAllowed(model) === null;
   const heading = {
     title: "Latest entries",
     caption: "grey is bookkeeping",
@@ -187,7 +191,7 @@ function trafficPanels(model: ScreenModel, size: ScreenSize, paint: Paint): read
       ]
     : [[rate, commit]];
   const lines = (isWide ? wide : narrow)
-    .map((graphs) => graphs.filter((graph) => highestOf(graph) > 0))
+    .map((graphs) => graphs.filter((graph) => maxValue(graph) > 0))
     .filter(({ length }) => length > 0);
   return graphGrid(lines, size, paint);
 }
@@ -200,7 +204,11 @@ export function feedPanel(
 ): readonly string[] {
   const footer = ` ${leaderBand(view, size.columns - 6, paint)} `;
   return panel({ title: "Events", footer }, size, paint, (inner) =>
-    eventLines(withElection(digestOf(view.feed), view.report.leader?.id, inner.rows), inner, paint),
+    eventLines(
+      withElection(condenseFeed(view.feed), view.report.leader?.id, inner.rows),
+      inner,
+      paint,
+    ),
   );
 }
 
@@ -219,13 +227,13 @@ function withElection(
  * The feed for a small panel, where routine events would push an election out of sight: only the
  * last commit, and the first line of each burst, which says how many follow.
  */
-function digestOf(feed: readonly FeedLine[]): readonly FeedLine[] {
+function condenseFeed(feed: readonly FeedLine[]): readonly FeedLine[] {
   const lastCommit = feed.findLast(({ committed }) => committed !== null);
   const shown: { readonly line: FeedLine; more: number }[] = [];
   const bursts = new Map<string, (typeof shown)[number]>();
   for (const line of feed) {
     if (line.committed !== null && line !== lastCommit) continue;
-    const routine = routineOf(line);
+    const routine = burstKey(line);
     const burst = routine === null ? undefined : bursts.get(routine);
     if (burst !== undefined && line.atMs - burst.line.atMs < BURST_MS) {
       burst.more += line.times;
@@ -244,7 +252,7 @@ function digestOf(feed: readonly FeedLine[]): readonly FeedLine[] {
 }
 
 /** What the lines of one burst have in common; null if the line is never merged. */
-function routineOf({ kind, severity, text }: FeedLine): string | null {
+function burstKey({ kind, severity, text }: FeedLine): string | null {
   if (kind === "peerRefused") return text;
   if (kind === "peerConnected") return severity === "info" ? kind : null;
   return kind === "peerDisconnected" || kind === "persistSlow" ? kind : null;

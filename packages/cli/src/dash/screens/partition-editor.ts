@@ -1,7 +1,7 @@
 import { effectOfPartition, SIDES } from "../controls/cluster-actions.ts";
 import { fit } from "../text/format.ts";
-import { FRAME_ROWS, note, panel } from "../widgets/layout.ts";
-import { conditionWords } from "../widgets/node-table.ts";
+import { FRAME_ROWS, noteLine, panel } from "../widgets/layout.ts";
+import { formatCondition } from "../widgets/node-table.ts";
 import type { Paint } from "../text/paint.ts";
 import { diagramPanel } from "./nodes-page.ts";
 import { type ScreenModel, type ScreenSize, visibleRows } from "./model.ts";
@@ -19,7 +19,7 @@ export function partitionEditor(
     fit(name, NAME_COLUMNS) + cells.map((cell) => fit(cell, SIDE_COLUMNS)).join("");
   const nodes = visibleRows(model, rows - FRAME_ROWS - 2).map((row) =>
     line(
-      `${row.id === model.selected?.id ? "▸" : " "} ${row.id}  ${conditionWords(row, false)}`,
+      `${row.id === model.selected?.id ? "▸" : " "} ${row.id}  ${formatCondition(row, false)}`,
       SIDES.map((_, side) => (side === (model.ui.sides.get(row.id) ?? 0) ? row.id : "·")),
     ),
   );
@@ -28,7 +28,7 @@ export function partitionEditor(
   const lines = [
     paint.tone("dim", line("", titles)),
     ...nodes,
-    paint.tone("warning", note(effectOfPartition(model), columns - 2)),
+    paint.tone("warning", noteLine(effectOfPartition(model), columns - 2)),
   ];
   const tableRows = lines.length + FRAME_ROWS;
   return [

@@ -3,7 +3,7 @@ import type { Scene } from "../diagram/scene.ts";
 import { printable } from "../text/format.ts";
 import type { Paint } from "../text/paint.ts";
 import { wrapWords } from "../text/sentences.ts";
-import { blanks, note } from "../widgets/layout.ts";
+import { blanks, noteLine } from "../widgets/layout.ts";
 import { ringFooter, sceneLogsHeight, sceneLogsPanel } from "../widgets/scene-logs.ts";
 import type { ScreenSize } from "./model.ts";
 
@@ -30,7 +30,7 @@ export function sceneLines(
     ...wrapWords([printable(sentence)], { columns, rows: Infinity }).map((line) =>
       paint.tone("bold", ` ${line}`),
     ),
-    ...(problem === null ? [] : [paint.tone("warning", note(problem, size.columns))]),
+    ...(problem === null ? [] : [paint.tone("warning", noteLine(problem, size.columns))]),
   ];
   const available = Math.max(2, size.rows - sceneLogsHeight(scene, 1) + 1);
   const reserved = Math.min(available - 1, Math.ceil(SENTENCE_LENGTH / columns));
@@ -43,28 +43,33 @@ export function sceneLines(
 }
 
 /**
- * The ring above the logs, or else the ring alone, or else lanes beside the logs. It gives up `lent`
- * rows to a long sentence.
+ * The ring above the logs, or else the ring alone, or else lanes beside the logs. It leaves
+ * `extraTextRows` free for a long sentence.
  */
 function picture(
   { scene, needsLogs }: { readonly scene: Scene; readonly needsLogs: boolean },
   { columns, rows }: ScreenSize,
-  lent: number,
+  extraTextRows: number,
   paint: Paint,
 ): readonly string[] {
   const { length } = scene.nodes;
-  // A crowded ring is not worth the boxes of the grid.
+  // With more than five nodes, the ring is drawn only if the log grid can keep its horizontal
+  // edges.
   for (const pitch of length > 5 ? ([2] as const) : ([2, 1] as const)) {
     const logRows = sceneLogsHeight(scene, pitch);
     if (rows - logRows < ringMinRows(scene, pitch === 1)) continue;
-    const ring = diagramLines(scene, { columns, rows: Math.max(0, rows - logRows - lent) }, paint);
+    const ring = diagramLines(
+      scene,
+      { columns, rows: Math.max(0, rows - logRows - extraTextRows) },
+      paint,
+    );
     if (ring === null) continue;
     return [
       ...ring,
       ...sceneLogsPanel(scene, { columns, rows: logRows, pitch, hasLanes: false }, paint),
     ];
   }
-  const height = Math.max(0, rows - lent);
+  const height = Math.max(0, rows - extraTextRows);
   if (!needsLogs && rows >= ringMinRows(scene, false)) {
     const ring = diagramLines(scene, { columns, rows: Math.max(0, height - 1) }, paint);
     if (ring !== null) return [...ring, ...ringFooter(scene, columns, paint)];

@@ -23,11 +23,13 @@ export function slowMotionPage(
   paint: Paint,
 ): readonly string[] {
   if (playback === null) return [];
-  return aboveSentence(playback, size, paint, (available) => stage(playback, available, paint));
+  return aboveSentence(playback, size, paint, (available) =>
+    mainPanels(playback, available, paint),
+  );
 }
 
 /** The diagram, the list of steps or both, as far as they fit. */
-function stage(playback: Playback, size: ScreenSize, paint: Paint): readonly string[] {
+function mainPanels(playback: Playback, size: ScreenSize, paint: Paint): readonly string[] {
   const { episode, step } = playback;
   const { rows } = size;
   const heading = { title: printable(episode.title), caption: motionText(playback) };

@@ -27,7 +27,7 @@ const HEADINGS = [
 ];
 
 /** Shown on a screen of at least this width. */
-const MORE = { columns: 114, headings: ["LAG", "READS", "FAILED", "KEYS"] } as const;
+const EXTRA_COLUMNS = { columns: 114, headings: ["LAG", "READS", "FAILED", "KEYS"] } as const;
 
 /** Room for the text of all cells under load. The rest of the width goes into the gaps. */
 const TEXT_COLUMNS = 88;
@@ -43,7 +43,10 @@ export function speedPage(
   const { view } = model;
   const shown = visibleRows(model, rows - GRAPH_MIN_ROWS - FRAME_ROWS - 1);
   const tableRows = shown.length + 1 + FRAME_ROWS;
-  const headings = [...HEADINGS, ...(columns >= MORE.columns ? MORE.headings : [])];
+  const headings = [
+    ...HEADINGS,
+    ...(columns >= EXTRA_COLUMNS.columns ? EXTRA_COLUMNS.headings : []),
+  ];
   const lines = shown.map((row) => cellsOf(row, view).slice(0, headings.length));
   const gap = Math.max(2, Math.floor((columns - TEXT_COLUMNS) / headings.length));
   const heading = { title: "Nodes", caption: "p50/p99 in ms; round trips from the leader" };
@@ -75,9 +78,9 @@ function cellsOf(
   return [
     id,
     // A former leader still reports the latencies of its term.
-    status.role === "leader" ? pair(status.commitP50Ms, status.commitP99Ms) : "-",
-    pair(status.persistP50Ms, status.persistP99Ms),
-    pair(tripAt(0.5), tripAt(0.99)),
+    status.role === "leader" ? formatPercentiles(status.commitP50Ms, status.commitP99Ms) : "-",
+    formatPercentiles(status.persistP50Ms, status.persistP99Ms),
+    formatPercentiles(tripAt(0.5), tripAt(0.99)),
     status.watches ?? 0,
     status.leases ?? 0,
     status.clientConnections,
@@ -96,13 +99,13 @@ function roundTripsTo(id: string, { traffic, timeline, report }: ClusterView): n
   const ends = new Set([id, leader?.nodeId]);
   const isCut = report.cuts.some(({ from, to }) => ends.has(from) && ends.has(to));
   if (isCut || leader?.peers.find((peer) => peer.id === id)?.connected !== true) return [];
-  const sinceMs = timeline.reigns.at(-1)?.atMs ?? 0;
+  const sinceMs = timeline.leaderPeriods.at(-1)?.atMs ?? 0;
   return samples
     .filter(({ atMs }) => atMs > sinceMs)
     .flatMap(({ roundTripsMs }) => roundTripsMs.get(id) ?? [])
     .toSorted((a, b) => a - b);
 }
 
-function pair(p50: number | null, p99: number | null): string {
+function formatPercentiles(p50: number | null, p99: number | null): string {
   return p50 === null ? "-" : `${milliseconds(p50)}/${milliseconds(p99)}`;
 }

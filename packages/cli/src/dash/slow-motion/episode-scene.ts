@@ -1,6 +1,6 @@
 import type { NodeId } from "@quorate/wire";
 import {
-  type Absence,
+  type Unavailability,
   type Episode,
   messagesOf,
   type NodeSnapshot,
@@ -49,10 +49,10 @@ function plainLink(from: NodeId, to: NodeId): SceneLink {
   return { from, to, state: "up", delayMs: null, lossRate: 0, perSecond: null };
 }
 
-type Shown = Omit<SceneNode, "id" | "electionTimer" | "isFocus">;
+type NodeAppearance = Omit<SceneNode, "id" | "electionTimer" | "isFocus">;
 
 /** @param isDown - whether another node has seen its process exit */
-function absentNode(absence: Absence | undefined, isDown: boolean): Shown {
+function absentNode(absence: Unavailability | undefined, isDown: boolean): NodeAppearance {
   const { term = null, lastIndex = null, commitIndex = null, condition } = absence ?? {};
   const figures = { term, lastIndex, commitIndex, isLogFirst: term !== null };
   const last = { ...figures, member: "voter", votedFor: null, votes: null } as const;
@@ -63,7 +63,7 @@ function absentNode(absence: Absence | undefined, isDown: boolean): Shown {
   return { ...last, role: "unknown", note: condition ?? note };
 }
 
-function tracedNode(state: NodeSnapshot, leaderTerm: number): Shown {
+function tracedNode(state: NodeSnapshot, leaderTerm: number): NodeAppearance {
   const { role, term, votedFor, votes, lastIndex, commitIndex } = state;
   return {
     role: role === "leader" && term < leaderTerm ? "deposedLeader" : role,

@@ -4,13 +4,13 @@ import { RequestError } from "@quorate/client/lib";
 import { visibleText } from "@quorate/wire/text";
 import type { ClusterState } from "../../dash-state/cluster-state.ts";
 import { hasClient } from "./episode-scene.ts";
-import type { Reign } from "../../dash-state/timeline.ts";
+import type { LeaderPeriod } from "../../dash-state/timeline.ts";
 import type { Episode, EpisodeSource } from "../../playback/episode.ts";
-import { EpisodeShelf } from "../../playback/episode-shelf.ts";
-import { isTurn, type NodeRecord, type Traces } from "../../playback/trace-event.ts";
+import { EpisodeStore } from "../../playback/episode-store.ts";
+import { isTransition, type NodeRecord, type Traces } from "../../playback/trace-event.ts";
 import { writeEpisode } from "../../playback/write-episode.ts";
 import { latestWrite } from "../../playback/write-events.ts";
-import type { LinkVerdict, NodeLink } from "../../dash-state/node-link.ts";
+import type { LinkState, NodeLink } from "../../dash-state/node-link.ts";
 import { ClusterTraces } from "../../playback/cluster-traces.ts";
 
 /** Time for a new leader's first entry to be committed and acknowledged by every follower. */
@@ -29,7 +29,7 @@ export interface LiveEpisodesOptions extends TraceAccess {
 
 /** One reading of the traces for an election. */
 interface Capture {
-  readonly reign: Reign | undefined;
+  readonly leaderPeriod: LeaderPeriod | undefined;
   readonly atMs: number;
   /** The addresses that were connected when it started. */
   readonly reached: readonly string[];
@@ -42,7 +42,7 @@ interface Capture {
  */
 export class LiveEpisodes implements EpisodeSource {
   readonly #options: LiveEpisodesOptions;
-  #shelf = new EpisodeShelf();
+  #store = new EpisodeStore();
   #generation = 0;
   #capture: Capture | null = null;
   #nextCaptureMs = 0;
@@ -57,13 +57,16 @@ export class LiveEpisodes implements EpisodeSource {
    */
   observe(): void {
     this.#forgetOldCluster();
-    this.#shelf.note(this.#options.cluster(), this.#options.nowMs());
-    const { reigns } = this.#options.cluster().timeline;
-    const reign = reigns.at(-1);
-    if (reigns.length < 2 || reign === undefined || reign.id === null) return;
-    const isDue = this.#options.nowMs() >= Math.max(reign.atMs + SETTLING_MS, this.#nextCaptureMs);
+    this.#store.note(this.#options.cluster(), this.#options.nowMs());
+    const { leaderPeriods } = this.#options.cluster().timeline;
+    const leaderPeriod = leaderPeriods.at(-1);
+    if (leaderPeriods.length < 2 || leaderPeriod === undefined || leaderPeriod.id === null) return;
+    const isDue =
+      this.#options.nowMs() >= Math.max(leaderPeriod.atMs + SETTLING_MS, this.#nextCaptureMs);
     // A failure is reported if the user asks for this election.
-    if (isDue && !this.#isCaptured(reign)) this.#captureElection(reign).catch(() => undefined);
+    if (isDue && !this.#isCaptured(leaderPeriod)) {
+      this.#captureElection(leaderPeriod).catch(() => undefined);
+    }
   }
 
   async find(kind: Episode["kind"], atMs: number): Promise<Episode | string> {
@@ -71,7 +74,7 @@ export class LiveEpisodes implements EpisodeSource {
     // An episode does not change once it is shown, so it cannot wait for the next poll.
     if (refreshLocal !== undefined) await refreshLocal();
     this.#forgetOldCluster();
-    this.#shelf.outages.note(cluster(), nowMs());
+    this.#store.outages.note(cluster(), nowMs());
     return await (kind === "election" ? this.#findElection(atMs) : this.#findWrite(atMs));
   }
 
@@ -79,59 +82,66 @@ export class LiveEpisodes implements EpisodeSource {
     const { generation } = this.#options.cluster();
     if (generation === this.#generation) return;
     this.#generation = generation;
-    this.#shelf = new EpisodeShelf();
+    this.#store = new EpisodeStore();
     this.#capture = null;
   }
 
-  #reached(): string[] {
+  #connectedAddresses(): string[] {
     const links = [...this.#options.cluster().links.values()];
-    return links.filter(({ verdict }) => verdict === "live").map(({ address }) => address);
+    return links
+      .filter(({ verdict: linkState }) => linkState === "live")
+      .map(({ address }) => address);
   }
 
   async #findElection(atMs: number): Promise<Episode | string> {
-    const { reigns } = this.#options.cluster().timeline;
-    const reign = reigns.at(-1);
-    const term = reigns.findLast((one) => one.atMs <= atMs)?.term ?? 0;
-    const wanted = (): Episode | null => this.#shelf.electionAt(atMs, term);
-    const isKept = this.#isCaptured(reign) && wanted() !== null;
+    const { leaderPeriods } = this.#options.cluster().timeline;
+    const leaderPeriod = leaderPeriods.at(-1);
+    const term = leaderPeriods.findLast((one) => one.atMs <= atMs)?.term ?? 0;
+    const wanted = (): Episode | null => this.#store.electionAt(atMs, term);
+    const isKept = this.#isCaptured(leaderPeriod) && wanted() !== null;
     const kept = isKept ? await this.#capture?.traces : undefined;
     const traces =
-      kept === undefined || endsBeforeCommit(kept, reign)
-        ? await this.#captureElection(reign)
+      kept === undefined || endsBeforeCommit(kept, leaderPeriod)
+        ? await this.#captureElection(leaderPeriod)
         : kept;
     const what = term === 0 ? "an election" : `the election of term ${term}`;
     return wanted() ?? this.#whyNone(traces, what);
   }
 
   /**
-   * An election without a winner goes on, and one that was captured early may have. A node that has
-   * connected since may have a part of it.
+   * Whether the last capture is still complete. It may not be if the election has no winner yet, if
+   * it was captured too early, or if another node has connected since.
    */
-  #isCaptured(reign: Reign | undefined): boolean {
+  #isCaptured(leaderPeriod: LeaderPeriod | undefined): boolean {
     const capture = this.#capture;
-    if (capture === null || reign === undefined || capture.reign !== reign) return false;
-    if (this.#reached().some((address) => !capture.reached.includes(address))) return false;
-    return reign.id === null
+    if (capture === null || leaderPeriod === undefined || capture.leaderPeriod !== leaderPeriod) {
+      return false;
+    }
+    if (this.#connectedAddresses().some((address) => !capture.reached.includes(address))) {
+      return false;
+    }
+    return leaderPeriod.id === null
       ? this.#options.nowMs() < this.#nextCaptureMs
-      : capture.atMs >= reign.atMs + SETTLING_MS;
+      : capture.atMs >= leaderPeriod.atMs + SETTLING_MS;
   }
 
-  #captureElection(reign: Reign | undefined): Promise<Traces> {
+  #captureElection(leaderPeriod: LeaderPeriod | undefined): Promise<Traces> {
     const { nowMs, cluster } = this.#options;
     const atMs = nowMs();
-    const term = reign === undefined || reign.id === null ? Infinity : reign.term;
+    const term =
+      leaderPeriod === undefined || leaderPeriod.id === null ? Infinity : leaderPeriod.term;
     const isReached = (record: NodeRecord): boolean => hasSeenResult(record, term);
     this.#nextCaptureMs = Infinity;
-    const shelf = this.#shelf;
+    const store = this.#store;
     const traces = this.#fetch({ ...WHOLE, start: FROM_ELECTION, isReached })
       .then((read) => {
-        shelf.addElections(read, cluster().timeline.reigns, atMs);
+        store.addElections(read, cluster().timeline.leaderPeriods, atMs);
         return read;
       })
       .finally(() => {
         this.#nextCaptureMs = nowMs() + Math.max(PAUSE_MIN_MS, 10 * (nowMs() - atMs));
       });
-    this.#capture = { reign, atMs, reached: this.#reached(), traces };
+    this.#capture = { leaderPeriod, atMs, reached: this.#connectedAddresses(), traces };
     return traces;
   }
 
@@ -141,7 +151,7 @@ export class LiveEpisodes implements EpisodeSource {
       const write = latestWrite(traces.records, isPast ? atMs : Infinity);
       if (write === null) return null;
       const episode = { ...writeEpisode(traces, write), atMs: Math.min(write.atMs, atMs) };
-      return this.#shelf.outages.addedTo(episode);
+      return this.#store.outages.annotate(episode);
     };
     const latest = await this.#fetch(LATEST);
     const recent = episodeIn(latest);
@@ -149,7 +159,7 @@ export class LiveEpisodes implements EpisodeSource {
     if (isWhole && hasClient(recent)) return recent;
     const whole = await this.#fetch(WHOLE);
     const older = episodeIn(whole);
-    const isBetter = shortfallOf(older) < shortfallOf(recent);
+    const isBetter = incompleteness(older) < incompleteness(recent);
     const what = isPast ? "a write from before this moment" : "a write";
     return (isBetter ? older : recent) ?? this.#whyNone(whole, what);
   }
@@ -168,17 +178,20 @@ export class LiveEpisodes implements EpisodeSource {
   }
 }
 
-/** A client's write is better than an entry of unknown origin, however many traces show that. */
-function shortfallOf(write: Episode | null): number {
+/**
+ * A score, where lower is better. A client's write beats an entry of unknown origin, however many
+ * traces show that entry.
+ */
+function incompleteness(write: Episode | null): number {
   if (write === null) return Infinity;
   return write.gaps.length + (hasClient(write) ? 0 : write.nodes.length);
 }
 
 /** On slow disks or links, a new leader needs longer than {@link SETTLING_MS} for its first commit. */
-function endsBeforeCommit({ records }: Traces, reign: Reign | undefined): boolean {
-  const ofLeader = records.find(({ nodeId }) => nodeId === reign?.id)?.elections ?? [];
+function endsBeforeCommit({ records }: Traces, leaderPeriod: LeaderPeriod | undefined): boolean {
+  const leaderEvents = records.find(({ nodeId }) => nodeId === leaderPeriod?.id)?.elections ?? [];
   const has = (turn: "won" | "committed"): boolean =>
-    ofLeader.some((event) => event.term === reign?.term && isTurn(event, turn));
+    leaderEvents.some((event) => event.term === leaderPeriod?.term && isTransition(event, turn));
   return has("won") && !has("committed");
 }
 
@@ -186,7 +199,7 @@ function hasSeenResult({ elections }: NodeRecord, term: number): boolean {
   return elections.some(
     (event) =>
       event.term >= term &&
-      (isTurn(event, "committed") ||
+      (isTransition(event, "committed") ||
         (event.fact.kind === "send" && event.fact.message.type === "AppendEntriesReply")),
   );
 }
@@ -211,7 +224,7 @@ interface Extent {
 }
 
 /** In the past tense, because an episode is still shown after the node has returned. */
-const UNAVAILABLE: Readonly<Record<Exclude<LinkVerdict, "live">, string>> = {
+const UNAVAILABLE: Readonly<Record<Exclude<LinkState, "live">, string>> = {
   connecting: "the dashboard had no connection to the node",
   silent: "the node did not respond",
   refused: "the node was down when the traces were read",
@@ -231,13 +244,13 @@ async function fetchTraces(
   const best = new Map<NodeId, NodeLink>();
   for (const link of links) {
     const other = link.nodeId === null ? undefined : best.get(link.nodeId);
-    if (link.nodeId === null || (other !== undefined && obstacleOf(other) === null)) continue;
+    if (link.nodeId === null || (other !== undefined && whyUnreadable(other) === null)) continue;
     best.set(link.nodeId, link);
   }
   await Promise.all(
     Array.from(best, async ([id, link]) => {
       const problem =
-        obstacleOf(link) ??
+        whyUnreadable(link) ??
         (await fetchTrace(traces, access, { id, address: link.address }, extent));
       if (problem !== null) traces.problems.set(id, problem);
     }),
@@ -245,8 +258,8 @@ async function fetchTraces(
   return traces;
 }
 
-function obstacleOf({ verdict, via }: NodeLink): string | null {
-  if (verdict !== "live") return UNAVAILABLE[verdict];
+function whyUnreadable({ verdict: linkState, via }: NodeLink): string | null {
+  if (linkState !== "live") return UNAVAILABLE[linkState];
   return via === undefined ? null : INDIRECT;
 }
 
@@ -265,12 +278,12 @@ async function fetchTrace(
       page = await read(address, after, PAGE_TIMEOUT_MS);
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
-      return failureOf(error);
+      return describeFailure(error);
     }
     if (wasReached && page.isFresh) break;
     // A load balancer may answer from any node.
-    if (!traces.take(Buffer.from(page.line).toString(), id)) return INDIRECT;
-    if (!page.hasMore) traces.readBy(nowMs(), id);
+    if (!traces.addLine(Buffer.from(page.line).toString(), id)) return INDIRECT;
+    if (!page.hasMore) traces.estimateSkew(nowMs(), id);
     if (!page.hasMore || wasReached) break;
     const record = traces.records.find(({ nodeId }) => nodeId === id);
     wasReached = record !== undefined && isReached?.(record) === true;
@@ -279,7 +292,7 @@ async function fetchTrace(
   return null;
 }
 
-function failureOf({ code, message, attempts }: RequestError): string {
+function describeFailure({ code, message, attempts }: RequestError): string {
   if (code === "timeout") return UNAVAILABLE.silent;
   if (code === "unreachable") return UNAVAILABLE.unreachable;
   return visibleText(attempts.at(-1)?.error.message ?? message).replace(/\.$/u, "");

@@ -1,7 +1,7 @@
 import { stripVTControlCharacters } from "node:util";
 import { printable, widthOf } from "../text/format.ts";
 import type { ClusterView } from "../../dash-state/select.ts";
-import type { Reign, Timeline } from "../../dash-state/timeline.ts";
+import type { LeaderPeriod, Timeline } from "../../dash-state/timeline.ts";
 import type { UiState } from "../controls/ui-state.ts";
 import type { Paint } from "../text/paint.ts";
 
@@ -9,11 +9,11 @@ import type { Paint } from "../text/paint.ts";
 const OFFER_MS = 30_000;
 
 /** The leader that was elected in the last few seconds while the dashboard watched, or null. */
-export function recentElection({ reigns }: Timeline, nowMs: number): Reign | null {
-  const last = reigns.at(-1);
+export function recentElection({ leaderPeriods }: Timeline, nowMs: number): LeaderPeriod | null {
+  const last = leaderPeriods.at(-1);
   if (last === undefined || last.id === null || nowMs - last.atMs > OFFER_MS) return null;
   // A leader that was only out of sight for a while keeps its term.
-  const earlier = reigns.slice(0, -1);
+  const earlier = leaderPeriods.slice(0, -1);
   return earlier.length > 0 && earlier.every(({ term }) => term < last.term) ? last : null;
 }
 

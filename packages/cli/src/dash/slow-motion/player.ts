@@ -1,5 +1,5 @@
 import type { Episode, EpisodeSource } from "../../playback/episode.ts";
-import { folded } from "../../playback/folded-steps.ts";
+import { foldEpisode } from "../../playback/folded-steps.ts";
 import type { PlaybackAction, ViewAction } from "../controls/keymap.ts";
 import { type Screen, TABS, type UiState } from "../controls/ui-state.ts";
 import {
@@ -35,7 +35,7 @@ export class Player {
   async find(kind: Episode["kind"], atMs: number): Promise<Episode | string> {
     try {
       const found = (await this.#source?.find(kind, atMs)) ?? "No traces are available.";
-      return typeof found === "string" ? found : folded(found);
+      return typeof found === "string" ? found : foldEpisode(found);
     } catch (error) {
       return `Cannot read the traces: ${error instanceof Error ? error.message : String(error)}`;
     }
@@ -69,7 +69,7 @@ export class Player {
    * Called after a key has changed the view from `before`. The sequence page shows the last episode
    * at or before the displayed moment, `atMs`.
    */
-  follow(action: ViewAction, before: UiState, atMs: number): void {
+  onViewChange(action: ViewAction, before: UiState, atMs: number): void {
     const screen = this.#screen;
     const { page, frozen, playback } = screen.ui();
     const isOpened = page === "sequence" && action === "page";
@@ -86,7 +86,7 @@ export class Player {
   }
 
   /** Clears the live sequence page, because its episode belongs to a cluster that has been rebuilt. */
-  forget(): void {
+  clearAfterRebuild(): void {
     const { page, mode, frozen } = this.#screen.ui();
     if (page !== "sequence" || mode === "slow" || frozen !== null) return;
     this.cancel();
@@ -159,8 +159,8 @@ export function controlPlayback(
       return { mode: "browse", page: "sequence", anchor: null, message: null };
     case "leavePlayback": {
       const page = TABS[Number(key) - 1];
-      const left = { mode: "browse", playback: null, message: null } as const;
-      return page === undefined ? left : { ...left, page, anchor: null };
+      const closed = { mode: "browse", playback: null, message: null } as const;
+      return page === undefined ? closed : { ...closed, page, anchor: null };
     }
   }
 }

@@ -7,7 +7,7 @@ import {
   type Lane,
   offsetText,
   roleText,
-  sequenceOf,
+  buildSequence,
   statesBefore,
   type SequenceStep,
 } from "./sequence.ts";
@@ -22,7 +22,7 @@ const LANE_COLUMNS = { wanted: 19, max: 28 } as const;
 /** Sentences are shown beside the lanes only if this many columns remain. */
 const SENTENCE_MIN_COLUMNS = 48;
 
-const VERDICT_TONES = {
+const ARROW_TONES = {
   request: "plain",
   granted: "good",
   refused: "bad",
@@ -123,7 +123,7 @@ function arrowRow(layout: Layout, arrow: Arrow): Row {
   const row = lifelines(layout);
   const [from, to] = [columnOf(layout, arrow.from), columnOf(layout, arrow.to)];
   const [left, right] = [Math.min(from, to), Math.max(from, to)];
-  const tone = VERDICT_TONES[arrow.verdict];
+  const tone = ARROW_TONES[arrow.verdict];
   const isLost = arrow.verdict === "lost";
   const direction = Math.sign(to - from);
   row.put(left + 1, (isLost ? "╌" : "─").repeat(Math.max(0, right - left - 1)), tone);
@@ -178,7 +178,7 @@ export function sequenceLines(
   size: { readonly columns: number; readonly rows: number },
   paint: Paint,
 ): { readonly lines: readonly string[]; readonly isComplete: boolean } {
-  const { lanes, steps } = sequenceOf(episode);
+  const { lanes, steps } = buildSequence(episode);
   const available = size.columns - GUTTER;
   const hasSentences = available - lanes.length * LANE_COLUMNS.wanted >= SENTENCE_MIN_COLUMNS;
   const even = Math.floor(available / Math.max(1, lanes.length));

@@ -1,6 +1,6 @@
 /* What a sequence diagram shows, for the terminal and for the report. Pure. */
 import type { NodeId } from "@quorate/wire";
-import type { Absence, Episode, NodeSnapshot, Step } from "../../playback/episode.ts";
+import type { Unavailability, Episode, NodeSnapshot, Step } from "../../playback/episode.ts";
 import { messagesOf } from "../../playback/episode.ts";
 import { printable } from "../text/format.ts";
 import { hasClient } from "./episode-scene.ts";
@@ -30,7 +30,7 @@ type Message = NonNullable<Step["message"]>;
 
 export type Arrow = Omit<Message, "from" | "to"> & { from: number; to: number };
 
-export function sequenceOf(episode: Episode): {
+export function buildSequence(episode: Episode): {
   readonly lanes: readonly Lane[];
   readonly steps: readonly SequenceStep[];
 } {
@@ -61,7 +61,7 @@ export function sequenceOf(episode: Episode): {
   return { lanes, steps };
 }
 
-function absenceText(absence: Absence | undefined): string {
+function absenceText(absence: Unavailability | undefined): string {
   if (absence === undefined) return "no trace";
   return absence.term === null ? absence.condition : `${absence.condition} T${absence.term}`;
 }

@@ -16,7 +16,7 @@ function wrapped(texts: readonly string[], columns: number, rows = Infinity): re
   return [...lines.slice(0, rows - 1), truncate(lines.slice(rows - 1).join(" "), columns)];
 }
 
-/** A page of `size`: what `draw` makes of the rows that the current step's sentence leaves. */
+/** A page of `size`, with the current step's sentence at the bottom. `draw` fills the rows above it. */
 export function aboveSentence(
   playback: Playback,
   size: Size,

@@ -1,4 +1,4 @@
-import type { Moment } from "../live/moment.ts";
+import type { LiveFrame } from "../live/live-frame.ts";
 import type { Caption } from "./caption.ts";
 
 /** A recorded story. Its steps grow while the nodes act, and never change afterwards. */
@@ -15,5 +15,5 @@ export interface FilmStep {
   readonly sentence: string;
   readonly isSimulated: boolean;
   /** What to draw when this part of the step's motion, from 0 to 1, has passed. */
-  readonly momentAt: (progress: number) => Moment;
+  readonly momentAt: (progress: number) => LiveFrame;
 }

@@ -8,16 +8,16 @@ import { createPaint, type Paint } from "../text/paint.ts";
 import { blanks } from "../widgets/layout.ts";
 
 /** A whole screen above one line of key hints. Ctrl-C ends it with the exit code 0. */
-export abstract class Page<Ending> implements Interactive {
-  readonly #ended = Promise.withResolvers<Ending | 0>();
+export abstract class Page<Result> implements Interactive {
+  readonly #ended = Promise.withResolvers<Result | 0>();
   readonly #listeners = new Set<() => void>();
 
-  get ended(): Promise<Ending | 0> {
+  get ended(): Promise<Result | 0> {
     return this.#ended.promise;
   }
 
-  end(ending: Ending | 0): void {
-    this.#ended.resolve(ending);
+  end(result: Result | 0): void {
+    this.#ended.resolve(result);
   }
 
   onChange(listener: () => void): () => void {

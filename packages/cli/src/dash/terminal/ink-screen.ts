@@ -60,10 +60,10 @@ export async function drawWithInk(options: InkScreenOptions): Promise<void> {
   if (hasMouse) stdout.write(MOUSE_ON);
   process.once("exit", releaseMouse);
   try {
-    const gone = screen.waitUntilExit();
-    await Promise.race([options.ended, gone]);
+    const exited = screen.waitUntilExit();
+    await Promise.race([options.ended, exited]);
     screen.unmount();
-    await gone;
+    await exited;
   } finally {
     process.off("exit", releaseMouse);
     releaseMouse();
@@ -97,11 +97,11 @@ function App(
   });
   // A terminal that was resized and resized back may have lost its contents.
   useEffect(() => {
-    const forget = (): void => {
+    const invalidate = (): void => {
       shown.current = null;
     };
-    stdout.on("resize", forget);
-    return () => void stdout.off("resize", forget);
+    stdout.on("resize", invalidate);
+    return () => void stdout.off("resize", invalidate);
   }, [stdout]);
   const repaintAll = useCallback(() => {
     shown.current = null;
@@ -150,11 +150,11 @@ function useJobControl(hasMouse: boolean, onResumed: () => void): () => void {
   useEffect(() => {
     let isMounted = true;
     let isReleased = false;
-    const release = async (meanwhile?: () => void): Promise<void> => {
+    const release = async (whileSuspended?: () => void): Promise<void> => {
       if (isReleased) return;
       isReleased = true;
       stdout.write((hasMouse ? MOUSE_OFF : "") + SHOW_CURSOR);
-      await suspendTerminal(() => meanwhile?.());
+      await suspendTerminal(() => whileSuspended?.());
       isReleased = false;
       if (!isMounted) return;
       stdout.write((hasMouse ? MOUSE_ON : "") + HIDE_CURSOR);

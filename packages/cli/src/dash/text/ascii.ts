@@ -1,7 +1,7 @@
 import { COLOUR_CODE, graphemesOf, widthOf } from "./format.ts";
 
 /** The ASCII replacement for every glyph that the dashboard draws. */
-const ASCII_OF: Readonly<Record<string, string>> = {
+const ASCII_BY_GLYPH: Readonly<Record<string, string>> = {
   "★": "*",
   "●": "o",
   "◐": "c",
@@ -76,15 +76,15 @@ const ASCII_OF: Readonly<Record<string, string>> = {
 export function toAscii(line: string): string {
   return line
     .split(COLOUR_CODE)
-    .map((part) => (ASCII.test(part) ? part : graphemesOf(part).map(asciiOf).join("")))
+    .map((part) => (ASCII.test(part) ? part : graphemesOf(part).map(glyphToAscii).join("")))
     .join("");
 }
 
 const ASCII = /^\p{ASCII}*$/u;
 
-function asciiOf(glyph: string): string {
+function glyphToAscii(glyph: string): string {
   if (ASCII.test(glyph)) return glyph;
-  return ASCII_OF[glyph] ?? brailleToAscii(glyph) ?? "?".repeat(widthOf(glyph));
+  return ASCII_BY_GLYPH[glyph] ?? brailleToAscii(glyph) ?? "?".repeat(widthOf(glyph));
 }
 
 /** The bits of a braille character's four rows of dots, from the top. */

@@ -7,7 +7,7 @@ import { formatBytes } from "@quorate/wire/text";
  */
 const NARROW = /^[ -~·×±§–—…‖←-↓≠─-◔★☆♥✓✗\u2800-\u28FF]*$/u;
 
-/** It has a group, so that `split` keeps the codes. */
+/** Matches an ANSI colour code. It has a capture group, so that `split` keeps the codes. */
 export const COLOUR_CODE: RegExp = new RegExp(
   String.raw`(${String.fromCharCode(27)}\[[\d;]*m)`,
   "gu",
@@ -20,16 +20,16 @@ export function isNarrow(text: string): boolean {
   return NARROW.test(text);
 }
 
-/** Every frame measures nearly the same lines. */
-const WIDTHS = new Map<string, number>();
-const WIDTHS_MAX = 1000;
+/** Caches text widths, because every frame measures nearly the same lines. */
+const WIDTH_CACHE = new Map<string, number>();
+const WIDTH_CACHE_MAX = 1000;
 
 /** Columns that `text` takes on a terminal. */
 export function widthOf(text: string): number {
   if (NARROW.test(text)) return text.length;
-  const width = WIDTHS.get(text) ?? stringWidth(text);
-  if (WIDTHS.size >= WIDTHS_MAX) WIDTHS.clear();
-  WIDTHS.set(text, width);
+  const width = WIDTH_CACHE.get(text) ?? stringWidth(text);
+  if (WIDTH_CACHE.size >= WIDTH_CACHE_MAX) WIDTH_CACHE.clear();
+  WIDTH_CACHE.set(text, width);
   return width;
 }
 
@@ -95,7 +95,7 @@ export function fit(text: string, columns: number, align: "left" | "right" = "le
 }
 
 /** Formats a number in at most `columns` columns, abbreviating if necessary: 1234567 as "1.2M". */
-export function count(value: number, columns: number): string {
+export function compactCount(value: number, columns: number): string {
   const plain = String(value);
   if (plain.length <= columns) return plain;
   for (const [unit, size] of UNITS) {
@@ -117,7 +117,7 @@ const UNITS: readonly (readonly [string, number])[] = [
 ];
 
 /** A coarse duration: "8s", "4m", "3h", "2d". */
-export function span(ms: number): string {
+export function compactDuration(ms: number): string {
   const seconds = Math.max(0, Math.floor(ms / 1000));
   if (seconds < 100) return `${seconds}s`;
   const minutes = Math.floor(seconds / 60);
@@ -140,7 +140,7 @@ export function bytes(size: number): string {
 /** Local time of day: "12:04:31", or "12:04:31.250". */
 export function timeOfDay(atMs: number, precision: "s" | "ms"): string {
   const date = new Date(atMs);
-  const two = (part: number) => String(part).padStart(2, "0");
-  const time = [date.getHours(), date.getMinutes(), date.getSeconds()].map(two).join(":");
+  const twoDigits = (part: number) => String(part).padStart(2, "0");
+  const time = [date.getHours(), date.getMinutes(), date.getSeconds()].map(twoDigits).join(":");
   return precision === "s" ? time : `${time}.${String(date.getMilliseconds()).padStart(3, "0")}`;
 }

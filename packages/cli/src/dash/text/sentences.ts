@@ -16,7 +16,7 @@ export function sentences({
   if (view.health === "waiting") return ["the nodes have no data, and are waiting."];
   if (view.health === "unreachable") return ["no node is reachable."];
   const reasons = view.report.reasons.map((reason) => hint(`${printable(reason)}.`));
-  const changes = view.rows.flatMap((row) => changeOf(row, hint));
+  const changes = view.rows.flatMap((row) => describeChange(row, hint));
   const warnings = reportSecurity(view.report, view.nowMs)?.warnings ?? [];
   return [summary(view), ...reasons, ...changes, ...warnings.map(({ text }) => `${text}.`)];
 }
@@ -35,7 +35,7 @@ function summary({ report, rows, health, noLeaderForMs }: ClusterView): string {
 }
 
 /** Describes a membership change or an election that the node is part of. */
-function changeOf(row: NodeRow, hint: Hint): readonly string[] {
+function describeChange(row: NodeRow, hint: Hint): readonly string[] {
   switch (row.condition) {
     case "staging":
       return [`${row.id} is catching up to become a voter.`];
@@ -66,7 +66,7 @@ export function wrapWords(
         continue;
       }
       if (line !== "") lines.push(line);
-      lines.push(...piecesOf(word, size.columns));
+      lines.push(...splitWord(word, size.columns));
       line = lines.pop() ?? "";
     }
     lines.push(line);
@@ -74,8 +74,8 @@ export function wrapWords(
   return lines.slice(0, size.rows).map((line) => truncate(line, size.columns));
 }
 
-function piecesOf(word: string, columns: number): string[] {
+function splitWord(word: string, columns: number): string[] {
   const first = head(word, columns);
   if (first === word || first === "") return [word];
-  return [first, ...piecesOf(word.slice(first.length), columns)];
+  return [first, ...splitWord(word.slice(first.length), columns)];
 }

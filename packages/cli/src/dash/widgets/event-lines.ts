@@ -28,7 +28,7 @@ function subjectColumns(line: FeedLine): number {
   return Math.min(12, Math.max(3, widthOf(line.subject ?? CLUSTER_SUBJECT)));
 }
 
-/** The symbol for a severity, readable without colour. `✓` and `!` belong to the logs. */
+/** The symbol for a severity, readable without colour. `✓` and `!` are reserved for the log panel. */
 export function severityGlyph(severity: EventSeverity): string {
   return { info: "·", good: "·", warning: "△", bad: "✗" }[severity];
 }

@@ -1,16 +1,16 @@
 import { isSlow } from "@quorate/wire";
-import { changesRefused, faultRefused, isFaultAction } from "../controls/actions.ts";
+import { checkChangesAllowed, checkFaultAllowed, isFaultAction } from "../controls/actions.ts";
 import { fit, printable, tail, truncate, widthOf } from "../text/format.ts";
 import { type Binding, KEYMAP, keyLabel } from "../controls/keymap.ts";
-import { loadRefused } from "../controls/load-key.ts";
+import { checkLoadAllowed } from "../controls/load-key.ts";
 import type { UiState } from "../controls/ui-state.ts";
 import { severityGlyph, severityTone } from "./event-lines.ts";
 import type { Paint } from "../text/paint.ts";
-import type { Situation } from "../controls/cluster-actions.ts";
+import type { KeyContext } from "../controls/cluster-actions.ts";
 
 /** As many keys of the current mode as fit in one line. Disabled keys are in parentheses. */
-export function footerLine(facts: Situation, columns: number, paint: Paint): string {
-  const items = footerItems(facts);
+export function footerLine(context: KeyContext, columns: number, paint: Paint): string {
+  const items = footerItems(context);
   let width = items.reduce((sum, { text }) => sum + widthOf(text) + 2, 0);
   // The last two items, help and quit, are never dropped.
   while (width > columns && items.length > 2) {
@@ -30,12 +30,12 @@ interface FooterItem {
   readonly isOff: boolean;
 }
 
-function footerItems(facts: Situation): FooterItem[] {
+function footerItems(context: KeyContext): FooterItem[] {
   let label = "";
-  const hasSlowNode = facts.view.rows.some(({ status }) => status !== null && isSlow(status));
+  const hasSlowNode = context.view.rows.some(({ status }) => status !== null && isSlow(status));
   // While frozen, nothing can be changed, and the rewind keys need the width.
-  return KEYMAP[facts.ui.mode]
-    .filter(({ changes }) => !changes || facts.ui.frozen === null)
+  return KEYMAP[context.ui.mode]
+    .filter(({ changes }) => !changes || context.ui.frozen === null)
     .filter(({ action }) => action !== "timeOut" || hasSlowNode)
     .flatMap((binding) => {
       label += keyLabel(binding.keys[0] ?? "");
@@ -43,24 +43,27 @@ function footerItems(facts: Situation): FooterItem[] {
         label = binding.footer === null ? "" : label;
         return [];
       }
-      const word = toggleWordOf(binding, facts.ui) ?? wordOf(binding, facts);
+      const word = toggleLabel(binding, context.ui) ?? actionLabel(binding, context);
       const text = `${label} ${word}`;
       label = "";
-      const isOff = isDisabled(binding, facts);
+      const isOff = isDisabled(binding, context);
       return [{ text: isOff ? `(${text})` : text, isOff }];
     });
 }
 
-function toggleWordOf({ action }: Binding, ui: UiState): string | null {
+function toggleLabel({ action }: Binding, ui: UiState): string | null {
   if (action === "demoLoad" && ui.isLoadRunning) return "stop load";
   if (action === "pausePlayback" && ui.playback?.motion !== "playing") return "play";
   return action === "inspect" && ui.page === "sequence" ? "animate" : null;
 }
 
 /** `r` and `p` do the opposite for a node that is stopped or paused. */
-function wordOf({ action, footer }: Binding, { selected, ui, permissions }: Situation): string {
+function actionLabel(
+  { action, footer }: Binding,
+  { selected, ui, permissions }: KeyContext,
+): string {
   const state = selected?.local?.state;
-  const usual = footer ?? "";
+  const defaultLabel = footer ?? "";
   switch (action) {
     case "startOrRestart":
       return state === "stopped" ? "start" : "restart";
@@ -70,19 +73,21 @@ function wordOf({ action, footer }: Binding, { selected, ui, permissions }: Situ
       if (permissions.isReplay === true) return ui.isPlaying ? "pause" : "play";
       return ui.frozen === null ? "freeze" : "live";
     default:
-      return action === "move" && ui.mode === "browse" && ui.page !== "nodes" ? "scroll" : usual;
+      return action === "move" && ui.mode === "browse" && ui.page !== "nodes"
+        ? "scroll"
+        : defaultLabel;
   }
 }
 
-function isDisabled(binding: Binding, facts: Situation): boolean {
+function isDisabled(binding: Binding, context: KeyContext): boolean {
   const { action, changes } = binding;
-  if (action === "demoLoad") return loadRefused(facts) !== null;
-  if (!isFaultAction(action)) return changes && changesRefused(facts.permissions) !== null;
+  if (action === "demoLoad") return checkLoadAllowed(context) !== null;
+  if (!isFaultAction(action)) return changes && checkChangesAllowed(context.permissions) !== null;
   const target =
     action === "killLeader"
-      ? (facts.view.rows.find((row) => row.condition === "leader") ?? null)
-      : facts.selected;
-  return faultRefused(action, target, facts.permissions) !== null;
+      ? (context.view.rows.find((row) => row.condition === "leader") ?? null)
+      : context.selected;
+  return checkFaultAllowed(action, target, context.permissions) !== null;
 }
 
 /** Below this width, not even the prompt fits. */
@@ -96,9 +101,9 @@ export function statusLine(ui: UiState, columns: number, paint: Paint): string {
     const available = columns - prompt.length - 1;
     return `${paint.tone("bold", prompt)}${tail(printable(ui.draft), available)}█`;
   }
-  if (ui.mode === "confirm" && ui.asked !== null) {
+  if (ui.mode === "confirm" && ui.confirmation !== null) {
     const keys = "  y/n";
-    const whole = ` ? ${printable(ui.asked.question)}`;
+    const whole = ` ? ${printable(ui.confirmation.question)}`;
     // On a narrow screen, shorten the action so that its effect stays visible.
     const fitting =
       widthOf(whole + keys) <= columns

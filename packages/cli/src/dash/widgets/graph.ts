@@ -1,5 +1,5 @@
-import { count, truncate, widthOf } from "../text/format.ts";
-import { beside, panel, type PanelHeading, shares } from "./layout.ts";
+import { compactCount, truncate, widthOf } from "../text/format.ts";
+import { sideBySide, panel, type PanelHeading, splitEvenly } from "./layout.ts";
 import type { Paint, Tone } from "../text/paint.ts";
 
 /** One quantity over time. */
@@ -43,11 +43,11 @@ export function graphGrid(
   size: Size,
   paint: Paint,
 ): readonly string[] {
-  const heights = shares(size.rows, lines.length);
+  const heights = splitEvenly(size.rows, lines.length);
   return lines.flatMap((graphs, line) => {
-    const widths = shares(size.columns, graphs.length);
+    const widths = splitEvenly(size.columns, graphs.length);
     const rows = heights[line] ?? 0;
-    return beside(
+    return sideBySide(
       ...graphs.map((graph, at) => graphPanel(graph, { columns: widths[at] ?? 0, rows }, paint)),
     );
   });
@@ -58,7 +58,7 @@ function graphPanel(graph: Graph, size: Size, paint: Paint): readonly string[] {
   const footer = timeAxis(graph.spanMs, size.columns - LABEL_COLUMNS - 2, paint);
   return panel({ ...graph, footer }, size, paint, ({ columns, rows }) => {
     const plot = { columns: Math.max(0, columns - LABEL_COLUMNS - 2), rows };
-    const highest = highestOf(graph);
+    const highest = maxValue(graph);
     const top = roundUp(Math.max(graph.least, highest));
     const lines = plotLines(graph, top, plot, paint);
     if (highest === 0 && rows > 1) {
@@ -69,7 +69,7 @@ function graphPanel(graph: Graph, size: Size, paint: Paint): readonly string[] {
 }
 
 /** 0 if the graph is empty. */
-export function highestOf({ series }: Graph): number {
+export function maxValue({ series }: Graph): number {
   return Math.max(0, ...series.flatMap(({ values }) => values.map(Number)));
 }
 
@@ -84,14 +84,14 @@ function axisCell(top: number, row: number, rows: number, paint: Paint): string 
   const isLabelled = row === 0 || row === rows - 1 || (rows >= 5 && 2 * row === rows - 1);
   if (!isLabelled) return " ".repeat(LABEL_COLUMNS) + paint.tone("frame", "│");
   const value = row === 0 ? top : top * (1 - row / (rows - 1));
-  const label = count(value, 3).replace(".0", "").padStart(LABEL_COLUMNS);
+  const label = compactCount(value, 3).replace(".0", "").padStart(LABEL_COLUMNS);
   return paint.tone("dim", label) + paint.tone("frame", "┤");
 }
 
 function timeAxis(spanMs: number, columns: number, paint: Paint): string {
   const seconds = spanMs / 1000;
   const labels = [` -${seconds}s `, ...(columns >= 30 ? [` -${seconds / 2}s `] : []), " now "];
-  const gaps = shares(Math.max(0, columns - labels.join("").length), labels.length - 1);
+  const gaps = splitEvenly(Math.max(0, columns - labels.join("").length), labels.length - 1);
   const before = [LABEL_COLUMNS - 1, ...gaps];
   return labels
     .map((label, at) => paint.tone("frame", "─".repeat(before[at] ?? 0)) + paint.tone("dim", label))

@@ -1,10 +1,10 @@
 import { reportSecurity, type SecurityWarning } from "../../cluster/health/security-report.ts";
-import { span, timeOfDay, widthOf, fit } from "../text/format.ts";
+import { compactDuration, timeOfDay, widthOf, fit } from "../text/format.ts";
 import type { ClusterView } from "../../dash-state/select.ts";
 import type { Paint, Tone } from "../text/paint.ts";
 
 /** What the header shows besides the cluster's state. */
-export interface HeaderFacts {
+export interface HeaderInfo {
   readonly clusterName: string;
   /** Time of the displayed moment while the screen is frozen. */
   readonly frozenAtMs: number | null;
@@ -12,24 +12,24 @@ export interface HeaderFacts {
   readonly position: string;
   readonly isReplay: boolean;
   readonly readOnly: boolean;
-  /** Replaces what the statuses say, on a page that is drawn from traces. */
-  readonly state?: readonly Part[] | undefined;
+  /** Replaces the state from the nodes' statuses, on a page that is drawn from traces. */
+  readonly state?: readonly HeaderPart[] | undefined;
 }
 
 /** The first line: cluster name, health, nodes up, leader and time. */
 export function headerLine(
   view: ClusterView,
-  facts: HeaderFacts,
+  info: HeaderInfo,
   columns: number,
   paint: Paint,
 ): string {
-  const name = [facts.clusterName, facts.readOnly ? "read-only" : ""].filter((text) => text !== "");
-  const names = name.map((text): Part => ({ text, tone: "bold" }));
-  const state = facts.state ?? reportedState(view, columns);
+  const name = [info.clusterName, info.readOnly ? "read-only" : ""].filter((text) => text !== "");
+  const names = name.map((text): HeaderPart => ({ text, tone: "bold" }));
+  const state = info.state ?? reportedState(view, columns);
   const security = securityParts(view);
-  const clock = clockWord(view, facts);
-  const short = facts.frozenAtMs === null ? "● LIVE" : `${stillWord(facts)} ${facts.position}`;
-  const shortest = facts.frozenAtMs === null ? "" : short;
+  const clock = clockLabel(view, info);
+  const short = info.frozenAtMs === null ? "● LIVE" : `${frozenLabel(info)} ${info.position}`;
+  const shortest = info.frozenAtMs === null ? "" : short;
   // Use the first variant that fits. Each drops less important parts.
   const variants: readonly Variant[] = [
     [[{ text: "quorate", tone: "accent" }, ...names, ...state, ...security], clock],
@@ -46,18 +46,18 @@ export function headerLine(
   return firstThatFits(variants, columns, paint);
 }
 
-function reportedState(view: ClusterView, columns: number): Part[] {
-  const [tone, health] = healthWord(view);
+function reportedState(view: ClusterView, columns: number): HeaderPart[] {
+  const [tone, health] = healthLabel(view);
   return [
     { text: health, tone },
-    ...countParts(view, columns).map((text): Part => ({
+    ...countParts(view, columns).map((text): HeaderPart => ({
       text,
       tone: text.startsWith("leader ") ? "leader" : "plain",
     })),
   ];
 }
 
-type Variant = readonly [parts: readonly Part[], right: string];
+type Variant = readonly [parts: readonly HeaderPart[], right: string];
 
 export function firstThatFits(variants: readonly Variant[], columns: number, paint: Paint): string {
   for (const [parts, right] of variants) {
@@ -67,29 +67,29 @@ export function firstThatFits(variants: readonly Variant[], columns: number, pai
   return fit(` ${variants.at(-1)?.[0][0]?.text ?? ""}`, columns);
 }
 
-export interface Part {
+export interface HeaderPart {
   readonly text: string;
   readonly tone: Tone;
 }
 
-const WARNING_WORDS: Readonly<Record<SecurityWarning["code"], string>> = {
+const WARNING_LABELS: Readonly<Record<SecurityWarning["code"], string>> = {
   plaintext: "△ PLAINTEXT",
   noAuthentication: "△ NO AUTH",
   certificateExpiry: "△ CERT EXPIRES",
 };
 
 /** Nothing for plaintext on loopback. `quorate status` explains the warnings. */
-function securityParts({ report, nowMs }: ClusterView): Part[] {
+function securityParts({ report, nowMs }: ClusterView): HeaderPart[] {
   const security = reportSecurity(report, nowMs);
   const [warning] = security?.warnings ?? [];
-  if (warning !== undefined) return [{ text: WARNING_WORDS[warning.code], tone: "warning" }];
+  if (warning !== undefined) return [{ text: WARNING_LABELS[warning.code], tone: "warning" }];
   if (security === null || security.mode === "plaintext") return [];
   const required = security.isAuthEnabled ? "TLS+auth" : "TLS";
   return [{ text: security.mode === "required" ? required : "TLS optional", tone: "dim" }];
 }
 
 function joinParts(
-  parts: readonly Part[],
+  parts: readonly HeaderPart[],
   clock: string,
   columns: number,
   paint: Paint,
@@ -101,7 +101,7 @@ function joinParts(
   return ` ${left}${" ".repeat(gap)}${paint.tone(clock.startsWith("■") ? "warning" : "dim", clock)} `;
 }
 
-function healthWord(view: ClusterView): readonly [Tone, string] {
+function healthLabel(view: ClusterView): readonly [Tone, string] {
   switch (view.health) {
     case "connecting":
       return ["dim", "… CONNECTING"];
@@ -124,20 +124,20 @@ function countParts(view: ClusterView, columns: number): readonly string[] {
   if (["connecting", "unreachable", "waiting"].includes(view.health)) return [];
   const { report } = view;
   const up = `${report.up}/${report.size} up`;
-  if (view.health === "noQuorum") return [up, `${report.quorum} needed`, ...leaderless(view)];
+  if (view.health === "noQuorum") return [up, `${report.quorum} needed`, ...leaderLabels(view)];
   const leader = report.leader === null ? [] : [`leader ${report.leader.id}`];
-  const losses = lossWords(Math.max(0, report.lossesSafe), columns >= 100);
+  const losses = formatFaultTolerance(Math.max(0, report.lossesSafe), columns >= 100);
   return [up, losses, ...leader, `term ${report.term ?? 0}`];
 }
 
-function leaderless(view: ClusterView): readonly string[] {
+function leaderLabels(view: ClusterView): readonly string[] {
   return view.report.leader === null
-    ? [`no leader for ${span(view.noLeaderForMs)}`]
+    ? [`no leader for ${compactDuration(view.noLeaderForMs)}`]
     : [`leader ${view.report.leader.id}`];
 }
 
 /** How many more nodes may fail, which is the first thing an operator wants to know. */
-function lossWords(safeLosses: number, long: boolean): string {
+function formatFaultTolerance(safeLosses: number, long: boolean): string {
   if (!long) {
     return safeLosses === 0 ? "no loss safe" : `${safeLosses} loss${plural(safeLosses)} safe`;
   }
@@ -149,12 +149,12 @@ function plural(number: number): string {
   return number === 1 ? "" : "es";
 }
 
-function clockWord(view: ClusterView, facts: HeaderFacts): string {
-  return facts.frozenAtMs === null
+function clockLabel(view: ClusterView, info: HeaderInfo): string {
+  return info.frozenAtMs === null
     ? `● LIVE ${timeOfDay(view.nowMs, "s")}`
-    : `${stillWord(facts)} ${timeOfDay(facts.frozenAtMs, "s")} ${facts.position}`;
+    : `${frozenLabel(info)} ${timeOfDay(info.frozenAtMs, "s")} ${info.position}`;
 }
 
-function stillWord({ isReplay }: HeaderFacts): string {
+function frozenLabel({ isReplay }: HeaderInfo): string {
   return isReplay ? "■ REPLAY" : "■ FROZEN";
 }

@@ -1,7 +1,7 @@
 import { isBookkeeping } from "../../dash-state/recent-entries.ts";
 import type { LogScale } from "../../dash-state/select.ts";
 import type { Paint } from "../text/paint.ts";
-import { note } from "./layout.ts";
+import { noteLine } from "./layout.ts";
 
 /** The contents of the newest entries. Bookkeeping is dimmed, and gets only the rows that are left. */
 export function latestEntries(
@@ -16,6 +16,6 @@ export function latestEntries(
   const digits = String(shown.at(-1)?.index ?? 0).length;
   return shown.map((entry) => {
     const text = `entry ${String(entry.index).padStart(digits)}  ${entry.text}`;
-    return paint.tone(isBookkeeping(entry) ? "dim" : "bold", note(text, columns));
+    return paint.tone(isBookkeeping(entry) ? "dim" : "bold", noteLine(text, columns));
   });
 }

@@ -2,12 +2,12 @@ import { fit, fitPainted, paintedWidthOf, printable, truncate, widthOf } from ".
 import type { Paint } from "../text/paint.ts";
 
 /** Splits `total` cells into `parts` nearly equal shares, the larger ones first. */
-export function shares(total: number, parts: number): number[] {
+export function splitEvenly(total: number, parts: number): number[] {
   return Array.from({ length: parts }, (_, at) => Math.floor((total + parts - 1 - at) / parts));
 }
 
 /** Puts blocks of equal height side by side. The lines of a block must all be equally wide. */
-export function beside(...blocks: readonly (readonly string[])[]): string[] {
+export function sideBySide(...blocks: readonly (readonly string[])[]): string[] {
   return (blocks[0] ?? []).map((_, row) => blocks.map((block) => block[row] ?? "").join(""));
 }
 
@@ -44,7 +44,7 @@ export function grid(
 }
 
 /** A line of untrusted text, sanitized and truncated. */
-export function note(text: string, columns: number): string {
+export function noteLine(text: string, columns: number): string {
   return truncate(` ${printable(text)}`, columns);
 }
 

@@ -1,4 +1,4 @@
-import { fit, span } from "../text/format.ts";
+import { fit, compactDuration } from "../text/format.ts";
 import type { ClusterView } from "../../dash-state/select.ts";
 import type { Paint } from "../text/paint.ts";
 
@@ -13,15 +13,15 @@ export function leaderBand(
   columns: number,
   paint: Paint,
 ): string {
-  const { reigns } = timeline;
+  const { leaderPeriods } = timeline;
   const available = columns - TITLE.length - SPAN_COLUMNS - NOW.length;
   const shownMs = Math.min(
     SHOWN_MS.most,
-    Math.max(SHOWN_MS.least, nowMs - (reigns[0]?.atMs ?? nowMs)),
+    Math.max(SHOWN_MS.least, nowMs - (leaderPeriods[0]?.atMs ?? nowMs)),
   );
   let band = "";
   let used = 0;
-  for (const { atMs, id, term } of reigns.toReversed()) {
+  for (const { atMs, id, term } of leaderPeriods.toReversed()) {
     const width = Math.min(
       available - used,
       Math.max(1, Math.round((available * (nowMs - atMs)) / shownMs) - used),
@@ -36,7 +36,7 @@ export function leaderBand(
     used += width;
   }
   return (
-    paint.tone("dim", TITLE + fit(`-${span(shownMs)}`, SPAN_COLUMNS)) +
+    paint.tone("dim", TITLE + fit(`-${compactDuration(shownMs)}`, SPAN_COLUMNS)) +
     paint.tone("frame", used < available ? `${"─".repeat(available - used - 1)} ` : "") +
     band +
     paint.tone("dim", NOW)

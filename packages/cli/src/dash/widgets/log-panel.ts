@@ -1,4 +1,4 @@
-import { count, fit, printable, widthOf } from "../text/format.ts";
+import { compactCount, fit, printable, widthOf } from "../text/format.ts";
 import type { ClusterView, NodeRow } from "../../dash-state/select.ts";
 import { latestColumns } from "../log-grid/columns.ts";
 import { gridLines } from "../log-grid/grid.ts";
@@ -15,17 +15,17 @@ export interface LogRows {
   readonly hasCommands?: boolean;
 }
 
-const FIGURE_COLUMNS = 8;
+const INDEX_COLUMNS = 8;
 
 /** The node's commitIndex, and the leader's matchIndex and nextIndex for it. */
-const FIGURES: Readonly<Record<string, (row: NodeRow) => number | undefined>> = {
+const INDEX_FIELDS: Readonly<Record<string, (row: NodeRow) => number | undefined>> = {
   COMMIT: ({ status }) => status?.commitIndex,
   MATCH: ({ progress }) => progress?.matchIndex,
   NEXT: ({ progress }) => progress?.nextIndex,
 };
 
 /** A narrower panel gives all its width to the logs. */
-const FIGURES_MIN_COLUMNS = 78;
+const INDEXES_MIN_COLUMNS = 78;
 
 /** All logs aligned by index, below a ruler and above their legend. As tall as it needs to be. */
 export function logPanel(
@@ -36,10 +36,10 @@ export function logPanel(
 ): readonly string[] {
   const { rows, selectedId } = shown;
   const nameColumns = Math.max(2, ...rows.map((row) => Math.min(12, widthOf(row.id))));
-  const figures = columns >= FIGURES_MIN_COLUMNS ? Object.entries(FIGURES) : [];
-  const stripColumns = columns - nameColumns - 6 - figures.length * FIGURE_COLUMNS;
+  const indexFields = columns >= INDEXES_MIN_COLUMNS ? Object.entries(INDEX_FIELDS) : [];
+  const stripColumns = columns - nameColumns - 6 - indexFields.length * INDEX_COLUMNS;
   const grid = statusGrid(view, shown, stripColumns, paint);
-  const headings = figures.map(([title]) => title.padStart(FIGURE_COLUMNS)).join("");
+  const headings = indexFields.map(([title]) => title.padStart(INDEX_COLUMNS)).join("");
   const strips = rows.map((row, at) => {
     const { status, isStale } = row;
     const marker = row.id === selectedId ? paint.tone("accent", "▸ ") : "  ";
@@ -48,7 +48,7 @@ export function logPanel(
       const why = printable(row.note ?? "no status received");
       return name + paint.tone("dim", fit(why, columns - nameColumns - 6));
     }
-    const cells = figures.map(([, of]) => figureText(of(row))).join("");
+    const cells = indexFields.map(([, getIndex]) => formatIndex(getIndex(row))).join("");
     const strip = grid.lines[at + 1] ?? "";
     return name + strip + paint.tone(isStale ? "dim" : "plain", cells);
   });
@@ -81,6 +81,8 @@ export function statusGrid(
   return { ...gridLines(logs, columns, width, paint), caption };
 }
 
-function figureText(index: number | undefined): string {
-  return (index === undefined ? "-" : count(index, FIGURE_COLUMNS - 1)).padStart(FIGURE_COLUMNS);
+function formatIndex(index: number | undefined): string {
+  return (index === undefined ? "-" : compactCount(index, INDEX_COLUMNS - 1)).padStart(
+    INDEX_COLUMNS,
+  );
 }

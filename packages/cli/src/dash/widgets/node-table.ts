@@ -1,5 +1,13 @@
 import type { MemberStatus, NodeStatus } from "@quorate/wire";
-import { bytes, count, fit, milliseconds, printable, span, widthOf } from "../text/format.ts";
+import {
+  bytes,
+  compactCount,
+  fit,
+  milliseconds,
+  printable,
+  compactDuration,
+  widthOf,
+} from "../text/format.ts";
 import type { ClusterView, NodeCondition, NodeRow } from "../../dash-state/select.ts";
 import { statusGrid } from "./log-panel.ts";
 import type { Paint, Tone } from "../text/paint.ts";
@@ -14,7 +22,7 @@ interface Column {
 }
 
 /** When the table is too wide, columns are dropped in this order. */
-const DISPENSABLE = [
+const DROP_ORDER = [
   "CONN",
   "APPLIED",
   "RSS",
@@ -67,7 +75,7 @@ export function nodeTable(
 }
 
 function columnsThatFit(all: readonly Column[], columns: number): readonly Column[] {
-  return DISPENSABLE.reduce(
+  return DROP_ORDER.reduce(
     (table, title) =>
       usedColumns(table) <= columns ? table : table.filter((kept) => kept.title !== title),
     all,
@@ -87,25 +95,27 @@ function logCell(log: string, row: NodeRow, columns: number, paint: Paint): stri
 }
 
 function tableColumns(rows: readonly NodeRow[]): readonly Column[] {
-  const sized = (title: string, least: number, most: number, text: Column["text"]): Column =>
-    column(title, clampedWidth(rows.map(text), least, most), text);
+  const sized = (title: string, min: number, max: number, text: Column["text"]): Column =>
+    column(title, clampedWidth(rows.map(text), min, max), text);
   return [
     sized("NODE", 4, 12, (row) => row.id),
     sized("ADDRESS", 14, 21, (row) => printable(row.address)),
-    { ...sized("ROLE", 12, 19, (row) => conditionWords(row, false)), tone: conditionTone },
+    { ...sized("ROLE", 12, 19, (row) => formatCondition(row, false)), tone: conditionTone },
     numeric("TERM", 5, (status) => status.currentTerm, false),
-    column("VOTE", 5, (row) => known(row, row.status?.votedFor ?? "-")),
+    column("VOTE", 5, (row) => markIfStale(row, row.status?.votedFor ?? "-")),
     numeric("COMMIT", 7, (status) => status.commitIndex),
     numeric("APPLIED", 7, (status) => status.lastApplied),
     numeric("LAST", 7, (status) => status.lastLogIndex),
-    figure("LAG", 4, (row) => (row.lag === null ? "-" : count(row.lag, 4))),
-    figure("RTT", 6, (row) =>
+    rightColumn("LAG", 4, (row) => (row.lag === null ? "-" : compactCount(row.lag, 4))),
+    rightColumn("RTT", 6, (row) =>
       row.roundTripMs === null ? "-" : `${milliseconds(row.roundTripMs)}ms`,
     ),
-    { ...column("TIMER", TIMER_COLUMNS, (row) => alive(row, timer)), tone: timerTone },
-    figure("UP", 4, (row) => alive(row, (status) => span(status.uptimeMs))),
-    figure("CONN", 4, (row) => alive(row, (status) => count(status.clientConnections, 4))),
-    figure("RSS", 5, (row) => alive(row, (status) => bytes(status.residentBytes))),
+    { ...column("TIMER", TIMER_COLUMNS, (row) => textIfFresh(row, timer)), tone: timerTone },
+    rightColumn("UP", 4, (row) => textIfFresh(row, (status) => compactDuration(status.uptimeMs))),
+    rightColumn("CONN", 4, (row) =>
+      textIfFresh(row, (status) => compactCount(status.clientConnections, 4)),
+    ),
+    rightColumn("RSS", 5, (row) => textIfFresh(row, (status) => bytes(status.residentBytes))),
   ];
 }
 
@@ -113,7 +123,7 @@ function column(title: string, columns: number, text: (row: NodeRow) => string):
   return { title, columns, align: "left", text };
 }
 
-function figure(title: string, columns: number, text: (row: NodeRow) => string): Column {
+function rightColumn(title: string, columns: number, text: (row: NodeRow) => string): Column {
   return { title, columns, align: "right", text };
 }
 
@@ -121,26 +131,26 @@ function numeric(
   title: string,
   columns: number,
   value: (status: NodeStatus) => number,
-  marked = true,
+  marksStale = true,
 ): Column {
-  return figure(title, columns, (row) => {
+  return rightColumn(title, columns, (row) => {
     if (row.status === null) return "-";
-    const text = count(value(row.status), columns - 1);
-    return marked ? known(row, text) : text;
+    const text = compactCount(value(row.status), columns - 1);
+    return marksStale ? markIfStale(row, text) : text;
   });
 }
 
 /** Marks a value from before contact was lost with a question mark. */
-function known(row: NodeRow, text: string): string {
+function markIfStale(row: NodeRow, text: string): string {
   return row.isStale && text !== "-" ? `${text}?` : text;
 }
 
-function alive(row: NodeRow, text: (status: NodeStatus) => string): string {
+function textIfFresh(row: NodeRow, text: (status: NodeStatus) => string): string {
   return row.status === null || row.isStale ? "-" : text(row.status);
 }
 
-function clampedWidth(texts: readonly string[], least: number, most: number): number {
-  return Math.min(most, Math.max(least, ...texts.map(widthOf)));
+function clampedWidth(texts: readonly string[], min: number, max: number): number {
+  return Math.min(max, Math.max(min, ...texts.map(widthOf)));
 }
 
 const TIMER_COLUMNS = 6;
@@ -150,14 +160,14 @@ function timer(status: NodeStatus): string {
   const { electionTimerLeft, heartbeatIntervalMs } = status;
   if (electionTimerLeft !== null) {
     // Only voters campaign.
-    return memberOf(status)?.voter === true ? gauge(electionTimerLeft, TIMER_COLUMNS) : "-";
+    return ownMember(status)?.voter === true ? gauge(electionTimerLeft, TIMER_COLUMNS) : "-";
   }
-  const every =
+  const interval =
     heartbeatIntervalMs >= 1000 ? `${heartbeatIntervalMs / 1000}s` : `${heartbeatIntervalMs}ms`;
-  return every.length + 2 <= TIMER_COLUMNS ? `♥ ${every}` : `♥${every}`;
+  return interval.length + 2 <= TIMER_COLUMNS ? `♥ ${interval}` : `♥${interval}`;
 }
 
-function memberOf(status: NodeStatus | null): MemberStatus | undefined {
+function ownMember(status: NodeStatus | null): MemberStatus | undefined {
   return status?.members.find(({ id }) => id === status.nodeId);
 }
 
@@ -185,7 +195,7 @@ const GLYPHS: Readonly<Record<NodeCondition, string>> = {
   connecting: "…",
 };
 
-const WORDS: Readonly<Record<NodeCondition, string>> = {
+const LABELS: Readonly<Record<NodeCondition, string>> = {
   leader: "LEADER",
   staleLeader: "deposed",
   follower: "follower",
@@ -206,19 +216,20 @@ const WORDS: Readonly<Record<NodeCondition, string>> = {
 };
 
 /** A node's condition as a glyph and a word: "★ LEADER", "✗ down 12s", "◐ cand 2/3". */
-export function conditionWords(row: NodeRow, long: boolean): string {
+export function formatCondition(row: NodeRow, long: boolean): string {
   const glyph = GLYPHS[row.condition];
   if (row.votes !== null) {
-    const word = long && row.condition === "candidate" ? "candidate" : WORDS[row.condition];
+    const word = long && row.condition === "candidate" ? "candidate" : LABELS[row.condition];
     return `${glyph} ${word} ${row.votes.granted}/${row.votes.needed}`;
   }
-  if (row.condition === "follower" && memberOf(row.status)?.incoming === true) return "+ joining";
+  if (row.condition === "follower" && ownMember(row.status)?.incoming === true) return "+ joining";
   const starting = row.local?.starting;
   if (row.condition === "starting" && starting !== undefined) {
-    return `${glyph} ${WORDS.starting} ${starting.percent} %`;
+    return `${glyph} ${LABELS.starting} ${starting.percent} %`;
   }
-  const time = row.forMs === null || row.condition === "connecting" ? "" : ` ${span(row.forMs)}`;
-  return `${glyph} ${WORDS[row.condition]}${time}`;
+  const time =
+    row.forMs === null || row.condition === "connecting" ? "" : ` ${compactDuration(row.forMs)}`;
+  return `${glyph} ${LABELS[row.condition]}${time}`;
 }
 
 function conditionTone(row: NodeRow): Tone {

@@ -3,11 +3,11 @@ import { isAvailable, leadersIn, networkFault } from "../diagram/scene-facts.ts"
 import type { Scene, SceneNode } from "../diagram/scene.ts";
 import { printable } from "../text/format.ts";
 import type { Paint } from "../text/paint.ts";
-import { firstThatFits, type Part } from "./header.ts";
-import { note } from "./layout.ts";
+import { firstThatFits, type HeaderPart } from "./header.ts";
+import { noteLine } from "./layout.ts";
 
 /** Health, nodes up, leaders and term. */
-export function sceneState(scene: Scene): Part[] {
+export function sceneState(scene: Scene): HeaderPart[] {
   const members = membersIn(scene);
   const [leader, ...others] = leadersIn(scene);
   const term = leader?.term ?? Math.max(0, ...members.map((node) => node.term ?? 0));
@@ -27,7 +27,7 @@ export function sceneHeader(
   paint: Paint,
 ): string {
   const state = sceneState(scene);
-  const named: Part[] = [{ text: name, tone: "bold" }, ...state];
+  const named: HeaderPart[] = [{ text: name, tone: "bold" }, ...state];
   const shorter = state.map((_, drop) => [state.slice(0, state.length - drop), ""] as const);
   return firstThatFits([[named, right], [state, right], ...shorter], columns, paint);
 }
@@ -35,15 +35,15 @@ export function sceneHeader(
 /** What is wrong, or else the size of a majority. */
 export function sceneSummary(scene: Scene, columns: number, paint: Paint): string {
   const problems = problemsIn(scene);
-  if (problems.length > 0) return paint.tone("warning", note(problems.join("; "), columns));
+  if (problems.length > 0) return paint.tone("warning", noteLine(problems.join("; "), columns));
   const majorities = votingGroups(scene).map(
     (ids) => `${Math.floor(ids.length / 2) + 1} of ${ids.join(" ")}`,
   );
   const text = majorities.length === 0 ? "" : `a majority is ${majorities.join(", and ")}`;
-  return paint.tone("dim", note(text, columns));
+  return paint.tone("dim", noteLine(text, columns));
 }
 
-function leaderPart({ id, role }: SceneNode, suffix: string): Part {
+function leaderPart({ id, role }: SceneNode, suffix: string): HeaderPart {
   const text = `leader ${printable(id)}${suffix}`;
   return role === "leader" ? { text, tone: "leader" } : { text: `old ${text}`, tone: "bad" };
 }
@@ -61,15 +61,15 @@ function votingGroups(scene: Scene): (readonly string[])[] {
 
 function problemsIn(scene: Scene): string[] {
   const fault = networkFault(scene);
-  const troubled = membersIn(scene).flatMap((node) => {
+  const nodeProblems = membersIn(scene).flatMap((node) => {
     if (!isAvailable(node) && node.role !== "unknown") return [`${node.id} is ${node.role}`];
     const remark = node.note ?? (node.role === "unknown" ? "no reply" : null);
     return remark === null || node.member === "learner" ? [] : [`${node.id}: ${remark}`];
   });
-  return fault === null ? troubled : [fault, ...troubled];
+  return fault === null ? nodeProblems : [fault, ...nodeProblems];
 }
 
-function health(scene: Scene): Part {
+function health(scene: Scene): HeaderPart {
   const { nodes, sides } = scene;
   const { length } = leadersIn(scene);
   if (length > 1) return { text: `△ ${length === 2 ? "TWO" : length} LEADERS`, tone: "warning" };

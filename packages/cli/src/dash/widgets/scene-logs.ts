@@ -1,11 +1,11 @@
 import { Canvas, cellsOf } from "../diagram/canvas.ts";
 import { assignLanes, drawLane } from "../diagram/lanes.ts";
-import { nameOf, remarksOn, roleOf, termInk, timerBar } from "../diagram/node-box.ts";
+import { shortenName, noteVariants, roleSpans, termStyle, timerBar } from "../diagram/node-box.ts";
 import { leadersIn, networkFault } from "../diagram/scene-facts.ts";
 import type { Scene } from "../diagram/scene.ts";
 import { type Span, widthOfSpans, writeSpans } from "../diagram/spans.ts";
 import { countingVariants } from "../diagram/tally.ts";
-import { gridWidth, tellingColumns } from "../log-grid/columns.ts";
+import { gridWidth, mostRelevantColumns } from "../log-grid/columns.ts";
 import { drawGrid, gridHeight, lineOfLog, type Pitch } from "../log-grid/grid.ts";
 import { legendFooter, legendLines } from "../log-grid/legend.ts";
 import { sceneLogs } from "../log-grid/logs.ts";
@@ -24,15 +24,15 @@ interface LogsLayout {
 const NAME_MAX_WIDTH = 10;
 const ROLE_WIDTH = 11;
 const TIMER_WIDTH = 20;
-/** In a narrower panel, long logs take the room of the roles' words. */
-const WORDY_COLUMNS = 72;
+/** In a narrower panel, roles are abbreviated to leave space for long logs. */
+const FULL_ROLES_MIN_COLUMNS = 72;
 const SHORT_LOG = 6;
 const LANE = { share: 0.25, maxWidth: 46 } as const;
 
 /** The lanes make way for growing logs in steps of this width, so that they rarely move. */
 const GROWTH_STEP = 12;
 
-/** The frame, the grid, and a line for what is being counted. */
+/** The panel's height: the frame, the grid, and a line for the count of votes or replicas. */
 export function sceneLogsHeight({ nodes }: Scene, pitch: Pitch): number {
   return FRAME_ROWS + gridHeight(nodes.length, pitch) + 1;
 }
@@ -43,7 +43,7 @@ export function sceneLogsPanel(scene: Scene, layout: LogsLayout, paint: Paint): 
   const canvas = new Canvas(layout.columns - 2, Math.max(0, layout.rows - FRAME_ROWS));
   const isTerse =
     hasLanes &&
-    layout.columns < WORDY_COLUMNS &&
+    layout.columns < FULL_ROLES_MIN_COLUMNS &&
     scene.nodes.some(({ lastIndex }) => (lastIndex ?? 0) > SHORT_LOG);
   const left = drawNames(canvas, scene, layout, isTerse);
   const width =
@@ -52,7 +52,7 @@ export function sceneLogsPanel(scene: Scene, layout: LogsLayout, paint: Paint): 
     (isTerse ? 0 : 1) -
     (hasLanes ? Math.floor(canvas.width * LANE.share) : 0);
   const logs = sceneLogs(scene);
-  const columns = tellingColumns(logs, width);
+  const columns = mostRelevantColumns(logs, width);
   const signs = drawGrid(canvas, left, { logs, columns, pitch });
   if (hasLanes) {
     const taken = Math.ceil(gridWidth(columns) / GROWTH_STEP) * GROWTH_STEP;
@@ -63,7 +63,7 @@ export function sceneLogsPanel(scene: Scene, layout: LogsLayout, paint: Paint): 
   }
   if (hasTimer(scene)) signs.add("timer");
   const spare = Math.max(0, layout.rows - sceneLogsHeight(scene, pitch));
-  const counts = fitting(countingVariants(scene), canvas.width - 3);
+  const counts = firstFitting(countingVariants(scene), canvas.width - 3);
   const y = gridHeight(logs.length, pitch) + (spare > 2 ? 1 : 0);
   writeSpans(canvas, { x: 2, y }, counts, canvas.width - 3);
   const legend = legendLines(
@@ -85,9 +85,12 @@ export function sceneLogsPanel(scene: Scene, layout: LogsLayout, paint: Paint): 
   ]);
 }
 
-/** One line that stands in for the panel: what is being counted, or else what the bars are. */
+/**
+ * One line that replaces the panel: the count of votes or replicas, or else the legend of the timer
+ * bars.
+ */
 export function ringFooter(scene: Scene, columns: number, paint: Paint): readonly string[] {
-  const counts = fitting(countingVariants(scene), columns - 2);
+  const counts = firstFitting(countingVariants(scene), columns - 2);
   if (counts.length === 0 && hasTimer(scene)) {
     return [legendFooter(new Set(["timer"]), columns, paint)];
   }
@@ -100,11 +103,11 @@ function hasTimer({ nodes }: Scene): boolean {
   return nodes.some(({ workings }) => (workings?.timer ?? null) !== null);
 }
 
-function fitting(variants: readonly Span[][], width: number): Span[] {
+function firstFitting(variants: readonly Span[][], width: number): Span[] {
   return variants.find((spans) => widthOfSpans(spans) <= width) ?? variants.at(-1) ?? [];
 }
 
-/** Draws what is left of the grid, and returns the column at which the grid starts. */
+/** Draws the labels to the left of the grid, and returns the column at which the grid starts. */
 function drawNames(
   canvas: Canvas,
   { nodes }: Scene,
@@ -123,17 +126,21 @@ function drawNames(
   canvas.write({ x: left - 6, y: 0 }, "index", "dim");
   for (const [row, node] of nodes.entries()) {
     const y = lineOfLog(row, pitch);
-    canvas.write({ x: 2, y }, nameOf(node, nameWidth), node.role === "leader" ? "leader" : "bold");
+    canvas.write(
+      { x: 2, y },
+      shortenName(node, nameWidth),
+      node.role === "leader" ? "leader" : "bold",
+    );
     if (node.lastIndex === null) canvas.write({ x: left + 3, y }, "log unknown", "dim");
     if (node.lastIndex === 0) canvas.write({ x: left + 3, y }, "empty", "dim");
     if (!hasLanes) continue;
     if (node.isFocus) canvas.write({ x: 0, y }, "▸", "accent");
-    const role = roleOf(node, ROLE_WIDTH, false).map(([text, ink]): Span => [
+    const role = roleSpans(node, ROLE_WIDTH, false).map(([text, ink]): Span => [
       isTerse ? text.charAt(0) : text,
       ink,
     ]);
     writeSpans(canvas, { x: roleX, y }, role, ROLE_WIDTH);
-    canvas.write({ x: termX, y }, terms[row] ?? "", termInk(node));
+    canvas.write({ x: termX, y }, terms[row] ?? "", termStyle(node));
     if (pitch === 1 || isTerse) continue;
     writeSpans(canvas, { x: 2, y: y + 1 }, timerBar(node, left - 2), left - 2);
   }
@@ -159,8 +166,8 @@ function drawLanes(
       ? timerBar(node, Math.max(Math.min(TIMER_WIDTH, width - 1), width - 12))
       : [];
     const isDecided = leadersIn(scene).some(({ term }) => term === node.term);
-    const remarks = remarksOn(isDecided ? { ...node, votedFor: null } : node);
+    const remarks = noteVariants(isDecided ? { ...node, votedFor: null } : node);
     const variants = [...remarks.map((remark) => timer.concat(remark)), timer];
-    writeSpans(canvas, { x: x + 1, y }, fitting(variants, width - 1), width - 1);
+    writeSpans(canvas, { x: x + 1, y }, firstFitting(variants, width - 1), width - 1);
   }
 }

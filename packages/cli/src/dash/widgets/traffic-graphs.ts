@@ -1,10 +1,10 @@
-import { count, milliseconds } from "../text/format.ts";
+import { compactCount, milliseconds } from "../text/format.ts";
 import type { ClusterView } from "../../dash-state/select.ts";
 import { TRAFFIC_SPAN_MS, type TrafficSample } from "../../dash-state/traffic.ts";
 import type { Graph, Series } from "./graph.ts";
 
 type Traffic = ClusterView["traffic"];
-type ValueOf = (sample: TrafficSample) => number | null;
+type SampleGetter = (sample: TrafficSample) => number | null;
 
 /** Two seconds. */
 const LOAD_MIN_SAMPLES = 4;
@@ -86,13 +86,14 @@ export function syncGraph(traffic: Traffic): Graph {
 /** The round trips from the leader to its slowest and its fastest follower. */
 export function roundTripGraph(traffic: Traffic): Graph {
   const extreme =
-    (pick: (...values: number[]) => number): ValueOf =>
+    (pick: (...values: number[]) => number): SampleGetter =>
     ({ roundTripsMs }) => {
       const trips = [...roundTripsMs.values()].filter((ms) => ms !== null);
       return trips.length === 0 ? null : pick(...trips);
     };
   const last = traffic.samples.at(-1);
-  const now = (of: ValueOf): string => milliseconds(last === undefined ? null : of(last));
+  const now = (getValue: SampleGetter): string =>
+    milliseconds(last === undefined ? null : getValue(last));
   return {
     ...lineGraph(traffic, extreme(Math.max), extreme(Math.min)),
     title: "Round trip, ms",
@@ -113,12 +114,12 @@ export function uncommittedGraph(traffic: Traffic): Graph {
 
 type Plot = Pick<Graph, "timesMs" | "spanMs" | "series" | "least">;
 
-function areaGraph(traffic: Traffic, of: ValueOf): Plot {
+function areaGraph(traffic: Traffic, getValue: SampleGetter): Plot {
   const { samples } = traffic;
-  return plot(traffic, 10, [{ values: samples.map(of), shape: "area", tone: "accent" }]);
+  return plot(traffic, 10, [{ values: samples.map(getValue), shape: "area", tone: "accent" }]);
 }
 
-function lineGraph(traffic: Traffic, upper: ValueOf, lower: ValueOf): Plot {
+function lineGraph(traffic: Traffic, upper: SampleGetter, lower: SampleGetter): Plot {
   const { samples } = traffic;
   return plot(traffic, 4, [
     { values: samples.map(upper), shape: "line", tone: "latency" },
@@ -140,7 +141,7 @@ function idleText({ samples }: Traffic, text: string): string {
 }
 
 function rateText(rate: number | null): string {
-  return rate === null ? "-" : count(Math.round(rate), 5);
+  return rate === null ? "-" : compactCount(Math.round(rate), 5);
 }
 
 function percentilesText(p50: number | null, p99: number | null): string {

@@ -1,22 +1,30 @@
 import { leadersIn } from "../../dash/diagram/scene-facts.ts";
 import { type Caption, CAPTION_MAX_LENGTH } from "../../dash/story/caption.ts";
 import type { Film, FilmStep } from "../../dash/story/film.ts";
-import { isTurn } from "../../playback/trace-event.ts";
-import { type Shot, type TakeOptions, Tape, type TapeOptions } from "./tape.ts";
+import { isTransition } from "../../playback/trace-event.ts";
+import {
+  type Clip,
+  type ClipOptions,
+  StoryRecording,
+  type RecordingOptions,
+} from "./story-recording.ts";
 
-export interface CaptionOptions extends TakeOptions {
+export interface CaptionOptions extends ClipOptions {
   /** Replaces the title, from here on. */
   readonly title?: string;
-  /** Takes the caption's place when a node wins an election. Real nodes cannot be stopped there. */
+  /**
+   * Replaces the caption when a node wins an election, because the story cannot pause real nodes at
+   * that point.
+   */
   readonly onceElected?: string;
 }
 
-/** Puts the shots of a story's clusters under its captions. */
+/** Builds a story's animation: pairs each clip of the cluster's recording with the current caption. */
 export class FilmEditor implements Film {
   readonly name: string;
   readonly steps: FilmStep[] = [];
   isComplete = false;
-  tape: Tape = new Tape({ ids: [] });
+  recording: StoryRecording = new StoryRecording({ ids: [] });
   #title: string;
   /** Null while the story prepares something that the viewer need not watch. */
   #caption: Caption | null = null;
@@ -28,9 +36,9 @@ export class FilmEditor implements Film {
     this.#title = title;
   }
 
-  /** Turns to a new cluster. Nothing of it is shown before the next caption. */
-  changeTape(options: TapeOptions): void {
-    this.tape = new Tape(options);
+  /** Starts recording a new cluster. Nothing of it is shown before the next caption. */
+  startRecording(options: RecordingOptions): void {
+    this.recording = new StoryRecording(options);
     this.skip();
   }
 
@@ -44,7 +52,7 @@ export class FilmEditor implements Film {
   caption(text: string, options: CaptionOptions = {}): void {
     this.#title = options.title ?? this.#title;
     this.#options = options;
-    for (const page of paginate(text)) this.#addCaptioned(this.tape.still(), page);
+    for (const page of paginate(text)) this.#addCaptioned(this.recording.stillClip(), page);
   }
 
   /** Ends the film with the reason why its story could not go on. */
@@ -53,28 +61,28 @@ export class FilmEditor implements Film {
     this.isComplete = true;
   }
 
-  /** Adds the events that the tape has read. */
+  /** Adds steps for the events that the recording has read since the last call. */
   cut(): void {
-    for (const shot of this.tape.take(this.#options)) {
+    for (const clip of this.recording.takeClips(this.#options)) {
       const { onceElected } = this.#options;
-      if (onceElected !== undefined && shot.events.some((event) => isTurn(event, "won"))) {
-        this.#addCaptioned(shot, onceElected);
-      } else this.add(shot);
+      if (onceElected !== undefined && clip.events.some((event) => isTransition(event, "won"))) {
+        this.#addCaptioned(clip, onceElected);
+      } else this.add(clip);
     }
   }
 
-  add(...shots: readonly Shot[]): void {
-    for (const shot of shots) this.#addStep(shot, "");
+  add(...clips: readonly Clip[]): void {
+    for (const clip of clips) this.#addStep(clip, "");
   }
 
-  #addCaptioned(shot: Shot, text: string): void {
+  #addCaptioned(clip: Clip, text: string): void {
     this.#caption = { title: this.#title, texts: [text] };
-    this.#addStep(shot, text);
+    this.#addStep(clip, text);
   }
 
-  #addStep({ momentAt }: Shot, newText: string): void {
+  #addStep({ momentAt }: Clip, newText: string): void {
     if (this.#caption === null) return;
-    const { isSimulated = false } = this.tape.options;
+    const { isSimulated = false } = this.recording.options;
     const moment = momentAt(1);
     // Captions and checks refer to the logs, so once shown they stay until the next election.
     const needsLogs = moment.needsLogs || (this.#needsLogs && leadersIn(moment.scene).length > 0);

@@ -1,41 +1,44 @@
-/* Chooses the events that are worth watching. Each carries its node's whole state, so any may go. */
+/*
+ * Selects the trace events that are worth animating. Each event carries its node's whole state, so
+ * any of them can be dropped.
+ */
 import type { AppendEntriesReply } from "@quorate/wire";
 import { isIdle } from "../../dash/live/activity.ts";
-import type { Ordered } from "../../playback/causal-order.ts";
+import type { OrderedEvent } from "../../playback/causal-order.ts";
 import {
   type Append,
-  endsOf,
-  type Exchanged,
-  isExchange,
-  isTurn,
-  keyOf,
+  messageEndpoints,
+  type MessageFact,
+  isMessageEvent,
+  isTransition,
+  messageKey,
   type TraceEvent,
 } from "../../playback/trace-event.ts";
 
-/** A message, at the first of its ends that a trace shows. */
-interface Attempt {
-  readonly event: TraceEvent<Exchanged>;
+/** A message, represented by its send event, or by its receive event if the send is in no trace. */
+interface MessageContext {
+  readonly event: TraceEvent<MessageFact>;
   readonly arrives: boolean;
-  /** Whether a client reads in this part of the story. Nodes also read for themselves. */
+  /** Whether a client reads in this part of the story. Nodes also make internal reads. */
   readonly hasRead: boolean;
   /** Whether the log of the message's sender changes later in this part. */
   readonly leadsToRepair: boolean;
 }
 
 export function isPreVote(event: TraceEvent): boolean {
-  return isExchange(event)
+  return isMessageEvent(event)
     ? event.fact.message.type.startsWith("PreVote")
-    : isTurn(event, "preVote");
+    : isTransition(event, "preVote");
 }
 
 /**
- * Keeps a message only if it changes its receiver, or is the first with its news. That leaves out
- * idle heartbeats, and the endless retries of a message that the story drops.
+ * Keeps a message only if it changes its receiver, or is the first with its deduplication key. That
+ * leaves out idle heartbeats, and the endless retries of a message that the story drops.
  *
- * @param seen - the news so far, to which these are added
+ * @param seen - the deduplication keys seen so far; new ones are added to it
  */
-export function notable(order: readonly Ordered[], seen: Set<string>): Ordered[] {
-  const kept = new Set<Ordered | null | undefined>();
+export function selectNotable(order: readonly OrderedEvent[], seen: Set<string>): OrderedEvent[] {
+  const kept = new Set<OrderedEvent | null | undefined>();
   const isFirst = (key: string): boolean => !seen.has(key) && seen.add(key).has(key);
   const hasRead = order.some(({ event }) => event.fact.kind === "read");
   const lastRepairs = new Map(
@@ -43,43 +46,48 @@ export function notable(order: readonly Ordered[], seen: Set<string>): Ordered[]
   );
   for (const [at, one] of order.entries()) {
     const { event, partner } = one;
-    if (!isExchange(event)) {
+    if (!isMessageEvent(event)) {
       if (!isPreVote(event)) kept.add(one);
       continue;
     }
     if (event.fact.kind === "receive" && partner !== null) continue;
     const receipt = event.fact.kind === "receive" ? event : partner?.event;
     const arrives = receipt !== undefined;
-    const { from, to } = endsOf(event);
-    const news = newsIn({
+    const { from, to } = messageEndpoints(event);
+    const keys = dedupKeys({
       event,
       arrives,
       hasRead,
       leadsToRepair: at < (lastRepairs.get(from) ?? 0),
     });
-    const isNew = news
+    const isNew = keys
       .map((what) => isFirst([from, to, event.fact.message.term, arrives, what].join()))
       .includes(true);
     if (!isNew && !changesNode(receipt)) continue;
     const cause = order
       .slice(0, at)
-      .findLast((earlier) => isAnswered(earlier.event, event) || opensRound(earlier.event, event));
+      .findLast(
+        (earlier) => isAnswered(earlier.event, event) || startsPreVote(earlier.event, event),
+      );
     kept.add(one).add(partner).add(cause).add(cause?.partner);
   }
   return order.filter((one) => kept.has(one));
 }
 
 /** A rejection or a new term. The message that has caused it is worth a step, even a heartbeat. */
-export function isSurprise({ event }: Ordered): boolean {
-  if (!isExchange(event)) return false;
+export function isRejectionOrNewTerm({ event }: OrderedEvent): boolean {
+  if (!isMessageEvent(event)) return false;
   const { kind, message } = event.fact;
   return kind === "receive"
     ? event.before.term < event.after.term
     : message.type === "AppendEntriesReply" && !message.success;
 }
 
-/** A link shows only its latest message. A heartbeat must not hide entries, nor a chunk the first. */
-export function withoutHiders(wave: readonly Ordered[]): Ordered[] {
+/**
+ * The picture shows only the latest message on each link. This drops a heartbeat that would hide
+ * entries, and any snapshot chunk that would hide the first.
+ */
+export function dropOverlapping(wave: readonly OrderedEvent[]): OrderedEvent[] {
   const busyLinks = new Set<string>();
   return wave.filter(({ event: { nodeId, fact } }) => {
     if (fact.kind !== "send") return true;
@@ -95,33 +103,36 @@ export function withoutHiders(wave: readonly Ordered[]): Ordered[] {
   });
 }
 
-function newsIn(attempt: Attempt): string[] {
-  const { event } = attempt;
+function dedupKeys(context: MessageContext): string[] {
+  const { event } = context;
   const { message } = event.fact;
-  if (message.type === "AppendEntries") return appendNews(message, attempt);
-  if (message.type === "AppendEntriesReply") return replyNews(message, attempt);
-  return message.type.startsWith("ReadIndex") && !attempt.hasRead ? [] : [keyOf(event)];
+  if (message.type === "AppendEntries") return appendDedupKeys(message, context);
+  if (message.type === "AppendEntriesReply") return replyDedupKeys(message, context);
+  return message.type.startsWith("ReadIndex") && !context.hasRead ? [] : [messageKey(event)];
 }
 
-/** One that arrives is kept for its effect or for its reply. */
-function appendNews(message: Append, { event, arrives, hasRead }: Attempt): string[] {
+/**
+ * Only a lost AppendEntries gets a key. One that arrives is kept if it has an effect or its reply
+ * is kept.
+ */
+function appendDedupKeys(message: Append, { event, arrives, hasRead }: MessageContext): string[] {
   if (arrives || isIdle(event)) return [];
   if (message.lastIndex > message.prevLogIndex) return [`entry ${message.lastIndex}`];
   return [hasRead ? `round ${message.round}` : `commit ${message.leaderCommit}`];
 }
 
-function replyNews(
+function replyDedupKeys(
   reply: AppendEntriesReply,
-  { event, hasRead, leadsToRepair }: Attempt,
+  { event, hasRead, leadsToRepair }: MessageContext,
 ): string[] {
   if (!reply.success) return leadsToRepair ? [`rejected ${reply.prevLogIndex}`] : [];
   const { previous } = event;
-  const isEcho = hasRead && previous?.type === reply.type && previous.round < reply.round;
-  return [`stored ${reply.matchIndex}`, ...(isEcho ? [`round ${reply.round}`] : [])];
+  const confirmsNewRound = hasRead && previous?.type === reply.type && previous.round < reply.round;
+  return [`stored ${reply.matchIndex}`, ...(confirmsNewRound ? [`round ${reply.round}`] : [])];
 }
 
 /** Whether `reply` answers the AppendEntries of `receipt` without storing anything. */
-function isAnswered(receipt: TraceEvent, reply: TraceEvent<Exchanged>): boolean {
+function isAnswered(receipt: TraceEvent, reply: TraceEvent<MessageFact>): boolean {
   const { fact } = receipt;
   const { message, peer } = reply.fact;
   if (fact.kind !== "receive" || receipt.nodeId !== reply.nodeId || fact.peer !== peer) {
@@ -135,8 +146,12 @@ function isAnswered(receipt: TraceEvent, reply: TraceEvent<Exchanged>): boolean 
   );
 }
 
-function opensRound(turn: TraceEvent, { nodeId, fact }: TraceEvent<Exchanged>): boolean {
-  return fact.message.type === "PreVote" && turn.nodeId === nodeId && isTurn(turn, "preVote");
+function startsPreVote(transition: TraceEvent, { nodeId, fact }: TraceEvent<MessageFact>): boolean {
+  return (
+    fact.message.type === "PreVote" &&
+    transition.nodeId === nodeId &&
+    isTransition(transition, "preVote")
+  );
 }
 
 function changesLog({ before, after, detail, detailBefore }: TraceEvent): boolean {

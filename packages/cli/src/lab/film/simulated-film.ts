@@ -1,19 +1,19 @@
 import type { SimulatedCue } from "@quorate/node/playback";
 import { runLabProgram } from "../../process/lab-program.ts";
-import type { NodePicture } from "../log-picture.ts";
-import type { Simulation } from "../stage.ts";
+import type { NodeLogView } from "../log-picture.ts";
+import type { Simulation } from "../story-runner.ts";
 import type { FilmEditor } from "./film-editor.ts";
 
 /** Runs the simulation, and adds it to the film. Returns its scenes, for the story to check. */
 export async function addSimulation(
   film: FilmEditor,
   { name, rule, captions }: Simulation,
-): Promise<[NodePicture[], NodePicture[]]> {
+): Promise<[NodeLogView[], NodeLogView[]]> {
   const { scenes, parts } = await runLabProgram<{
-    scenes: [NodePicture[], NodePicture[]];
+    scenes: [NodeLogView[], NodeLogView[]];
     parts: SimulatedCue[][];
   }>("film", name, rule);
-  film.changeTape({
+  film.startRecording({
     ids: scenes[0].map(({ nodeId }) => nodeId),
     isSimulated: true,
     lacksCommitRule: name === "figure-8" && rule === "without-rule",
@@ -28,14 +28,14 @@ export async function addSimulation(
 }
 
 async function addCues(film: FilmEditor, cues: readonly SimulatedCue[]): Promise<void> {
-  const { tape } = film;
+  const { recording } = film;
   for (const cue of cues) {
-    if (cue.kind === "crash") film.add(...tape.crash([cue.id]));
-    else if (cue.kind === "partition") film.add(tape.partition(cue.side));
+    if (cue.kind === "crash") film.add(...recording.crash([cue.id]));
+    else if (cue.kind === "partition") film.add(recording.partition(cue.side));
     else {
       for (const { id, line, bootId, isFresh, entries } of cue.pages) {
         const page = { bootId, position: 0, isFresh, hasMore: false, line: Buffer.from(line) };
-        await tape.follower.read(id, {
+        await recording.follower.read(id, {
           trace: () => Promise.resolve(page),
           log: () => Promise.resolve(entries),
         });

@@ -1,37 +1,38 @@
 import type { NodeId } from "@quorate/wire";
-import type { Ordered } from "../../playback/causal-order.ts";
-import { isTurn, type TraceEvent } from "../../playback/trace-event.ts";
+import type { OrderedEvent } from "../../playback/causal-order.ts";
+import { isTransition, type TraceEvent } from "../../playback/trace-event.ts";
 
 /**
  * Groups events as if every message took the same time: a wave holds the arrivals of the previous
  * wave's messages, their effects, and the next sends. Each node's events keep their order.
  */
-export function toWaves(order: readonly Ordered[]): Ordered[][] {
-  const waves: Ordered[][] = [];
-  const waveOfEvent = new Map<Ordered | null, number>();
+export function toWaves(order: readonly OrderedEvent[]): OrderedEvent[][] {
+  const waves: OrderedEvent[][] = [];
+  const waveOfEvent = new Map<OrderedEvent | null, number>();
   const waveOfNode = new Map<NodeId, number>();
-  let floor = 0;
+  let minWave = 0;
   for (const one of order) {
     const { event, partner } = one;
-    const startsWave = hasOutsideCause(event) && !isRival(event, waves.at(-1) ?? []);
-    if (startsWave) floor = waves.length;
+    const startsWave = hasOutsideCause(event) && !isConcurrentTimeout(event, waves.at(-1) ?? []);
+    if (startsWave) minWave = waves.length;
     const sentIn = event.fact.kind === "receive" ? waveOfEvent.get(partner) : undefined;
     const at = Math.max(
       waveOfNode.get(event.nodeId) ?? 0,
-      sentIn === undefined ? floor : sentIn + 1,
+      sentIn === undefined ? minWave : sentIn + 1,
     );
     (waves[at] ??= []).push(one);
     waveOfEvent.set(one, at);
     waveOfNode.set(event.nodeId, at);
     // A restart is a step of its own.
-    if (event.fact.kind === "start") floor = waves.length;
+    if (event.fact.kind === "start") minWave = waves.length;
   }
   return waves;
 }
 
 export function isTimeout(event: TraceEvent): boolean {
   return (
-    isTurn(event, "preVote") || (isTurn(event, "candidate") && event.before.role !== "preCandidate")
+    isTransition(event, "preVote") ||
+    (isTransition(event, "candidate") && event.before.role !== "preCandidate")
   );
 }
 
@@ -39,8 +40,8 @@ function hasOutsideCause(event: TraceEvent): boolean {
   return isTimeout(event) || ["propose", "read", "start"].includes(event.fact.kind);
 }
 
-/** Candidates that time out before either hears of the other do so together. */
-function isRival(event: TraceEvent, wave: readonly Ordered[]): boolean {
+/** Candidates that time out before either receives the other's request share a wave. */
+function isConcurrentTimeout(event: TraceEvent, wave: readonly OrderedEvent[]): boolean {
   return (
     isTimeout(event) && wave.some((one) => isTimeout(one.event) && one.event.term === event.term)
   );

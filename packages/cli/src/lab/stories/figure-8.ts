@@ -1,147 +1,147 @@
 import { asTerms } from "../log-picture.ts";
-import type { Stage, Story } from "../stage.ts";
+import type { StoryRunner, Story } from "../story-runner.ts";
 import { leadersIn, termAt, UP_TO_DATE } from "./scenes.ts";
 
 /** The figure ends at this index. A leader appends more entries once its first one commits. */
 const LAST_INDEX = 3;
 
-function showLogs(stage: Stage): Promise<void> {
-  return stage.show(asTerms(stage.pictures, LAST_INDEX));
+function showLogs(lab: StoryRunner): Promise<void> {
+  return lab.show(asTerms(lab.logViews, LAST_INDEX));
 }
 
-function holdersOf(stage: Stage, term: number): string {
-  return stage.pictures
+function nodesWithEntry2(lab: StoryRunner, term: number): string {
+  return lab.logViews
     .filter((node) => termAt(node, 2) === term)
     .map(({ nodeId }) => nodeId)
     .join(" ");
 }
 
-function reachA(stage: Stage): Promise<void> {
+function reachA(lab: StoryRunner): Promise<void> {
   // A gate drops whole messages, so in (c) entry 2 has to travel without entry 3.
   const logs = [[1, 2], [1, 2], [1], [1], [1]];
-  return stage.begin({ voters: 5, prepared: { currentTerm: 2, logs, largeIndex: 2 } });
+  return lab.begin({ voters: 5, prepared: { currentTerm: 2, logs, largeIndex: 2 } });
 }
 
-async function reachB(stage: Stage): Promise<void> {
-  await stage.kill("n1");
-  await stage.gate("n5", { message: "AppendEntries", index: 2 });
-  await stage.elect("n5");
-  await stage.until("n5 has stored entry 2", () => stage.node("n5").durableIndex === 2);
+async function reachB(lab: StoryRunner): Promise<void> {
+  await lab.kill("n1");
+  await lab.gate("n5", { message: "AppendEntries", index: 2 });
+  await lab.elect("n5");
+  await lab.until("n5 has stored entry 2", () => lab.node("n5").durableIndex === 2);
 }
 
 /** Resolves with a function that lets n1 replicate entry 3. */
-async function reachC(stage: Stage): Promise<() => Promise<void>> {
-  await stage.kill("n5");
-  await stage.start("n1");
-  await stage.gate("n1", { message: "AppendEntries", index: 2, peer: "n4" });
-  const release = await stage.gate("n1", { message: "AppendEntries", index: 3 });
-  await stage.elect("n1");
-  await stage.until(
+async function reachC(lab: StoryRunner): Promise<() => Promise<void>> {
+  await lab.kill("n5");
+  await lab.start("n1");
+  await lab.gate("n1", { message: "AppendEntries", index: 2, peer: "n4" });
+  const release = await lab.gate("n1", { message: "AppendEntries", index: 3 });
+  await lab.elect("n1");
+  await lab.until(
     "n1 knows that two followers have entry 2",
-    () => stage.node("n1").peers.filter(({ matchIndex }) => matchIndex === 2).length === 2,
+    () => lab.node("n1").peers.filter(({ matchIndex }) => matchIndex === 2).length === 2,
   );
   return release;
 }
 
-async function playAToC(stage: Stage): Promise<void> {
-  await reachA(stage);
-  stage.say(
+async function playAToC(lab: StoryRunner): Promise<void> {
+  await reachA(lab);
+  lab.say(
     "(a) n1 to n5 are the paper's S1 to S5. n1 was the leader in term 2 (each election starts a new term), and has replicated entry 2 only to n2.",
   );
-  await stage.caption(
+  await lab.caption(
     "(a) n1 to n5 are S1 to S5 of the paper's Figure 8. Each entry shows its term. n1 led term 2, and has copied its entry 2 only to n2. Watch index 2.",
   );
-  await showLogs(stage);
-  stage.say(
+  await showLogs(lab);
+  lab.say(
     "(b) n1 crashes. n5 is elected with the votes of n3, n4 and itself. It appends a different entry 2, which reaches no other node.",
   );
-  await stage.caption("(b) n1 crashes. n5 wins term 3 with the votes of n3, n4 and itself.", {
+  await lab.caption("(b) n1 crashes. n5 wins term 3 with the votes of n3, n4 and itself.", {
     onceElected:
       "(b) n5 appends a different entry 2, of term 3. Its messages are lost, so no other node gets that entry.",
   });
-  await reachB(stage);
-  await stage.quote("n5", "electionWon");
-  await showLogs(stage);
-  stage.check("only n5 has an entry 2 from term 3", holdersOf(stage, 3) === "n5");
-  stage.say(
+  await reachB(lab);
+  await lab.quote("n5", "electionWon");
+  await showLogs(lab);
+  lab.check("only n5 has an entry 2 from term 3", nodesWithEntry2(lab, 3) === "n5");
+  lab.say(
     "(c) n5 crashes. n1 restarts, is elected, and appends entry 3. It continues to replicate entry 2, which reaches n3.",
   );
-  await stage.caption(
+  await lab.caption(
     "(c) n5 crashes, and n1 restarts. It cannot win term 3, in which n3 and n4 have already voted, but it wins term 4.",
     {
       onceElected:
         "(c) n1 appends entry 3, whose copies are lost. But its old entry 2 reaches n3, and so is on a majority. n1 still must not commit it, because it is from an earlier term.",
     },
   );
-  await reachC(stage);
-  await stage.quote("n1", "electionWon");
-  await showLogs(stage);
-  stage.check(
+  await reachC(lab);
+  await lab.quote("n1", "electionWon");
+  await showLogs(lab);
+  lab.check(
     "n1 knows that entry 2 from term 2 is on 3 of 5 nodes, but does not commit it",
-    holdersOf(stage, 2) === "n1 n2 n3" && stage.node("n1").commitIndex === 1,
+    nodesWithEntry2(lab, 2) === "n1 n2 n3" && lab.node("n1").commitIndex === 1,
   );
 }
 
-async function playD(stage: Stage): Promise<void> {
-  stage.say(
+async function playD(lab: StoryRunner): Promise<void> {
+  lab.say(
     "(d) Here is why. n1 crashes and n5 restarts. Its last entry has a higher term than that of any other running node, so they vote for it.",
   );
-  stage.explain(UP_TO_DATE);
-  await stage.caption(
+  lab.explain(UP_TO_DATE);
+  await lab.caption(
     "(d) Here is why. n1 crashes, and n5 restarts. It is too late for term 4, but it wins term 5: its last entry, of term 3, is newer than that of any running node.",
     {
       onceElected:
         "(d) n5 overwrites entry 2 with its own, although a majority had it. Had n1 committed that entry, a committed entry would now be lost.",
     },
   );
-  await stage.kill("n1");
-  await stage.start("n5");
-  await stage.elect("n5");
-  await stage.quote("n5", "electionWon");
-  await stage.untilCaughtUp("n5");
-  await showLogs(stage);
-  stage.check(
+  await lab.kill("n1");
+  await lab.start("n5");
+  await lab.elect("n5");
+  await lab.quote("n5", "electionWon");
+  await lab.untilCaughtUp("n5");
+  await showLogs(lab);
+  lab.check(
     "entry 2 is overwritten on every running node; no client was told that it had committed",
-    holdersOf(stage, 3) === "n2 n3 n4 n5",
+    nodesWithEntry2(lab, 3) === "n2 n3 n4 n5",
   );
 }
 
-async function playE(stage: Stage): Promise<void> {
-  stage.say(
+async function playE(lab: StoryRunner): Promise<void> {
+  lab.say(
     "(e) We repeat (a) to (c). This time entry 3, from n1's own term, reaches a majority before n1 crashes.",
   );
-  await reachA(stage);
-  await reachB(stage);
-  const release = await reachC(stage);
-  await stage.caption(
+  await reachA(lab);
+  await reachB(lab);
+  const release = await reachC(lab);
+  await lab.caption(
     "(e) We go back to the end of (c). This time entry 3, of n1's own term, reaches a majority. n1 commits it, and entry 2 with it.",
   );
   await release();
-  await stage.untilCaughtUp("n1", ["n1", "n2", "n3"]);
-  stage.check(
+  await lab.untilCaughtUp("n1", ["n1", "n2", "n3"]);
+  lab.check(
     "entry 2 from term 2 is committed together with entry 3",
-    holdersOf(stage, 2) === "n1 n2 n3" && stage.node("n1").commitIndex >= 3,
+    nodesWithEntry2(lab, 2) === "n1 n2 n3" && lab.node("n1").commitIndex >= 3,
   );
-  await stage.caption(
+  await lab.caption(
     "(e) Again n1 crashes and n5 restarts. But now n2 and n3 have an entry of term 4, and refuse their votes. Only a node that has n1's entry 2 can win.",
   );
-  await stage.kill("n1");
-  await stage.start("n5");
-  await stage.campaign("n5");
+  await lab.kill("n1");
+  await lab.start("n5");
+  await lab.campaign("n5");
   for (const id of ["n2", "n3"]) {
-    await stage.untilReported(id, "voteRefused", "term 5: its log ends");
+    await lab.untilReported(id, "voteRefused", "term 5: its log ends");
   }
-  await stage.gate("n5", { message: "PreVote" });
-  await stage.refresh();
-  stage.say(
+  await lab.gate("n5", { message: "PreVote" });
+  await lab.refresh();
+  lab.say(
     "n5 restarts and asks for votes. n2 and n3 refuse, because their last entry has a higher term. Of the running nodes only they can win, and both have entry 2 from term 2.",
   );
-  await showLogs(stage);
-  stage.check("n5 is not elected", leadersIn(stage.nodes) === "");
+  await showLogs(lab);
+  lab.check("n5 is not elected", leadersIn(lab.nodes) === "");
 }
 
-async function playWithoutRule(stage: Stage): Promise<void> {
-  const [counted, lost] = await stage.simulate({
+async function playWithoutRule(lab: StoryRunner): Promise<void> {
+  const [counted, lost] = await lab.simulate({
     name: "figure-8",
     rule: "without-rule",
     captions: [
@@ -149,13 +149,13 @@ async function playWithoutRule(stage: Stage): Promise<void> {
       "n1 crashes, and n5 wins as in (d). It overwrites entry 2, which n1 has committed: a write that was acknowledged is lost.",
     ],
   });
-  stage.say(
+  lab.say(
     "Now we repeat (c) on simulated nodes that commit ANY entry stored on a majority. n1 counts three replicas and commits entry 2:",
   );
-  await stage.show(asTerms(counted, LAST_INDEX), "simulated");
-  stage.say("n1 crashes, and n5 wins as in (d):");
-  await stage.show(asTerms(lost, LAST_INDEX), "simulated");
-  stage.check(
+  await lab.show(asTerms(counted, LAST_INDEX), "simulated");
+  lab.say("n1 crashes, and n5 wins as in (d):");
+  await lab.show(asTerms(lost, LAST_INDEX), "simulated");
+  lab.check(
     "without the rule, a committed entry is overwritten",
     counted[0]?.commitIndex === 2 && termAt(counted[0], 2) === 2 && termAt(lost[1], 2) === 3,
   );
@@ -167,10 +167,10 @@ export const figure8: Story = {
   title: "an entry on a majority can still be overwritten",
   rule: "A leader commits by counting replicas only for entries of its own term. Entries from earlier terms are committed indirectly, when a later entry commits.",
   read: "Raft §5.4.2 and Figure 8",
-  async play(stage) {
-    await playAToC(stage);
-    await playD(stage);
-    await playE(stage);
-    await playWithoutRule(stage);
+  async play(lab) {
+    await playAToC(lab);
+    await playD(lab);
+    await playE(lab);
+    await playWithoutRule(lab);
   },
 };

@@ -1,5 +1,5 @@
 import type { Chapter } from "../../dash/story/course-menu.ts";
-import type { Story } from "../stage.ts";
+import type { Story } from "../story-runner.ts";
 import { outdatedCandidate, slowLink, splitVote } from "./elections.ts";
 import { figure7 } from "./figure-7.ts";
 import { figure8 } from "./figure-8.ts";

@@ -1,9 +1,9 @@
 import type { LogIndex } from "@quorate/wire";
 import type { QuorateClient } from "@quorate/client/lib";
 
-import type { Stage, Story } from "../stage.ts";
+import type { StoryRunner, Story } from "../story-runner.ts";
 import {
-  adding,
+  addMemberChange,
   leadersIn,
   nextIndex,
   startIdleCluster,
@@ -20,36 +20,36 @@ import {
 const OLD = "n1 n2 n3";
 const NEW = "n1 n2 n4";
 
-const OTHERWISE = "Otherwise each could elect its own leader and commit different writes.";
+const SPLIT_BRAIN_NOTE = "Otherwise each could elect its own leader and commit different writes.";
 
 interface Change {
   readonly client: QuorateClient;
   /** The index that the joint entry will get. The new configuration follows it. */
   readonly index: LogIndex;
-  readonly ask: () => Promise<string>;
+  readonly request: () => Promise<string>;
 }
 
-async function prepareChange(stage: Stage): Promise<Change> {
-  const client = await startIdleCluster(stage, { voters: 3, spares: 1 });
-  await stage.skip();
-  await client.changeMembers(adding(stage, "n4", true));
-  await stage.untilCaughtUp("n1");
-  stage.say(
-    `n4 has joined as a learner, a member without a vote (entry ${stage.node("n1").lastLogIndex}). It will replace n3, changing the voters from {${OLD}} to {${NEW}}. This takes two entries. The first is the joint configuration, "old+new", in which elections and commits need a majority of both sets. The second is the new configuration alone.`,
+async function prepareChange(lab: StoryRunner): Promise<Change> {
+  const client = await startIdleCluster(lab, { voters: 3, spares: 1 });
+  await lab.skip();
+  await client.changeMembers(addMemberChange(lab, "n4", true));
+  await lab.untilCaughtUp("n1");
+  lab.say(
+    `n4 has joined as a learner, a member without a vote (entry ${lab.node("n1").lastLogIndex}). It will replace n3, changing the voters from {${OLD}} to {${NEW}}. This takes two entries. The first is the joint configuration, "old+new", in which elections and commits need a majority of both sets. The second is the new configuration alone.`,
   );
-  await stage.caption(
+  await lab.caption(
     `n4 has joined without a vote, to replace n3. The voters change from C_old {${OLD}} to C_new {${NEW}} in two entries: first C_old,new, under which a decision needs a majority of both, and then C_new.`,
   );
   const change = {
     kind: "replace",
     id: "n3",
     withId: "n4",
-    address: stage.daemons.addressOf("n4"),
+    address: lab.daemons.addressOf("n4"),
   } as const;
   return {
     client,
-    index: await nextIndex(stage),
-    ask: () => outcomeOf(client.changeMembers(change, LONG_TIMEOUT)),
+    index: await nextIndex(lab),
+    request: () => outcomeOf(client.changeMembers(change, LONG_TIMEOUT)),
   };
 }
 
@@ -57,46 +57,46 @@ export const jointConsensus: Story = {
   name: "joint-consensus",
   question: "How do the members change while writes go on?",
   title: "membership changes while the cluster serves writes",
-  rule: `A node uses the latest configuration in its log, committed or not. Under old+new, neither the old voters nor the new can decide alone. ${OTHERWISE}`,
+  rule: `A node uses the latest configuration in its log, committed or not. Under old+new, neither the old voters nor the new can decide alone. ${SPLIT_BRAIN_NOTE}`,
   read: "Raft §6 and Figure 11",
-  async play(stage) {
-    const { client, index, ask } = await prepareChange(stage);
-    stage.say(`We let old+new (entry ${index}) reach only n4. Meanwhile, a client writes x=2.`);
-    await stage.caption(
+  async play(lab) {
+    const { client, index, request } = await prepareChange(lab);
+    lab.say(`We let old+new (entry ${index}) reach only n4. Meanwhile, a client writes x=2.`);
+    await lab.caption(
       "n1 appends C_old,new, and we let it reach only n4. A configuration counts as soon as it is in a log. n1 and n4 are a majority of C_new, but not of C_old, so it is not committed.",
     );
-    const opens = await Promise.all(
-      ["n2", "n3"].map((peer) => stage.gate("n1", { message: "AppendEntries", peer, index })),
+    const gateOpeners = await Promise.all(
+      ["n2", "n3"].map((peer) => lab.gate("n1", { message: "AppendEntries", peer, index })),
     );
-    const changed = ask();
-    await untilStored(stage, index, "n1", "n4");
-    await stage.caption(
+    const changed = request();
+    await untilStored(lab, index, "n1", "n4");
+    await lab.caption(
       "The cluster accepts writes during the change. But x=2 also needs both majorities, so it waits.",
     );
     const written = outcomeOf(client.put("x", "2", LONG_TIMEOUT));
-    await untilStored(stage, index + 1, "n1", "n4");
-    await stage.quote("n4", "membersChanged", " to ");
-    stage.say("n4 adopts that configuration immediately, so it counts as one of the new voters.");
-    stage.check(
+    await untilStored(lab, index + 1, "n1", "n4");
+    await lab.quote("n4", "membersChanged", " to ");
+    lab.say("n4 adopts that configuration immediately, so it counts as one of the new voters.");
+    lab.check(
       "n1 and n4 are a majority of the new voters but not of the old, so neither entry commits",
-      stage.node("n1").commitIndex < index &&
-        stage.node("n1").members.find(({ incoming }) => incoming === true)?.id === "n4",
+      lab.node("n1").commitIndex < index &&
+        lab.node("n1").members.find(({ incoming }) => incoming === true)?.id === "n4",
     );
-    await stage.show();
-    stage.say(
+    await lab.show();
+    lab.say(
       "Now n2 and n3 receive the entries too. n1 commits old+new, and then the new configuration.",
     );
-    await stage.caption(
+    await lab.caption(
       "Now the entries reach n2 and n3 too. With both majorities, n1 commits them, and appends C_new. Once a majority of C_new has that, the change is done, and n3 retires.",
     );
-    for (const open of opens) await open();
-    await untilVoters(stage, "n1", NEW);
-    await stage.quote("n3", "retired");
-    await stage.show();
-    stage.check("the write sent during the change succeeds", (await written) === "done");
-    stage.check(
+    for (const open of gateOpeners) await open();
+    await untilVoters(lab, "n1", NEW);
+    await lab.quote("n3", "retired");
+    await lab.show();
+    lab.check("the write sent during the change succeeds", (await written) === "done");
+    lab.check(
       `the change is complete: the voters are {${NEW}}`,
-      (await changed) === "done" && votersAt(stage, "n4") === NEW,
+      (await changed) === "done" && votersAt(lab, "n4") === NEW,
     );
   },
 };
@@ -109,18 +109,18 @@ interface Crash {
   readonly note?: string;
   readonly why: string;
   readonly voters: string;
-  die(stage: Stage, change: Change): Promise<void>;
+  crashLeader(lab: StoryRunner, change: Change): Promise<void>;
 }
 
 async function crashBeforeReplicating(
-  stage: Stage,
+  lab: StoryRunner,
   index: LogIndex,
-  ask: Change["ask"],
+  request: Change["request"],
 ): Promise<void> {
-  await stage.gate("n1", { message: "AppendEntries", index });
-  void ask();
-  await untilStored(stage, index, "n1");
-  await stage.kill("n1");
+  await lab.gate("n1", { message: "AppendEntries", index });
+  void request();
+  await untilStored(lab, index, "n1");
+  await lab.kill("n1");
 }
 
 const CRASHES: readonly Crash[] = [
@@ -129,11 +129,11 @@ const CRASHES: readonly Crash[] = [
     question: "What if the leader dies before it logs the change?",
     why: "The change is in no log, so the old voters elect a leader on their own. The change must be requested again.",
     voters: OLD,
-    async die(stage, { ask }) {
-      await stage.gate("n1", { action: "crash", direction: "from", message: "ChangeMembers" });
-      await stage.showRequest("n1", "replace n3");
-      void ask();
-      await untilCrashed(stage, "n1");
+    async crashLeader(lab, { request }) {
+      await lab.gate("n1", { action: "crash", direction: "from", message: "ChangeMembers" });
+      await lab.showRequest("n1", "replace n3");
+      void request();
+      await untilCrashed(lab, "n1");
     },
   },
   {
@@ -141,7 +141,7 @@ const CRASHES: readonly Crash[] = [
     question: "What if only the dead leader has C_old,new?",
     why: "The other nodes never received old+new, so the old voters elect a leader on their own. n1's entry will be overwritten.",
     voters: OLD,
-    die: (stage, { index, ask }) => crashBeforeReplicating(stage, index, ask),
+    crashLeader: (lab, { index, request }) => crashBeforeReplicating(lab, index, request),
   },
   {
     when: "after replicating old+new, before announcing its commit",
@@ -149,22 +149,22 @@ const CRASHES: readonly Crash[] = [
     note: "n1's row shows its state just before the crash. ",
     why: "Only a node that has old+new can win, and it needs 2 of the 3 old voters and 2 of the 3 new. The winner then appends the new configuration itself.",
     voters: NEW,
-    async die(stage, { index, ask }) {
-      await stage.gate("n1", { action: "crash", message: "AppendEntries", index: index + 1 });
-      const open = await stage.gate("n1", {
+    async crashLeader(lab, { index, request }) {
+      await lab.gate("n1", { action: "crash", message: "AppendEntries", index: index + 1 });
+      const open = await lab.gate("n1", {
         action: "hold",
         direction: "from",
         message: "AppendEntriesReply",
         index,
       });
-      void ask();
-      await untilStored(stage, index, ...stage.daemons.ids);
-      await stage.caption(
+      void request();
+      await untilStored(lab, index, ...lab.daemons.ids);
+      await lab.caption(
         "Every node has C_old,new. We now let the replies reach n1, which crashes just before it can announce the commit. Its row shows its state before those replies.",
       );
       // n1 may crash before it confirms that the gate is open.
       await outcomeOf(open());
-      await untilCrashed(stage, "n1");
+      await untilCrashed(lab, "n1");
     },
   },
   {
@@ -172,17 +172,17 @@ const CRASHES: readonly Crash[] = [
     question: "What if only the dead leader has C_new?",
     why: "The other nodes are still in old+new, so a candidate needs 2 of the 3 old voters and 2 of the 3 new. The winner appends the new configuration again. n1's last entry was never committed, and will be overwritten.",
     voters: NEW,
-    die: (stage, { index, ask }) => crashBeforeReplicating(stage, index + 1, ask),
+    crashLeader: (lab, { index, request }) => crashBeforeReplicating(lab, index + 1, request),
   },
   {
     when: "after the new configuration commits",
     question: "What if the leader dies after C_new is committed?",
     why: "The change is complete: the new voters elect a leader on their own, and n3 has no vote.",
     voters: NEW,
-    async die(stage, { ask }) {
-      await ask();
-      await untilVoters(stage, "n1", NEW);
-      await stage.kill("n1");
+    async crashLeader(lab, { request }) {
+      await request();
+      await untilVoters(lab, "n1", NEW);
+      await lab.kill("n1");
     },
   },
 ];
@@ -196,32 +196,32 @@ export const CHANGE_CRASHES: readonly Story[] = CRASHES.map((crash, at) => ({
   name: `change-crash-${at + 1}`,
   title: `the leader crashes ${crash.when}`,
   question: crash.question,
-  rule: `The log records how far a membership change has got. A new leader without old+new keeps the old configuration, and one with old+new completes the change. Once the new configuration commits, only its voters elect leaders. So the old and the new voters can never both decide alone. ${OTHERWISE}`,
+  rule: `The log records how far a membership change has got. A new leader without old+new keeps the old configuration, and one with old+new completes the change. Once the new configuration commits, only its voters elect leaders. So the old and the new voters can never both decide alone. ${SPLIT_BRAIN_NOTE}`,
   read: "Raft §6 and Figure 11",
-  async play(stage) {
-    const change = await prepareChange(stage);
-    await stage.caption(inPaperTerms(`We ask n1 for the change. It crashes ${crash.when}.`));
-    await crash.die(stage, change);
-    stage.say(`n1 crashes ${crash.when}.`);
-    await stage.show();
-    stage.say((crash.note ?? "") + crash.why);
-    await stage.caption(inPaperTerms(crash.why));
-    await winElection(stage, "n2");
-    await stage.untilCaughtUp("n2");
-    stage.say("n1 restarts and follows n2.");
-    await stage.caption(
+  async play(lab) {
+    const change = await prepareChange(lab);
+    await lab.caption(inPaperTerms(`We ask n1 for the change. It crashes ${crash.when}.`));
+    await crash.crashLeader(lab, change);
+    lab.say(`n1 crashes ${crash.when}.`);
+    await lab.show();
+    lab.say((crash.note ?? "") + crash.why);
+    await lab.caption(inPaperTerms(crash.why));
+    await winElection(lab, "n2");
+    await lab.untilCaughtUp("n2");
+    lab.say("n1 restarts and follows n2.");
+    await lab.caption(
       "n1 restarts and follows n2. With n2's log, it also takes n2's configuration.",
     );
-    await stage.start("n1");
-    await stage.untilCaughtUp("n2");
-    await stage.show();
-    stage.check(
+    await lab.start("n1");
+    await lab.untilCaughtUp("n2");
+    await lab.show();
+    lab.check(
       `${crash.voters === OLD ? "the change has left no trace" : "the change is complete"}: the voters are {${crash.voters}}`,
-      ["n1", "n2", "n4"].every((id) => votersAt(stage, id) === crash.voters),
+      ["n1", "n2", "n4"].every((id) => votersAt(lab, id) === crash.voters),
     );
-    stage.check(
+    lab.check(
       "there is one leader, and x is still 1",
-      leadersIn(stage.nodes) === "n2" && (await readX(stage, "n2")) === "1",
+      leadersIn(lab.nodes) === "n2" && (await readX(lab, "n2")) === "1",
     );
   },
 }));

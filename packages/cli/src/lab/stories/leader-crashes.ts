@@ -1,9 +1,9 @@
 import type { LogIndex } from "@quorate/wire";
 
-import type { Stage, Story } from "../stage.ts";
+import type { StoryRunner, Story } from "../story-runner.ts";
 import {
   checkSameState,
-  holds,
+  logHasPut,
   loseElection,
   nextIndex,
   startIdleCluster,
@@ -23,7 +23,7 @@ interface Crash extends Omit<Story, "name" | "play"> {
   /** Whether the crashed leader's entry survives. */
   readonly isKept: boolean;
   /** Sets the gates, sends the write, and crashes n1. */
-  die(stage: Stage, index: LogIndex, write: () => void): Promise<void>;
+  crashLeader(lab: StoryRunner, index: LogIndex, write: () => void): Promise<void>;
 }
 
 const EXACTLY_ONCE =
@@ -38,15 +38,15 @@ const CRASHES: readonly Crash[] = [
     caption: "A client sends x=2. n1 crashes just before it handles the request.",
     voters: 3,
     isKept: false,
-    async die(stage, _index, write) {
-      await stage.gate("n1", { action: "crash", direction: "from", message: "Put" });
-      await stage.showRequest("n1", "x=2");
+    async crashLeader(lab, _index, write) {
+      await lab.gate("n1", { action: "crash", direction: "from", message: "Put" });
+      await lab.showRequest("n1", "x=2");
       write();
-      await untilCrashed(stage, "n1");
-      stage.say("The client sends x=2. n1 crashes just before it handles the request.");
-      stage.check(
+      await untilCrashed(lab, "n1");
+      lab.say("The client sends x=2. n1 crashes just before it handles the request.");
+      lab.check(
         "x=2 is in no log: the write had no effect",
-        !stage.nodes.some((node) => holds(node, "x=2")),
+        !lab.nodes.some((node) => logHasPut(node, "x=2")),
       );
     },
   },
@@ -59,15 +59,15 @@ const CRASHES: readonly Crash[] = [
       "A client sends x=2. n1 stores it, but its messages to the followers are lost. Then it crashes.",
     voters: 3,
     isKept: false,
-    async die(stage, index, write) {
-      await stage.gate("n1", { message: "AppendEntries", index });
+    async crashLeader(lab, index, write) {
+      await lab.gate("n1", { message: "AppendEntries", index });
       write();
-      await untilStored(stage, index, "n1");
-      await stage.kill("n1");
-      stage.say(
+      await untilStored(lab, index, "n1");
+      await lab.kill("n1");
+      lab.say(
         `The client sends x=2. n1 stores it as entry ${index}, and crashes before it reaches any follower.`,
       );
-      stage.check("only n1 has x=2", !stage.nodes.some((node) => holds(node, "x=2")));
+      lab.check("only n1 has x=2", !lab.nodes.some((node) => logHasPut(node, "x=2")));
     },
   },
   {
@@ -79,17 +79,17 @@ const CRASHES: readonly Crash[] = [
       "A client sends x=2. Every node stores it, but the followers' replies are lost, so n1 cannot commit it. Then n1 crashes.",
     voters: 3,
     isKept: true,
-    async die(stage, index, write) {
-      await stage.gate("n1", { direction: "from", message: "AppendEntriesReply", index });
+    async crashLeader(lab, index, write) {
+      await lab.gate("n1", { direction: "from", message: "AppendEntriesReply", index });
       write();
-      await untilStored(stage, index, "n1", "n2", "n3");
-      await stage.kill("n1");
-      stage.say(
+      await untilStored(lab, index, "n1", "n2", "n3");
+      await lab.kill("n1");
+      lab.say(
         `The client sends x=2. All nodes store it as entry ${index}, but n1 crashes before their acknowledgements arrive.`,
       );
-      stage.check(
+      lab.check(
         "no node has committed it",
-        stage.pictures.every(({ commitIndex }) => commitIndex < index),
+        lab.logViews.every(({ commitIndex }) => commitIndex < index),
       );
     },
   },
@@ -102,18 +102,18 @@ const CRASHES: readonly Crash[] = [
       "A client sends x=2. It reaches n2 and n3, but not n4 or n5. n1 crashes before any reply reaches it, so nothing is committed.",
     voters: 5,
     isKept: true,
-    async die(stage, index, write) {
-      await stage.gate("n1", { direction: "from", message: "AppendEntriesReply", index });
+    async crashLeader(lab, index, write) {
+      await lab.gate("n1", { direction: "from", message: "AppendEntriesReply", index });
       for (const peer of ["n4", "n5"]) {
-        await stage.gate("n1", { message: "AppendEntries", peer, index });
+        await lab.gate("n1", { message: "AppendEntries", peer, index });
       }
       write();
-      await untilStored(stage, index, "n1", "n2", "n3");
-      await stage.kill("n1");
-      stage.say(
+      await untilStored(lab, index, "n1", "n2", "n3");
+      await lab.kill("n1");
+      lab.say(
         `The client sends x=2. n1 replicates it as entry ${index} to n2 and n3, but not to n4 or n5, and then crashes.`,
       );
-      await loseElection(stage, "n5", ["n2", "n3"]);
+      await loseElection(lab, "n5", ["n2", "n3"]);
     },
   },
   {
@@ -125,19 +125,19 @@ const CRASHES: readonly Crash[] = [
       "A client sends x=2. Every node stores it, and n1 commits it. But n1 crashes before that news reaches the followers or the client.",
     voters: 3,
     isKept: true,
-    async die(stage, index, write) {
-      await stage.gate("n1", { action: "hold", message: "PutReply" });
-      await stage.gate("n1", { message: "AppendEntries", commit: index });
+    async crashLeader(lab, index, write) {
+      await lab.gate("n1", { action: "hold", message: "PutReply" });
+      await lab.gate("n1", { message: "AppendEntries", commit: index });
       write();
-      await untilStored(stage, index, "n1", "n2", "n3");
-      await stage.until("n1 commits", () => stage.node("n1").commitIndex >= index);
-      await stage.kill("n1");
-      stage.say(
+      await untilStored(lab, index, "n1", "n2", "n3");
+      await lab.until("n1 commits", () => lab.node("n1").commitIndex >= index);
+      await lab.kill("n1");
+      lab.say(
         `The client sends x=2. All nodes store it as entry ${index}. n1 commits it, but crashes before it notifies the followers or the client.`,
       );
-      stage.check(
+      lab.check(
         "no follower knows that the entry is committed",
-        stage.nodes.every(({ commitIndex }) => commitIndex < index),
+        lab.nodes.every(({ commitIndex }) => commitIndex < index),
       );
     },
   },
@@ -150,41 +150,38 @@ const CRASHES: readonly Crash[] = [
       "A client sends x=2. Every node stores, commits and applies it. But n1 crashes before its reply reaches the client.",
     voters: 3,
     isKept: true,
-    async die(stage, index, write) {
-      await stage.gate("n1", { action: "hold", message: "PutReply" });
+    async crashLeader(lab, index, write) {
+      await lab.gate("n1", { action: "hold", message: "PutReply" });
       write();
-      await stage.until("all nodes apply the write", () =>
-        stage.nodes.every(({ lastApplied }) => lastApplied >= index),
+      await lab.until("all nodes apply the write", () =>
+        lab.nodes.every(({ lastApplied }) => lastApplied >= index),
       );
-      await stage.kill("n1");
-      stage.say(
+      await lab.kill("n1");
+      lab.say(
         `The client sends x=2. All nodes commit and apply it as entry ${index}. n1 crashes before it replies.`,
       );
     },
   },
 ];
 
-async function play(stage: Stage, crash: Crash): Promise<void> {
-  const client = await startIdleCluster(stage, { voters: crash.voters });
-  const index = await nextIndex(stage);
-  const term = stage.node("n1").currentTerm;
+async function play(lab: StoryRunner, crash: Crash): Promise<void> {
+  const client = await startIdleCluster(lab, { voters: crash.voters });
+  const index = await nextIndex(lab);
+  const term = lab.node("n1").currentTerm;
   let result = "nothing";
-  await stage.caption(crash.caption);
-  await crash.die(
-    stage,
+  await lab.caption(crash.caption);
+  await crash.crashLeader(
+    lab,
     index,
     () => void outcomeOf(client.put("x", "2", LONG_TIMEOUT)).then((outcome) => (result = outcome)),
   );
-  stage.check(
-    "the client has no reply, and cannot know how far its write got",
-    result === "nothing",
-  );
-  await stage.show();
+  lab.check("the client has no reply, and cannot know how far its write got", result === "nothing");
+  await lab.show();
 
-  stage.say(
+  lab.say(
     "n2 stops receiving heartbeats and starts an election. Once it is leader, the client retries x=2 there.",
   );
-  await stage.caption(
+  await lab.caption(
     `n2 times out, and asks for votes. Its log ${crash.isKept ? "has" : "lacks"} x=2, and no running node has a newer one. The client is still waiting.`,
     {
       onceElected: crash.isKept
@@ -192,41 +189,41 @@ async function play(stage: Stage, crash: Crash): Promise<void> {
         : "n2 begins its term with an empty entry (a no-op). The client retries x=2 at n2, and this time it is committed.",
     },
   );
-  await winElection(stage, "n2");
-  await stage.until("the client gets a reply", () => result !== "nothing");
-  stage.check("the retry succeeds", result === "done");
-  stage.say("n1 restarts and follows n2.");
-  const losesEntry = !crash.isKept && holds(stage.node("n1"), "x=2");
-  await stage.caption(
+  await winElection(lab, "n2");
+  await lab.until("the client gets a reply", () => result !== "nothing");
+  lab.check("the retry succeeds", result === "done");
+  lab.say("n1 restarts and follows n2.");
+  const losesEntry = !crash.isKept && logHasPut(lab.node("n1"), "x=2");
+  await lab.caption(
     losesEntry
       ? "n1 restarts and follows n2. Its own x=2 was never committed, and conflicts with n2's log, so it is overwritten."
       : "n1 restarts and follows n2, which sends it what it has missed.",
   );
-  await stage.start("n1");
-  if (losesEntry) await stage.quote("n1", "entriesTruncated");
-  await stage.untilCaughtUp("n2");
-  await stage.show();
+  await lab.start("n1");
+  if (losesEntry) await lab.quote("n1", "entriesTruncated");
+  await lab.untilCaughtUp("n2");
+  await lab.show();
   if (crash.isKept) {
-    stage.say(
+    lab.say(
       "The second x=2 is the retry. It is in the log, but every node detects the duplicate and skips it.",
     );
   }
-  stage.check(
+  lab.check(
     crash.isKept
       ? `the crashed leader's entry ${index} survives and is committed`
       : `entry ${index} is the new leader's no-op: only the retry took effect`,
-    stage.nodes.every((node) => (termAt(node, index) === term) === crash.isKept),
+    lab.nodes.every((node) => (termAt(node, index) === term) === crash.isKept),
   );
   const { found } = await client.get("x");
-  stage.check(
+  lab.check(
     "x is 2 and has had two versions, x=1 and x=2: the write took effect exactly once",
     found?.text() === "2" && found.version === 2,
   );
-  checkSameState(stage);
+  checkSameState(lab);
 }
 
 export const LEADER_CRASHES: readonly Story[] = CRASHES.map((crash, at) => ({
   ...crash,
   name: `leader-crash-${at + 1}`,
-  play: (stage) => play(stage, crash),
+  play: (lab) => play(lab, crash),
 }));

@@ -1,6 +1,6 @@
-import type { Story } from "../stage.ts";
+import type { Story } from "../story-runner.ts";
 import {
-  adding,
+  addMemberChange,
   checkSameState,
   leadersIn,
   nextIndex,
@@ -20,8 +20,8 @@ export const naiveChange: Story = {
   title: "going from three nodes to five in one step elects two leaders",
   rule: "Joint consensus: between the old configuration and the new comes a joint one, in which elections and commits need a majority of both.",
   read: "Raft §6 and Figure 10",
-  async play(stage) {
-    const [switched, split] = await stage.simulate({
+  async play(lab) {
+    const [switched, split] = await lab.simulate({
       name: "naive-change",
       rule: "without-rule",
       captions: [
@@ -29,24 +29,24 @@ export const naiveChange: Story = {
         "n1 restarts, and both sides hold an election. n1 gets 3 of the 5 new votes, and n2 gets 2 of the 3 old ones. Both lead the same term, and commit different entries at index 2.",
       ],
     });
-    stage.say(
+    lab.say(
       "We start with simulated nodes WITHOUT joint consensus. n1 leads {n1 n2 n3} and switches to five voters with a single entry. n2 and n3 are partitioned and never receive it.",
     );
-    await stage.show(switched, "simulated");
-    stage.say(
+    await lab.show(switched, "simulated");
+    lab.say(
       "n1 restarts, and both sides hold an election. n2 gets votes from 2 of the 3 old voters, and n1 from 3 of the 5 new. Clients write to both.",
     );
-    await stage.show(split, "simulated");
+    await lab.show(split, "simulated");
     const [n1, n2] = split;
-    stage.check(
+    lab.check(
       "without the rule, there are two leaders in the same term",
       leadersIn(split) === "n1 n2" && n1?.currentTerm === n2?.currentTerm,
     );
-    stage.check(
+    lab.check(
       "they have committed different entries at the same index",
       termAt(n1, 2) !== termAt(n2, 2) && split.every(({ commitIndex }) => commitIndex >= 2),
     );
-    const [, guarded] = await stage.simulate({
+    const [, guarded] = await lab.simulate({
       name: "naive-change",
       rule: "with-rule",
       captions: [
@@ -54,36 +54,36 @@ export const naiveChange: Story = {
         "n1 restarts, and both sides hold an election. But now n1 also needs 2 of the 3 old votes, so only n2 can win.",
       ],
     });
-    stage.say(
+    lab.say(
       "Now the same steps WITH joint consensus. The entry lists both the old and the new voters, so n1 also needs 2 of the 3 old. (n1 has not heard from a leader since it restarted, so it does not know what is committed.)",
     );
-    await stage.show(guarded, "simulated");
-    // The filmed scene has no clients.
-    await stage.skip();
-    stage.check(
+    await lab.show(guarded, "simulated");
+    // The animated version has no clients, so the player skips this check.
+    await lab.skip();
+    lab.check(
       "n2 is the only leader: n1 is not elected, so it never accepts its client's x=1",
       leadersIn(guarded) === "n2",
     );
 
-    stage.say(
+    lab.say(
       "Real nodes always use joint consensus. We now grow a real cluster, with n4 and n5 waiting to join.",
     );
-    const client = await startIdleCluster(stage, { voters: 3, spares: 2 });
+    const client = await startIdleCluster(lab, { voters: 3, spares: 2 });
     for (const id of ["n4", "n5"]) {
-      const voters = `${votersAt(stage, "n1")} ${id}`;
-      await stage.caption(
+      const voters = `${votersAt(lab, "n1")} ${id}`;
+      await lab.caption(
         `Real nodes always use joint consensus. ${id} joins in three entries: one adds it without a vote, so that it can catch up. Then come C_old,new and C_new.`,
       );
-      await client.changeMembers(adding(stage, id, false));
-      await untilVoters(stage, "n1", voters);
+      await client.changeMembers(addMemberChange(lab, id, false));
+      await untilVoters(lab, "n1", voters);
     }
-    stage.say(
+    lab.say(
       "n4 and n5 join one at a time. Each takes three entries: one adds it as a learner (a member without a vote), one is old+new, and one makes it a voter.",
     );
-    await stage.show();
-    stage.check(
+    await lab.show();
+    lab.check(
       "each new voter was added through an old+new entry",
-      stage.node("n1").entries.filter(({ kind }) => kind === "joint").length === 2,
+      lab.node("n1").entries.filter(({ kind }) => kind === "joint").length === 2,
     );
   },
 };
@@ -94,42 +94,42 @@ export const learner: Story = {
   title: "a new node catches up before it votes",
   rule: "A new member catches up on the log before it gets a vote, so that commits never have to wait for it.",
   read: "§4.2.1 of the dissertation",
-  async play(stage) {
-    const client = await startIdleCluster(stage, { voters: 3, spares: 1 });
-    stage.say(
+  async play(lab) {
+    const client = await startIdleCluster(lab, { voters: 3, spares: 1 });
+    lab.say(
       "n4 joins as a learner: a member without a vote. We block replication to it for now, so it still shows as new. Then n3 crashes, and a client writes x=2.",
     );
-    await stage.caption(
+    await lab.caption(
       "n4 joins as a learner: a member without a vote. We keep all entries from it for now, as if it needed a long time to catch up.",
     );
-    const open = await stage.gate("n1", { message: "AppendEntries", peer: "n4" });
-    await client.changeMembers(adding(stage, "n4", true));
-    await stage.caption(
+    const open = await lab.gate("n1", { message: "AppendEntries", peer: "n4" });
+    await client.changeMembers(addMemberChange(lab, "n4", true));
+    await lab.caption(
       "n3 crashes, and a client writes x=2. The learner does not count, so n1 and n2 are still a majority.",
     );
-    await stage.kill("n3");
-    stage.check(
+    await lab.kill("n3");
+    lab.check(
       "x=2 commits with 2 of 3 voters; if n4 were a voter, it would be waiting for 3 of 4",
       (await outcomeOf(client.put("x", "2"))) === "done",
     );
-    await stage.untilCaughtUp("n1", ["n2"]);
-    await stage.show();
-    stage.say(
+    await lab.untilCaughtUp("n1", ["n2"]);
+    await lab.show();
+    lab.say(
       "n3 restarts, n4 catches up, and we promote it. That takes three entries: the promotion request, the joint configuration (old+new), and the new configuration.",
     );
-    await stage.caption("n3 restarts, and we let n4 catch up.");
-    await stage.start("n3");
+    await lab.caption("n3 restarts, and we let n4 catch up.");
+    await lab.start("n3");
     await open();
-    await stage.untilCaughtUp("n1");
-    await stage.caption(
+    await lab.untilCaughtUp("n1");
+    await lab.caption(
       "Only now do we give n4 a vote. That takes three entries: the request, C_old,new and C_new.",
     );
     await client.changeMembers({ kind: "promote", id: "n4" });
-    await stage.quote("n1", "promoted");
-    await untilVoters(stage, "n1", "n1 n2 n3 n4");
-    await stage.show();
-    stage.check("n4 knows that it is a voter", votersAt(stage, "n4") === "n1 n2 n3 n4");
-    checkSameState(stage);
+    await lab.quote("n1", "promoted");
+    await untilVoters(lab, "n1", "n1 n2 n3 n4");
+    await lab.show();
+    lab.check("n4 knows that it is a voter", votersAt(lab, "n4") === "n1 n2 n3 n4");
+    checkSameState(lab);
   },
 };
 
@@ -139,43 +139,43 @@ export const removeLeader: Story = {
   title: "the leader removes itself",
   rule: "A leader that is not in the new configuration keeps leading until that configuration commits, and then retires. It stays to finish replicating the entry, but does not count itself toward the majority, because its copy leaves the cluster with it.",
   read: "Raft §6, and §4.2.2 of the dissertation",
-  async play(stage) {
-    const client = await startIdleCluster(stage, { voters: 3 });
-    const index = (await nextIndex(stage)) + 1;
-    stage.say(
+  async play(lab) {
+    const client = await startIdleCluster(lab, { voters: 3 });
+    const index = (await nextIndex(lab)) + 1;
+    lab.say(
       `We remove n1. It commits the joint configuration (old+new), then appends the new configuration {n2 n3} as entry ${index}. We keep that entry from reaching n3.`,
     );
-    await stage.caption(
+    await lab.caption(
       "We remove n1. It commits C_old,new, and appends C_new {n2 n3}, which we keep from n3. n1 still leads, but no longer counts its own copy.",
     );
-    const open = await stage.gate("n1", { message: "AppendEntries", peer: "n3", index });
+    const open = await lab.gate("n1", { message: "AppendEntries", peer: "n3", index });
     // It resolves only once that entry is committed.
     void outcomeOf(client.changeMembers({ kind: "remove", id: "n1" }, LONG_TIMEOUT));
-    await untilStored(stage, index, "n1", "n2");
-    stage.check(
+    await untilStored(lab, index, "n1", "n2");
+    lab.check(
       "n1 is still leader, although it is no longer a voter",
-      leadersIn(stage.nodes) === "n1" && votersAt(stage, "n1") === "n2 n3",
+      leadersIn(lab.nodes) === "n1" && votersAt(lab, "n1") === "n2 n3",
     );
-    stage.check(
+    lab.check(
       `n1 and n2 have entry ${index}, yet it is not committed: n1 does not count itself`,
-      stage.node("n1").commitIndex < index,
+      lab.node("n1").commitIndex < index,
     );
-    await stage.show();
-    stage.say(
+    await lab.show();
+    lab.say(
       "n3 receives the entry. n1 commits it, and tells a fully caught-up follower to start an election immediately.",
     );
-    await stage.caption(
+    await lab.caption(
       "Now C_new reaches n3. n1 commits it, tells a follower to start an election at once, and retires.",
     );
-    await stage.letCampaign("n2");
+    await lab.letCampaign("n2");
     await open();
-    await stage.quote("n1", "retired");
-    await stage.until("n2 or n3 is elected", () => ["n2", "n3"].includes(leadersIn(stage.nodes)));
-    const successor = leadersIn(stage.nodes);
-    await stage.quote(successor, "electionWon");
-    await stage.untilCaughtUp(successor);
-    await stage.show();
-    stage.check("x is still 1", (await readX(stage, successor)) === "1");
+    await lab.quote("n1", "retired");
+    await lab.until("n2 or n3 is elected", () => ["n2", "n3"].includes(leadersIn(lab.nodes)));
+    const successor = leadersIn(lab.nodes);
+    await lab.quote(successor, "electionWon");
+    await lab.untilCaughtUp(successor);
+    await lab.show();
+    lab.check("x is still 1", (await readX(lab, successor)) === "1");
   },
 };
 
@@ -185,39 +185,38 @@ export const removedServer: Story = {
   title: "a removed node does not know that it was removed",
   rule: "A node that is hearing from a leader grants no pre-votes and ignores vote requests, except during a leadership transfer. Otherwise a removed node could keep starting higher terms, deposing the leader each time. A node retires once it learns of its removal.",
   read: "Raft §6, and §4.2.3 of the dissertation",
-  async play(stage) {
-    const client = await startIdleCluster(stage, { voters: 4, preVotes: "shown" });
-    const term = stage.node("n1").currentTerm;
-    stage.say(
+  async play(lab) {
+    const client = await startIdleCluster(lab, { voters: 4, preVotes: "shown" });
+    const term = lab.node("n1").currentTerm;
+    lab.say(
       "n4 is partitioned, and then removed from the cluster. It misses the two entries that remove it. It gets no heartbeats, so it keeps asking the others whether they would vote for it (a pre-vote).",
     );
-    await stage.caption(
+    await lab.caption(
       "n4 is cut off, and misses the two entries that remove it. It gets no heartbeats, so it keeps asking whether the others would vote for it: a pre-vote, which starts no new term.",
     );
-    await stage.cutOff("n4");
-    await stage.letCampaign("n4");
+    await lab.cutOff("n4");
+    await lab.letCampaign("n4");
     await client.changeMembers({ kind: "remove", id: "n4" });
-    await stage.quote("n4", "roleChanged", `pre-votes for term ${term + 1}`);
-    await untilVoters(stage, "n1", "n1 n2 n3");
-    stage.check("n4 still considers itself a voter", votersAt(stage, "n4") === "n1 n2 n3 n4");
-    await stage.show();
-    stage.say(
+    await lab.quote("n4", "roleChanged", `pre-votes for term ${term + 1}`);
+    await untilVoters(lab, "n1", "n1 n2 n3");
+    lab.check("n4 still considers itself a voter", votersAt(lab, "n4") === "n1 n2 n3 n4");
+    await lab.show();
+    lab.say(
       "The partition heals. No node votes for n4. n1 sends it the entries that it missed, and n4 learns that it was removed.",
     );
-    await stage.caption(
+    await lab.caption(
       "The network heals. Nobody votes for n4. n1 sends it the entries that it has missed, and n4 learns that it was removed.",
     );
-    await stage.cutOff();
-    await stage.quote("n4", "retired");
-    stage.say("A client writes x=2.");
-    await stage.caption("n1 has led all along. A client writes x=2.");
+    await lab.cutOff();
+    await lab.quote("n4", "retired");
+    lab.say("A client writes x=2.");
+    await lab.caption("n1 has led all along. A client writes x=2.");
     await client.put("x", "2");
-    await stage.untilCaughtUp("n1");
-    await stage.show();
-    stage.check(
+    await lab.untilCaughtUp("n1");
+    await lab.show();
+    lab.check(
       `the cluster was not disrupted: n1 is still leader in term ${term}, and has committed x=2`,
-      leadersIn(stage.nodes) === "n1" &&
-        stage.nodes.every(({ currentTerm }) => currentTerm === term),
+      leadersIn(lab.nodes) === "n1" && lab.nodes.every(({ currentTerm }) => currentTerm === term),
     );
   },
 };

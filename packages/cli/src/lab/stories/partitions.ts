@@ -1,8 +1,8 @@
-import type { Stage, Story } from "../stage.ts";
+import type { StoryRunner, Story } from "../story-runner.ts";
 import {
   checkSameState,
   handOver,
-  holds,
+  logHasPut,
   SHORT_TIMEOUT,
   leadersIn,
   startIdleCluster,
@@ -16,58 +16,58 @@ const LONG_TIMEOUT_NOTE =
   "(A leader that loses contact with a majority normally steps down quickly. We gave n1 a ten-minute timeout so that you can watch.)";
 
 /** Partitions a five-node cluster so that its leader, n1, is in the minority. */
-async function split(stage: Stage): Promise<void> {
-  stage.say(
+async function split(lab: StoryRunner): Promise<void> {
+  lab.say(
     `The network is partitioned: {n1 n2} | {n3 n4 n5}. A client writes x=old to n1, which can store it on only 2 of 5 nodes. ${LONG_TIMEOUT_NOTE}`,
   );
-  await stage.caption(
+  await lab.caption(
     "The network splits, and n1 reaches only n2. It still accepts the write x=old, but 2 of 5 copies are no majority, so it cannot commit it.",
   );
-  await stage.cutOff("n1", "n2");
-  await writeWithoutCommit(stage, "old");
+  await lab.cutOff("n1", "n2");
+  await writeWithoutCommit(lab, "old");
 }
 
 /** Lets the majority elect a second leader, then heals the partition. */
-async function electAndHeal(stage: Stage): Promise<void> {
-  stage.say(
+async function electAndHeal(lab: StoryRunner): Promise<void> {
+  lab.say(
     "The other three nodes stop receiving heartbeats and elect n3. Another client writes x=new to n3.",
   );
-  await stage.caption(
+  await lab.caption(
     "The other three hear no more heartbeats. They are a majority, so n3 can win an election in a new term. Nobody can tell n1.",
   );
-  await winElection(stage, "n3");
-  await stage.caption(
+  await winElection(lab, "n3");
+  await lab.caption(
     "Now there are two leaders, in different terms. Another client writes x=new to n3, which reaches 3 of 5 nodes and can commit it.",
   );
-  await stage.client("n3").put("x", "new");
-  await stage.untilCaughtUp("n3", ["n4", "n5"]);
-  const n1 = stage.node("n1");
-  stage.check(
+  await lab.client("n3").put("x", "new");
+  await lab.untilCaughtUp("n3", ["n4", "n5"]);
+  const n1 = lab.node("n1");
+  lab.check(
     "split brain: n1 and n3 both believe they are leader, in different terms",
-    leadersIn(stage.nodes) === "n1 n3" && n1.currentTerm < stage.node("n3").currentTerm,
+    leadersIn(lab.nodes) === "n1 n3" && n1.currentTerm < lab.node("n3").currentTerm,
   );
-  stage.check(
+  lab.check(
     "only n3 can commit: n1 has not applied x=old",
-    (await readX(stage, "n1", "stale")) !== "old",
+    (await readX(lab, "n1", "stale")) !== "old",
   );
-  await stage.show();
+  await lab.show();
 
-  stage.say(
+  lab.say(
     "The partition heals. n1 sees the higher term and steps down, and n1 and n2 adopt n3's log.",
   );
-  await stage.caption(
+  await lab.caption(
     "The network heals. n1 sees the higher term and steps down. n3's entries overwrite x=old, which was never committed or acknowledged.",
   );
-  await stage.cutOff();
-  await stage.quote("n1", "steppedDown");
-  await stage.quote("n1", "entriesTruncated");
-  await stage.untilCaughtUp("n3");
-  await stage.show();
-  stage.check(
+  await lab.cutOff();
+  await lab.quote("n1", "steppedDown");
+  await lab.quote("n1", "entriesTruncated");
+  await lab.untilCaughtUp("n3");
+  await lab.show();
+  lab.check(
     "the logs are repaired: x=new is in every log, and x=old in none",
-    stage.nodes.every((node) => holds(node, "x=new") && !holds(node, "x=old")),
+    lab.nodes.every((node) => logHasPut(node, "x=new") && !logHasPut(node, "x=old")),
   );
-  checkSameState(stage);
+  checkSameState(lab);
 }
 
 export const splitBrain: Story = {
@@ -76,12 +76,12 @@ export const splitBrain: Story = {
   title: "two leaders, but only one can commit",
   rule: "Committing takes a majority, and at most one side of a partition has one. Any node that sees a higher term becomes a follower.",
   read: "Raft §5.1 and §5.3",
-  async play(stage) {
-    await startIdleCluster(stage, { voters: 5, longTimeoutNode: "n1" });
-    await stage.show();
-    await split(stage);
-    await stage.show();
-    await electAndHeal(stage);
+  async play(lab) {
+    await startIdleCluster(lab, { voters: 5, longTimeoutNode: "n1" });
+    await lab.show();
+    await split(lab);
+    await lab.show();
+    await electAndHeal(lab);
   },
 };
 
@@ -91,25 +91,25 @@ export const tour: Story = {
   title: "failover, split brain and log repair on a temporary five-node cluster",
   rule: splitBrain.rule,
   read: "quorate lab list shows more stories, and quorate dash lets you break your own cluster.",
-  async play(stage) {
-    const client = await startIdleCluster(stage, { voters: 5, longTimeoutNode: "n1" }, "n5");
-    stage.say("The leader appends each write to its log and replicates it to the followers.");
-    await stage.show();
-    stage.say(
+  async play(lab) {
+    const client = await startIdleCluster(lab, { voters: 5, longTimeoutNode: "n1" }, "n5");
+    lab.say("The leader appends each write to its log and replicates it to the followers.");
+    await lab.show();
+    lab.say(
       "We kill the leader with kill -9. n4 notices, and asks the other nodes for their votes.",
     );
-    await stage.kill("n5");
-    await winElection(stage, "n4");
-    stage.check("failover: n4 is leader, and x is still 1", (await readX(stage, "n4")) === "1");
+    await lab.kill("n5");
+    await winElection(lab, "n4");
+    lab.check("failover: n4 is leader, and x is still 1", (await readX(lab, "n4")) === "1");
     await client.put("x", "2");
-    stage.say("The client finds the new leader automatically and writes x=2.");
-    await stage.untilCaughtUp("n4");
-    await stage.show();
-    stage.say("n5 restarts and catches up. We transfer leadership to n1, which starts a new term.");
-    await stage.start("n5");
-    await handOver(stage, "n4", "n1");
-    await split(stage);
-    await electAndHeal(stage);
+    lab.say("The client finds the new leader automatically and writes x=2.");
+    await lab.untilCaughtUp("n4");
+    await lab.show();
+    lab.say("n5 restarts and catches up. We transfer leadership to n1, which starts a new term.");
+    await lab.start("n5");
+    await handOver(lab, "n4", "n1");
+    await split(lab);
+    await electAndHeal(lab);
   },
 };
 
@@ -119,56 +119,52 @@ export const staleRead: Story = {
   title: "a deposed leader must not serve stale reads",
   rule: "Before it serves a read, a leader confirms with a majority that it is still leader. A new leader first commits its no-op, to learn which entries are committed. A follower gets the read index from its leader.",
   read: "Raft §8, and §6.4 of the dissertation",
-  async play(stage) {
-    await startIdleCluster(stage, { voters: 3, longTimeoutNode: "n1" });
-    stage.say(
-      `n1 is partitioned. The other two nodes elect n2 and commit x=2. ${LONG_TIMEOUT_NOTE}`,
-    );
-    await stage.caption(
+  async play(lab) {
+    await startIdleCluster(lab, { voters: 3, longTimeoutNode: "n1" });
+    lab.say(`n1 is partitioned. The other two nodes elect n2 and commit x=2. ${LONG_TIMEOUT_NOTE}`);
+    await lab.caption(
       "First, an ordinary read. It adds nothing to the log, but the leader answers only after a majority has confirmed that it still leads.",
       { showsReads: true },
     );
-    await readX(stage, "n1");
-    await stage.caption(
+    await readX(lab, "n1");
+    await lab.caption(
       "Here is why. n1 is cut off, and the other two elect n2. Nobody can tell n1.",
     );
-    await stage.cutOff("n1");
-    await winElection(stage, "n2");
-    await stage.caption("n2 commits x=2. n1 still believes that it leads, and that x is 1.");
-    await stage.client("n2").put("x", "2");
-    await stage.untilCaughtUp("n2", ["n3"]);
-    stage.check("n1 does not know that it was deposed", leadersIn(stage.nodes) === "n1 n2");
-    await stage.show();
-    stage.say(
+    await lab.cutOff("n1");
+    await winElection(lab, "n2");
+    await lab.caption("n2 commits x=2. n1 still believes that it leads, and that x is 1.");
+    await lab.client("n2").put("x", "2");
+    await lab.untilCaughtUp("n2", ["n3"]);
+    lab.check("n1 does not know that it was deposed", leadersIn(lab.nodes) === "n1 n2");
+    await lab.show();
+    lab.say(
       "A new client reads x from n1. Reads are linearizable by default: they must reflect every write that was acknowledged before they started.",
     );
-    await stage.caption(
+    await lab.caption(
       "A client reads x from n1. The answer 1 would be wrong. n1 asks the others to confirm that it leads, hears nothing, and so gives no value.",
       { showsReads: true },
     );
-    const read = stage
+    const read = lab
       .client("n1")
-      .get("x", { ...SHORT_TIMEOUT, endpoint: stage.daemons.addressOf("n1") });
-    stage.check(
+      .get("x", { ...SHORT_TIMEOUT, endpoint: lab.daemons.addressOf("n1") });
+    lab.check(
       "n1 does not serve the read: no majority confirms that it is leader",
       (await outcomeOf(read)) === "notApplied",
     );
-    stage.check(
+    lab.check(
       "n1's local state still has x=1, which a read that explicitly allows stale data returns",
-      (await readX(stage, "n1", "stale")) === "1",
+      (await readX(lab, "n1", "stale")) === "1",
     );
-    stage.say("The partition heals.");
-    await stage.caption(
-      "The network heals. n1 sees the higher term, steps down, and receives x=2.",
-    );
-    await stage.cutOff();
-    await stage.untilCaughtUp("n2");
-    await stage.show();
-    await stage.caption(
+    lab.say("The partition heals.");
+    await lab.caption("The network heals. n1 sees the higher term, steps down, and receives x=2.");
+    await lab.cutOff();
+    await lab.untilCaughtUp("n2");
+    await lab.show();
+    await lab.caption(
       "The client reads from n1 again. As a follower, n1 asks the leader how far the log is committed, and answers once it has applied that much.",
       { showsReads: true },
     );
-    stage.check("n1 now serves the read, and returns 2", (await readX(stage, "n1")) === "2");
+    lab.check("n1 now serves the read, and returns 2", (await readX(lab, "n1")) === "2");
   },
 };
 
@@ -178,36 +174,36 @@ export const evenCluster: Story = {
   title: "half is not a majority",
   rule: "A majority is more than half, so any two majorities share a node. If half were enough, both sides could elect a leader and commit different writes. A cluster of even size tolerates no more failures than one with a node fewer.",
   read: "quorate status --plan, for your cluster; Raft §2 and §5.2",
-  async play(stage) {
-    await startIdleCluster(stage, { voters: 2, preVotes: "shown" });
-    stage.say(
+  async play(lab) {
+    await startIdleCluster(lab, { voters: 2, preVotes: "shown" });
+    lab.say(
       "The link between the two nodes fails. Both are running, and both try to become leader. Neither can distinguish a crashed peer from a broken link. Each first asks whether it would win (a pre-vote), and starts no new term unless it would.",
     );
-    await stage.caption(
+    await lab.caption(
       "The link fails, and neither node can tell that from a crash of the other. n1 gives up leading. Each asks whether it would win an election (a pre-vote), but 1 vote of 2 is no majority.",
     );
-    await stage.cutOff("n1");
-    await stage.letCampaign("n2");
-    await stage.quote("n1", "steppedDown");
-    await stage.until("both nodes request pre-votes", () =>
-      stage.nodes.every(({ role }) => role === "preCandidate"),
+    await lab.cutOff("n1");
+    await lab.letCampaign("n2");
+    await lab.quote("n1", "steppedDown");
+    await lab.until("both nodes request pre-votes", () =>
+      lab.nodes.every(({ role }) => role === "preCandidate"),
     );
-    stage.check(
+    lab.check(
       "each node has 1 of the 2 votes that it needs, so neither is leader",
-      stage.nodes.every(({ votesGranted }) => votesGranted === 1),
+      lab.nodes.every(({ votesGranted }) => votesGranted === 1),
     );
-    await stage.show();
-    stage.say("The link recovers.");
-    await stage.caption(
+    await lab.show();
+    lab.say("The link recovers.");
+    await lab.caption(
       "The link recovers. With both votes, n1 wins the pre-vote, and then the election.",
     );
-    await stage.gate("n2", { message: "PreVote" });
-    await stage.cutOff();
-    await winElection(stage, "n1");
-    await stage.untilCaughtUp("n1");
-    await stage.show();
-    stage.check("x is still 1", (await readX(stage, "n2")) === "1");
-    stage.say(
+    await lab.gate("n2", { message: "PreVote" });
+    await lab.cutOff();
+    await winElection(lab, "n1");
+    await lab.untilCaughtUp("n1");
+    await lab.show();
+    lab.check("x is still 1", (await readX(lab, "n2")) === "1");
+    lab.say(
       "How many failures does a cluster tolerate? With 1 or 2 nodes, none. With 3 or 4, one. With 5 or 6, two. With 7, three.",
     );
   },
@@ -219,42 +215,42 @@ export const minority: Story = {
   title: "a minority rejects requests to stay consistent",
   rule: "Writes and linearizable reads need a majority. An isolated node cannot know whether the others have crashed or are continuing without it.",
   read: "Raft §2 and §8",
-  async play(stage) {
-    await startIdleCluster(stage, { voters: 3, preVotes: "hidden" });
-    stage.say("We kill n2 and n3. Only n1 is left: 1 of 3 nodes.");
-    await stage.caption(
+  async play(lab) {
+    await startIdleCluster(lab, { voters: 3, preVotes: "hidden" });
+    lab.say("We kill n2 and n3. Only n1 is left: 1 of 3 nodes.");
+    await lab.caption(
       "We kill n2 and n3. n1 no longer hears from a majority, and gives up leading.",
     );
-    for (const id of ["n2", "n3"]) await stage.kill(id);
-    await stage.quote("n1", "steppedDown");
-    await stage.refresh();
-    await stage.show();
-    stage.say("A client asks n1 to write x=2, and then to read x.");
-    await stage.caption(
+    for (const id of ["n2", "n3"]) await lab.kill(id);
+    await lab.quote("n1", "steppedDown");
+    await lab.refresh();
+    await lab.show();
+    lab.say("A client asks n1 to write x=2, and then to read x.");
+    await lab.caption(
       "A client asks n1 to write x=2, and then to read x. n1 refuses both: for all it knows, the other two are running, and have changed x without it.",
     );
-    await stage.showRequest("n1", "x=2");
-    const client = stage.client("n1");
-    stage.check(
+    await lab.showRequest("n1", "x=2");
+    const client = lab.client("n1");
+    lab.check(
       'the write fails as "not applied", so it is safe to retry',
       (await outcomeOf(client.put("x", "2", SHORT_TIMEOUT))) === "notApplied",
     );
-    stage.check(
+    lab.check(
       "a default (linearizable) read, which must reflect the latest write, also fails",
       (await outcomeOf(client.get("x", SHORT_TIMEOUT))) === "notApplied",
     );
-    stage.check(
+    lab.check(
       "a read that allows stale data succeeds, and returns 1",
-      (await readX(stage, "n1", "stale")) === "1",
+      (await readX(lab, "n1", "stale")) === "1",
     );
-    stage.say("n2 restarts, and 2 of 3 nodes are a majority.");
-    await stage.caption(
+    lab.say("n2 restarts, and 2 of 3 nodes are a majority.");
+    await lab.caption(
       "n2 restarts, and 2 of 3 nodes are a majority. They elect a leader, and the client tries x=2 again.",
     );
-    await stage.start("n2");
-    await winElection(stage, "n1");
-    stage.check("the write x=2 now succeeds", (await outcomeOf(client.put("x", "2"))) === "done");
-    await stage.untilCaughtUp("n1");
-    await stage.show();
+    await lab.start("n2");
+    await winElection(lab, "n1");
+    lab.check("the write x=2 now succeeds", (await outcomeOf(client.put("x", "2"))) === "done");
+    await lab.untilCaughtUp("n1");
+    await lab.show();
   },
 };

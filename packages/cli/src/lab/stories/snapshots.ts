@@ -1,19 +1,23 @@
 import type { QuorateClient } from "@quorate/client/lib";
 
-import type { Stage, Story } from "../stage.ts";
+import type { StoryRunner, Story } from "../story-runner.ts";
 import { checkSameState, startIdleCluster, readX, votersAt } from "./scenes.ts";
 
 const SHORT_LOG = ["--snapshot-log-bytes", "32768", "--trailing-entries", "2"];
-const FILLING = "abcdefghij".repeat(400);
+const FILLER_VALUE = "abcdefghij".repeat(400);
 const CHUNK_BYTES = 256 * 1024;
 
 /** Writes new keys until `isEnough` returns true. */
-async function fill(stage: Stage, client: QuorateClient, isEnough: () => boolean): Promise<void> {
-  await stage.skip();
-  await stage.poll("snapshots are taken", async () => {
-    const { keyCount } = stage.node("n1");
-    for (let at = 0; at < 10; at += 1) await client.put(`k${keyCount + at}`, FILLING);
-    await stage.untilCaughtUp("n1");
+async function fill(
+  lab: StoryRunner,
+  client: QuorateClient,
+  isEnough: () => boolean,
+): Promise<void> {
+  await lab.skip();
+  await lab.poll("snapshots are taken", async () => {
+    const { keyCount } = lab.node("n1");
+    for (let at = 0; at < 10; at += 1) await client.put(`k${keyCount + at}`, FILLER_VALUE);
+    await lab.untilCaughtUp("n1");
     return isEnough();
   });
 }
@@ -24,48 +28,48 @@ export const compaction: Story = {
   title: "a snapshot replaces the start of the log",
   rule: "Each node snapshots its applied state independently. The snapshot records the index and term of its last entry, and the configuration, so that the log can continue from there.",
   read: "Raft §7 and Figure 12",
-  async play(stage) {
-    const client = await startIdleCluster(stage, { voters: 3, flags: SHORT_LOG });
-    await stage.show();
-    stage.say(
+  async play(lab) {
+    const client = await startIdleCluster(lab, { voters: 3, flags: SHORT_LOG });
+    await lab.show();
+    lab.say(
       "A log cannot grow forever. After every 32 KiB of log, these nodes save all keys and values in a snapshot, and discard all but the last two entries that it covers. We write more keys. A snapshot is identified by its last entry, as index@term.",
     );
-    await stage.caption(
+    await lab.caption(
       "These nodes take a snapshot after 32 KiB of log, and a client now writes that much. Each node then saves its keys and values by itself: no message is needed.",
     );
     // In the player, one large write leads to the first snapshot, so that it can be watched.
-    if (stage.isPlain) {
-      await client.put("big", FILLING.repeat(9));
-      await stage.until("all nodes have a snapshot", () =>
-        stage.nodes.every(({ snapshotIndex }) => snapshotIndex > 0),
+    if (lab.isPlain) {
+      await client.put("big", FILLER_VALUE.repeat(9));
+      await lab.until("all nodes have a snapshot", () =>
+        lab.nodes.every(({ snapshotIndex }) => snapshotIndex > 0),
       );
     }
-    await fill(stage, client, () => stage.nodes.every(({ firstLogIndex }) => firstLogIndex > 8));
-    for (const id of stage.daemons.ids) await stage.quote(id, "snapshotTaken");
-    await stage.caption(
+    await fill(lab, client, () => lab.nodes.every(({ firstLogIndex }) => firstLogIndex > 8));
+    for (const id of lab.daemons.ids) await lab.quote(id, "snapshotTaken");
+    await lab.caption(
       "We skip ahead, past many writes. Each node has saved its keys and values in a snapshot, and has discarded most of the entries that it stands for. x=1 is now only in the snapshots.",
     );
-    stage.say(
-      `n1's log now starts at entry ${stage.node("n1").firstLogIndex}. The entry for x=1 is no longer in any log.`,
+    lab.say(
+      `n1's log now starts at entry ${lab.node("n1").firstLogIndex}. The entry for x=1 is no longer in any log.`,
     );
-    await stage.show();
-    const first = stage.node("n3").snapshotIndex;
-    stage.say("We keep writing, and a newer snapshot replaces the old one.");
-    await fill(stage, client, () => stage.node("n3").snapshotIndex > first);
-    await stage.quote("n3", "snapshotTaken");
-    await stage.caption(
+    await lab.show();
+    const first = lab.node("n3").snapshotIndex;
+    lab.say("We keep writing, and a newer snapshot replaces the old one.");
+    await fill(lab, client, () => lab.node("n3").snapshotIndex > first);
+    await lab.quote("n3", "snapshotTaken");
+    await lab.caption(
       "After more writes, a newer snapshot has replaced the old one. We kill n3. It restarts from its snapshot and the entries after it.",
     );
-    stage.say("We kill n3. It restarts from its snapshot and the log entries after it.");
-    await stage.kill("n3");
-    await stage.start("n3");
-    await stage.untilCaughtUp("n1");
-    await stage.show();
-    stage.check(
+    lab.say("We kill n3. It restarts from its snapshot and the log entries after it.");
+    await lab.kill("n3");
+    await lab.start("n3");
+    await lab.untilCaughtUp("n1");
+    await lab.show();
+    lab.check(
       "n3 has recovered both x=1 and the configuration",
-      (await readX(stage, "n3", "stale")) === "1" && votersAt(stage, "n3") === "n1 n2 n3",
+      (await readX(lab, "n3", "stale")) === "1" && votersAt(lab, "n3") === "n1 n2 n3",
     );
-    checkSameState(stage);
+    checkSameState(lab);
   },
 };
 
@@ -75,48 +79,48 @@ export const farBehind: Story = {
   title: "a follower needs entries that the leader has compacted",
   rule: "InstallSnapshot: the leader sends its snapshot in chunks, each with its offset in the file, and marks the last one as done. The follower keeps only those log entries that follow the snapshot and are consistent with it.",
   read: "Raft §7 and Figure 13",
-  async play(stage) {
-    const client = await startIdleCluster(stage, {
+  async play(lab) {
+    const client = await startIdleCluster(lab, {
       voters: 3,
       flags: SHORT_LOG,
       preVotes: "hidden",
     });
-    stage.say(
+    lab.say(
       "We kill n3. The other nodes keep accepting writes, take snapshots, and discard all but the last two entries that each snapshot covers.",
     );
-    await stage.caption("We kill n3. The other two are a majority, and go on accepting writes.");
-    await stage.kill("n3");
-    await fill(stage, client, () => stage.node("n1").snapshotBytes > 2 * CHUNK_BYTES);
-    const needed = stage.node("n3").lastLogIndex + 1;
-    const { firstLogIndex } = stage.node("n1");
-    await stage.caption(
+    await lab.caption("We kill n3. The other two are a majority, and go on accepting writes.");
+    await lab.kill("n3");
+    await fill(lab, client, () => lab.node("n1").snapshotBytes > 2 * CHUNK_BYTES);
+    const needed = lab.node("n3").lastLogIndex + 1;
+    const { firstLogIndex } = lab.node("n1");
+    await lab.caption(
       `We skip ahead, past many writes. n1 and n2 have saved their keys and values in snapshots, and discarded the old entries. So nobody has entry ${needed}, which n3 needs next.`,
     );
-    stage.check(
+    lab.check(
       `n3 needs entry ${needed}, but the leader's log starts at ${firstLogIndex}`,
       needed < firstLogIndex,
     );
-    await stage.show();
-    stage.say(
+    await lab.show();
+    lab.say(
       "n3 restarts. n1 no longer has the entries, so it sends its snapshot, in chunks of at most 256 KiB. A snapshot is identified by its last entry, as index@term.",
     );
-    await stage.caption(
+    await lab.caption(
       "n3 restarts. n1 cannot send the missing entries, so it sends its snapshot, in chunks. n3 replaces its log and its keys with it.",
     );
-    await stage.start("n3");
-    await stage.quote("n1", "snapshotSending");
-    await stage.quote("n3", "snapshotInstalled");
-    await stage.caption("n3 has caught up. Later entries, such as x=2, reach it in the usual way.");
+    await lab.start("n3");
+    await lab.quote("n1", "snapshotSending");
+    await lab.quote("n3", "snapshotInstalled");
+    await lab.caption("n3 has caught up. Later entries, such as x=2, reach it in the usual way.");
     await client.put("x", "2");
-    await stage.untilCaughtUp("n1");
-    stage.say(
-      `The snapshot gives n3 everything up to entry ${stage.node("n3").snapshotIndex}. Later entries, such as x=2, are replicated as usual.`,
+    await lab.untilCaughtUp("n1");
+    lab.say(
+      `The snapshot gives n3 everything up to entry ${lab.node("n3").snapshotIndex}. Later entries, such as x=2, are replicated as usual.`,
     );
-    await stage.show();
-    stage.check(
+    await lab.show();
+    lab.check(
       "n3 has replaced its old log with the snapshot",
-      stage.node("n3").firstLogIndex > needed,
+      lab.node("n3").firstLogIndex > needed,
     );
-    checkSameState(stage);
+    checkSameState(lab);
   },
 };

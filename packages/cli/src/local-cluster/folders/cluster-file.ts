@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { isIdentifier } from "@quorate/wire";
 
 import { CommandError } from "../../shell/errors.ts";
-import { type ClusterPlace, findPlace, markOf } from "./cluster-place.ts";
+import { type ClusterLocation, locateCluster, folderFingerprint } from "./cluster-location.ts";
 import { readDescription } from "./rebuild-description.ts";
 import { makePrivateDirectory, replaceFile } from "./state-directory.ts";
 import type { ClusterFile, LocalNode } from "./stored-cluster.ts";
@@ -14,7 +14,7 @@ export type { ClusterFile, LocalNode };
 /** A cluster's description, and whether its folder is the original or a copy. */
 export interface FoundCluster {
   readonly file: ClusterFile;
-  readonly place: ClusterPlace;
+  readonly location: ClusterLocation;
 }
 
 /** Finds a cluster by name. Returns null if it does not exist. */
@@ -22,8 +22,8 @@ export function findCluster(stateRoot: string, name: string): FoundCluster | nul
   const stored = readDescription(join(stateRoot, name), name);
   if (stored === null) return null;
   const { home: _home, ...file } = stored;
-  const { directory, place } = findPlace(stateRoot, stored);
-  return { file: { ...file, directory }, place };
+  const { directory, location } = locateCluster(stateRoot, stored);
+  return { file: { ...file, directory }, location };
 }
 
 /**
@@ -39,9 +39,9 @@ export function writeClusterFile(stateRoot: string, cluster: ClusterFile): void 
   const folder = join(stateRoot, cluster.name);
   makePrivateDirectory(folder);
   const { name: _name, ...fields } = cluster;
-  const home = { path: folder, mark: markOf(folder) ?? "" };
-  const usual = cluster.secure === true ? SECURE_FORMAT : FORMAT_VERSION;
-  const formatVersion = cluster.restoreFrom === undefined ? usual : RESTORING_FORMAT;
+  const home = { path: folder, mark: folderFingerprint(folder) ?? "" };
+  const baseFormat = cluster.secure === true ? SECURE_FORMAT : FORMAT_VERSION;
+  const formatVersion = cluster.restoreFrom === undefined ? baseFormat : RESTORING_FORMAT;
   replaceFile(
     join(folder, "cluster.json"),
     `${JSON.stringify({ formatVersion, ...fields, home }, null, 2)}\n`,

@@ -11,10 +11,10 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
 import { CommandError } from "../../shell/errors.ts";
-import { onFile, onFileIfThere } from "../../shell/file-failure.ts";
+import { withFileErrors, withFileErrorsOrNull } from "../../shell/file-failure.ts";
 import { observeProcess, stateOfProcess } from "../../process/process-identity.ts";
-import type { NotedProcess } from "../../process/process-identity.ts";
-import { ownNameOf } from "./own-name.ts";
+import type { ProcessIdentity } from "../../process/process-identity.ts";
+import { canonicalName } from "./canonical-name.ts";
 import { makePrivateDirectory } from "./state-directory.ts";
 
 /** Ensures that only one command at a time starts or stops a cluster's processes. */
@@ -28,7 +28,7 @@ const RETRY_INTERVAL_MS = 25;
 interface Generation {
   readonly number: number;
   /** Null if released. */
-  readonly holder: NotedProcess | null;
+  readonly holder: ProcessIdentity | null;
 }
 
 /*
@@ -39,7 +39,7 @@ interface Generation {
  * afterwards and backs off. A dead holder is detected by its pid and start time, so no manual
  * cleanup is needed.
  */
-function generationsOf(directory: string, name: string): number[] {
+function listGenerations(directory: string, name: string): number[] {
   const prefix = `${name}.`;
   return readdirSync(directory)
     .filter((file) => file.startsWith(prefix) && /^\d+$/u.test(file.slice(prefix.length)))
@@ -49,14 +49,14 @@ function generationsOf(directory: string, name: string): number[] {
 
 function highestGeneration(directory: string, name: string): Generation {
   for (;;) {
-    const number = generationsOf(directory, name).at(-1);
+    const number = listGenerations(directory, name).at(-1);
     if (number === undefined) return { number: 0, holder: null };
     try {
       const path = join(directory, `${name}.${number}`);
       // Check the size first: this works even if the file is unreadable because a command ran under
       // sudo.
       if (statSync(path).size === 0) return { number, holder: null };
-      return { number, holder: holderIn(readFileSync(path, "utf8")) };
+      return { number, holder: parseHolder(readFileSync(path, "utf8")) };
     } catch (error) {
       // A newer generation removed this one between the listing and the read.
       if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
@@ -68,9 +68,9 @@ function highestGeneration(directory: string, name: string): Generation {
  * The contents are written before the file is linked into place, so a truncated file must predate a
  * power cut.
  */
-function holderIn(text: string): NotedProcess | null {
+function parseHolder(text: string): ProcessIdentity | null {
   try {
-    return text === "" ? null : (JSON.parse(text) as NotedProcess | null);
+    return text === "" ? null : (JSON.parse(text) as ProcessIdentity | null);
   } catch (error) {
     if (error instanceof SyntaxError) return null;
     throw error;
@@ -83,9 +83,9 @@ function isHeld(generation: Generation): boolean {
   return state === "running" || state === "paused";
 }
 
-function tryToLink(written: string, path: string): boolean {
+function tryToLink(tempPath: string, path: string): boolean {
   try {
-    linkSync(written, path);
+    linkSync(tempPath, path);
     return true;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "EEXIST") return false;
@@ -93,17 +93,17 @@ function tryToLink(written: string, path: string): boolean {
   }
 }
 
-function tryToTake(directory: string, name: string, self: NotedProcess): ClusterLock | null {
+function tryAcquire(directory: string, name: string, self: ProcessIdentity): ClusterLock | null {
   const current = highestGeneration(directory, name);
   if (isHeld(current)) return null;
   const number = current.number + 1;
   const path = join(directory, `${name}.${number}`);
-  const written = join(directory, `${name}.by-${self.pid}`);
-  writeFileSync(written, JSON.stringify(self), { mode: 0o644 });
-  const linked = tryToLink(written, path);
-  rmSync(written, { force: true });
+  const tempPath = join(directory, `${name}.by-${self.pid}`);
+  writeFileSync(tempPath, JSON.stringify(self), { mode: 0o644 });
+  const linked = tryToLink(tempPath, path);
+  rmSync(tempPath, { force: true });
   if (!linked) return null;
-  const all = generationsOf(directory, name);
+  const all = listGenerations(directory, name);
   if (all.at(-1) !== number) {
     rmSync(path, { force: true });
     return null;
@@ -116,7 +116,7 @@ function tryToTake(directory: string, name: string, self: NotedProcess): Cluster
 
 /** Does not recreate the file: the next holder may have removed it, or the folder may be gone. */
 function release(path: string): void {
-  onFileIfThere(path, "released", () => truncateSync(path));
+  withFileErrorsOrNull(path, "released", () => truncateSync(path));
 }
 
 interface LockRequest {
@@ -137,14 +137,16 @@ interface LockRequest {
 export async function lockCluster(request: LockRequest): Promise<ClusterLock> {
   const directory = join(request.stateRoot, ".locks");
   // Resolve symlinks, so that a cluster with two names still has one lock.
-  const clusterName = ownNameOf(request.stateRoot, request.clusterName);
+  const clusterName = canonicalName(request.stateRoot, request.clusterName);
   makePrivateDirectory(directory);
   const startTime = observeProcess(process.pid)?.startTime ?? "";
   const deadline = performance.now() + request.waitMs;
   let hasReportedHolder = false;
   for (;;) {
     const self = { pid: process.pid, startTime };
-    const lock = onFile(directory, "locked", () => tryToTake(directory, clusterName, self));
+    const lock = withFileErrors(directory, "locked", () =>
+      tryAcquire(directory, clusterName, self),
+    );
     if (lock !== null) return lock;
     request.signal?.throwIfAborted();
     const { holder } = highestGeneration(directory, clusterName);
@@ -158,7 +160,7 @@ export async function lockCluster(request: LockRequest): Promise<ClusterLock> {
   }
 }
 
-function lockedError(clusterName: string, holder: NotedProcess | null): CommandError {
+function lockedError(clusterName: string, holder: ProcessIdentity | null): CommandError {
   const who = holder === null ? "another command" : `another command (pid ${holder.pid})`;
   return new CommandError("localConflict", `${who} is changing cluster "${clusterName}"`, {
     why: ["only one command at a time can start or stop a cluster's nodes"],

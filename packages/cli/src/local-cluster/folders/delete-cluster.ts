@@ -3,9 +3,9 @@ import { dirname, join } from "node:path";
 
 import type { NodeId } from "@quorate/wire";
 
-import type { ClusterPlace } from "./cluster-place.ts";
-import { onFile, onFileIfThere } from "../../shell/file-failure.ts";
-import { namesIn, nodeFolder, type Ownership, ownershipOf } from "./node-folder.ts";
+import type { ClusterLocation } from "./cluster-location.ts";
+import { withFileErrors, withFileErrorsOrNull } from "../../shell/file-failure.ts";
+import { listFolder, nodeFolder, type Ownership, detectOwnership } from "./node-folder.ts";
 import { DamagedFileError } from "./json-file.ts";
 import { deleteKey } from "./local-key.ts";
 import { isDataEmpty } from "./node-data.ts";
@@ -20,7 +20,7 @@ import type { ClusterFile } from "./stored-cluster.ts";
 const OWN_NAMES = /^(?:verify|cluster\.json\.\d+\.tmp)$/u;
 
 function remove(path: string): void {
-  onFile(path, "deleted", () => rmSync(path, { recursive: true, force: true }));
+  withFileErrors(path, "deleted", () => rmSync(path, { recursive: true, force: true }));
 }
 
 /** The names that this program creates in a folder. All other files are left alone. */
@@ -66,7 +66,7 @@ function removeOwn(path: string, own: OwnFiles, followsLinks: boolean): string[]
   const wasLink = isLink(path);
   const real = wasLink && !followsLinks ? null : realPathOf(path);
   const kept: string[] = [];
-  for (const name of real === null ? [] : namesIn(real)) {
+  for (const name of real === null ? [] : listFolder(real)) {
     const inside = join(path, name);
     const folder = own.folders.get(name);
     if (folder !== undefined) kept.push(...removeOwn(inside, folder, followsLinks));
@@ -80,35 +80,35 @@ function removeOwn(path: string, own: OwnFiles, followsLinks: boolean): string[]
 }
 
 /** Whether symlinks may be followed. Those of a copy point to the original's data. */
-function ownsLinks({ kind, isSure }: ClusterPlace): boolean {
-  return kind === "own" && isSure;
+function ownsLinks({ kind, isVerified }: ClusterLocation): boolean {
+  return kind === "own" && isVerified;
 }
 
 /** Whether the data is this folder's. Data outside a copy's folder belongs to the original. */
-export function ownsData(place: ClusterPlace): boolean {
-  return place.hasDataInside || ownsLinks(place);
+export function ownsData(location: ClusterLocation): boolean {
+  return location.hasDataInside || ownsLinks(location);
 }
 
 function isLink(path: string): boolean {
-  return onFileIfThere(path, "accessed", () => lstatSync(path).isSymbolicLink()) === true;
+  return withFileErrorsOrNull(path, "accessed", () => lstatSync(path).isSymbolicLink()) === true;
 }
 
 /** Whether a node's folder may be deleted: its files name this cluster, or none names another. */
-function mayDelete(place: ClusterPlace, folder: string, ownership: Ownership): boolean {
+function mayDelete(location: ClusterLocation, folder: string, ownership: Ownership): boolean {
   if (ownership !== "unknown") return ownership === "ours";
-  return place.hasDataInside || isDataEmpty(join(folder, "data"));
+  return location.hasDataInside || isDataEmpty(join(folder, "data"));
 }
 
 /**
  * Deletes a node's files, unless they belong to another cluster. Returns the paths that remain in
  * its folder, or the folder itself.
  */
-export function deleteNode(cluster: ClusterFile, place: ClusterPlace, id: NodeId): string[] {
+export function deleteNode(cluster: ClusterFile, location: ClusterLocation, id: NodeId): string[] {
   const folder = nodeFolder(cluster.directory, id);
-  const ownership = ownershipOf(folder, cluster.clusterId);
-  if (!mayDelete(place, folder, ownership)) return [folder];
-  if (!ownsLinks(place) && isLink(dirname(folder))) return [folder];
-  return removeOwn(folder, NODE_FILES, ownership === "ours" && ownsLinks(place));
+  const ownership = detectOwnership(folder, cluster.clusterId);
+  if (!mayDelete(location, folder, ownership)) return [folder];
+  if (!ownsLinks(location) && isLink(dirname(folder))) return [folder];
+  return removeOwn(folder, NODE_FILES, ownership === "ours" && ownsLinks(location));
 }
 
 /**
@@ -119,26 +119,30 @@ export function deleteNode(cluster: ClusterFile, place: ClusterPlace, id: NodeId
  *
  * @throws CommandError `failed` if something cannot be read, before anything is deleted.
  */
-export function deleteCluster(folder: string, cluster: ClusterFile, place: ClusterPlace): string[] {
+export function deleteCluster(
+  folder: string,
+  cluster: ClusterFile,
+  location: ClusterLocation,
+): string[] {
   const { directory, clusterId } = cluster;
-  const hasData = ownsData(place);
+  const hasData = ownsData(location);
   const ids = hasData ? [...cluster.nodes.map(({ id }) => id), ...cluster.removedIds] : [];
-  for (const id of ids) ownershipOf(nodeFolder(directory, id), clusterId);
+  for (const id of ids) detectOwnership(nodeFolder(directory, id), clusterId);
   const nodes = join(directory, "nodes");
-  if (hasData && !ownsLinks(place) && isLink(nodes)) remove(nodes);
-  const kept = ids.flatMap((id) => deleteNode(cluster, place, id));
+  if (hasData && !ownsLinks(location) && isLink(nodes)) remove(nodes);
+  const kept = ids.flatMap((id) => deleteNode(cluster, location, id));
   const hasKeptNodes = kept.length > 0;
-  if (!hasData && place.kind === "own") kept.push(nodes);
+  if (!hasData && location.kind === "own") kept.push(nodes);
   if (hasData) {
     removeFolder(nodes);
     deleteKey(cluster);
-    if (!place.hasDataInside) removeFolder(directory);
+    if (!location.hasDataInside) removeFolder(directory);
   }
-  for (const name of namesIn(folder)) {
+  for (const name of listFolder(folder)) {
     if (OWN_NAMES.test(name)) remove(join(folder, name));
   }
   remove(join(folder, "cluster.json"));
-  const others = namesIn(folder).filter((name) => name !== "nodes" || !hasKeptNodes);
+  const others = listFolder(folder).filter((name) => name !== "nodes" || !hasKeptNodes);
   removeFolder(folder);
   return [...kept, ...others.map((name) => join(folder, name))];
 }
@@ -151,9 +155,9 @@ function removeFolder(folder: string): void {
 }
 
 /** Whether a cluster's folder has a damaged `cluster.json` and no nodes to rebuild it from. */
-export function isOnlyDescription(stateRoot: string, name: string): boolean {
+export function isDamagedAndEmpty(stateRoot: string, name: string): boolean {
   const folder = join(stateRoot, name);
-  if (namesIn(join(folder, "nodes")).length > 0) return false;
+  if (listFolder(join(folder, "nodes")).length > 0) return false;
   try {
     readDescription(folder, name);
     return false;

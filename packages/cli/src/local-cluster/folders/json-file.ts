@@ -4,7 +4,7 @@ import { isIdentifier } from "@quorate/wire";
 import { parseShallowJson } from "@quorate/wire/text";
 
 import { CommandError } from "../../shell/errors.ts";
-import { onFileIfThere } from "../../shell/file-failure.ts";
+import { withFileErrorsOrNull } from "../../shell/file-failure.ts";
 
 /** Reads and validates the fields of a JSON object. */
 export class JsonFields {
@@ -12,7 +12,9 @@ export class JsonFields {
   readonly #fields: Readonly<Record<string, unknown>>;
 
   constructor(path: string, fields: unknown) {
-    if (typeof fields !== "object" || fields === null) throw damaged(path, "not an object");
+    if (typeof fields !== "object" || fields === null) {
+      throw damagedFileError(path, "not an object");
+    }
     this.#path = path;
     this.#fields = fields as Readonly<Record<string, unknown>>;
   }
@@ -23,7 +25,7 @@ export class JsonFields {
 
   string(name: string): string {
     const value = this.#fields[name];
-    if (typeof value !== "string") throw damaged(this.#path, `${name} is not a string`);
+    if (typeof value !== "string") throw damagedFileError(this.#path, `${name} is not a string`);
     return value;
   }
 
@@ -31,7 +33,7 @@ export class JsonFields {
   path(name: string): string {
     const value = this.string(name);
     if (value === "" || value.includes("\0")) {
-      throw damaged(this.#path, `${name} is not a valid path`);
+      throw damagedFileError(this.#path, `${name} is not a valid path`);
     }
     return value;
   }
@@ -39,7 +41,7 @@ export class JsonFields {
   /** A node or cluster id. It is used as a folder name, so it must not allow path traversal. */
   identifier(name: string): string {
     const value = this.string(name);
-    if (!isIdentifier(value)) throw damaged(this.#path, `${name} is not a valid id`);
+    if (!isIdentifier(value)) throw damagedFileError(this.#path, `${name} is not a valid id`);
     return value;
   }
 
@@ -50,14 +52,16 @@ export class JsonFields {
   integer(name: string): number {
     const value = this.#fields[name];
     if (typeof value !== "number" || !Number.isSafeInteger(value)) {
-      throw damaged(this.#path, `${name} is not an integer`);
+      throw damagedFileError(this.#path, `${name} is not an integer`);
     }
     return value;
   }
 
   boolean(name: string): boolean {
     const value = this.#fields[name];
-    if (typeof value !== "boolean") throw damaged(this.#path, `${name} is not true or false`);
+    if (typeof value !== "boolean") {
+      throw damagedFileError(this.#path, `${name} is not true or false`);
+    }
     return value;
   }
 
@@ -65,13 +69,13 @@ export class JsonFields {
     const value = this.#fields[name];
     const isList =
       Array.isArray(value) && value.every((item) => typeof item === "string" && isIdentifier(item));
-    if (!isList) throw damaged(this.#path, `${name} is not a list of ids`);
+    if (!isList) throw damagedFileError(this.#path, `${name} is not a list of ids`);
     return value as string[];
   }
 
   objects(name: string): JsonFields[] {
     const value = this.#fields[name];
-    if (!Array.isArray(value)) throw damaged(this.#path, `${name} is not a list`);
+    if (!Array.isArray(value)) throw damagedFileError(this.#path, `${name} is not a list`);
     return value.map((item: unknown) => new JsonFields(this.#path, item));
   }
 
@@ -84,7 +88,7 @@ export class JsonFields {
 /** One of this program's files has invalid contents. */
 export class DamagedFileError extends CommandError {}
 
-function damaged(path: string, fault: string): DamagedFileError {
+function damagedFileError(path: string, fault: string): DamagedFileError {
   return new DamagedFileError("failed", `${path} is damaged: ${fault}`, {
     why: ["it was edited by hand, truncated by a power cut, or written by another version"],
     try: ["quorate ps -a"],
@@ -98,13 +102,13 @@ function damaged(path: string, fault: string): DamagedFileError {
  * @throws CommandError `failed` if it cannot be read.
  */
 export function readJsonFields(path: string): JsonFields | null {
-  const text = onFileIfThere(path, "read", () => readFileSync(path, "utf8"));
+  const text = withFileErrorsOrNull(path, "read", () => readFileSync(path, "utf8"));
   if (text === null) return null;
-  if (text.trim() === "") throw damaged(path, "it is empty");
+  if (text.trim() === "") throw damagedFileError(path, "it is empty");
   try {
     return new JsonFields(path, parseShallowJson(text));
   } catch (error) {
-    if (error instanceof SyntaxError) throw damaged(path, "not JSON");
+    if (error instanceof SyntaxError) throw damagedFileError(path, "not JSON");
     throw error;
   }
 }

@@ -2,7 +2,7 @@ import type { NodeId, Role } from "@quorate/wire";
 
 import { readLogTail } from "./node-log.ts";
 
-/** Commits are not logged by default, so this reaches far back. */
+/** How many log lines are searched. Commits are not logged by default, so these cover a long time. */
 const LINES_MAX = 1000;
 
 const ROLE_AFTER: ReadonlyMap<unknown, Role> = new Map([
@@ -34,18 +34,19 @@ export function lastRoles(
 function lastRoleIn(lines: readonly string[]): LoggedRole | null {
   let last: LoggedRole | null = null;
   let isStopping = false;
-  for (const { event, term, role } of lines.map(fieldsOf)) {
+  for (const { event, term, role } of lines.map(parseLogLine)) {
     // A leader hands over while it stops, so later events do not count.
     isStopping = event === "stopping" || (isStopping && event !== "started");
     const stoppedAs = role === "leader" ? role : "follower";
-    const now = event === "stopping" ? stoppedAs : isStopping ? undefined : ROLE_AFTER.get(event);
-    if (now !== undefined) last = { role: now, term: Number(term) };
+    const newRole =
+      event === "stopping" ? stoppedAs : isStopping ? undefined : ROLE_AFTER.get(event);
+    if (newRole !== undefined) last = { role: newRole, term: Number(term) };
   }
   return last;
 }
 
 /** Empty for a line that is not JSON, such as a stack trace. */
-function fieldsOf(line: string): Record<string, unknown> {
+function parseLogLine(line: string): Record<string, unknown> {
   try {
     return { ...(JSON.parse(line) as object) };
   } catch {

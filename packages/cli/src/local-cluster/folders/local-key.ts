@@ -1,12 +1,12 @@
 import { existsSync, readFileSync, rmSync } from "node:fs";
 
 import { CommandError } from "../../shell/errors.ts";
-import { onFile, onFileIfThere } from "../../shell/file-failure.ts";
+import { withFileErrors, withFileErrorsOrNull } from "../../shell/file-failure.ts";
 import { replaceFile } from "./state-directory.ts";
 import { caPathOf, type ClusterFile, keyPathOf } from "./stored-cluster.ts";
 
 /** @throws CommandError `localConflict` if a new secure cluster's folder already holds a key. */
-export function refuseOtherKey(cluster: ClusterFile): void {
+export function rejectExistingKey(cluster: ClusterFile): void {
   const path = keyPathOf(cluster);
   if (path === null || !existsSync(path)) return;
   throw new CommandError(
@@ -29,7 +29,7 @@ export async function createKeyIfNew(cluster: ClusterFile): Promise<void> {
   const { createClusterKey, serializeClusterKey, writeSecretFile } =
     await import("@quorate/wire/pki");
   const text = serializeClusterKey(await createClusterKey(cluster.clusterId));
-  onFile(path, "written", () => writeSecretFile(path, text, "create"));
+  withFileErrors(path, "written", () => writeSecretFile(path, text, "create"));
 }
 
 /** Writes the CA file of a secure cluster that serves etcd's API. */
@@ -42,7 +42,7 @@ export async function writeCaFile(cluster: ClusterFile): Promise<void> {
 }
 
 /** @throws CommandError `failed` if a secure cluster has lost its key. */
-export function checkKeyIsThere(cluster: ClusterFile): void {
+export function requireKeyFile(cluster: ClusterFile): void {
   const path = keyPathOf(cluster);
   if (path === null || existsSync(path)) return;
   throw new CommandError("failed", `the key of cluster "${cluster.name}" is missing`, {
@@ -56,9 +56,9 @@ export function deleteKey(cluster: ClusterFile): void {
   const path = keyPathOf(cluster);
   if (path === null) return;
   // A key's first line names its cluster.
-  const text = onFileIfThere(path, "read", () => readFileSync(path, "utf8"));
+  const text = withFileErrorsOrNull(path, "read", () => readFileSync(path, "utf8"));
   if (text?.includes(cluster.clusterId) !== true) return;
   for (const file of [caPathOf(path), path]) {
-    onFile(file, "deleted", () => rmSync(file, { force: true }));
+    withFileErrors(file, "deleted", () => rmSync(file, { force: true }));
   }
 }

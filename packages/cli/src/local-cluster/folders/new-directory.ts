@@ -3,9 +3,9 @@ import { dirname, join, relative, resolve } from "node:path";
 
 import { CommandError } from "../../shell/errors.ts";
 import { withHome } from "../../input/input-file.ts";
-import { onFile } from "../../shell/file-failure.ts";
+import { withFileErrors } from "../../shell/file-failure.ts";
 import { holdsNode } from "./node-data.ts";
-import { namesIn } from "./node-folder.ts";
+import { listFolder } from "./node-folder.ts";
 import { makePrivateDirectory, realPathOf, removeIfEmpty } from "./state-directory.ts";
 
 /** Resolves the `--dir` argument to an absolute path. @throws CommandError `usage`. */
@@ -32,19 +32,19 @@ function realAncestorOf(path: string): string {
 }
 
 function isWithin(path: string, folder: string): boolean {
-  const way = relative(folder, path);
-  return way === "" || !(way === ".." || way.startsWith("../"));
+  const relativePath = relative(folder, path);
+  return relativePath === "" || !(relativePath === ".." || relativePath.startsWith("../"));
 }
 
 /** Rejects a folder that belongs to another cluster or to a node, or is in the state root. */
-function refuseTaken(stateRoot: string, own: string, directory: string): void {
+function rejectUsedFolder(stateRoot: string, clusterFolder: string, directory: string): void {
   const real = realAncestorOf(directory);
   const nodes = join(directory, "nodes");
-  const first = namesIn(nodes).find((name) => holdsNode(join(nodes, name)));
+  const first = listFolder(nodes).find((name) => holdsNode(join(nodes, name)));
   if (first !== undefined) {
     refuse(directory, `it already contains nodes/${first}, from another cluster`);
   }
-  const isOwn = isWithin(directory, own);
+  const isOwn = isWithin(directory, clusterFolder);
   if (!isOwn && isWithin(real, realPathOf(stateRoot) ?? stateRoot)) {
     refuse(directory, `it is inside ${stateRoot}, which is reserved for one folder per cluster`);
   }
@@ -60,17 +60,25 @@ function refuseTaken(stateRoot: string, own: string, directory: string): void {
  *
  * @throws CommandError `localConflict` or `failed`, leaving nothing behind.
  */
-export function makeNodesFolder(stateRoot: string, own: string, directory: string): () => void {
-  refuseTaken(stateRoot, own, directory);
+export function makeNodesFolder(
+  stateRoot: string,
+  clusterFolder: string,
+  directory: string,
+): () => void {
+  rejectUsedFolder(stateRoot, clusterFolder, directory);
   const nodes = join(directory, "nodes");
-  const made = makePrivateDirectory(nodes);
+  const firstCreated = makePrivateDirectory(nodes);
   const undo = (): void => {
-    for (let folder = nodes; made !== null && isWithin(folder, made); folder = dirname(folder)) {
+    for (
+      let folder = nodes;
+      firstCreated !== null && isWithin(folder, firstCreated);
+      folder = dirname(folder)
+    ) {
       removeIfEmpty(folder);
     }
   };
   try {
-    onFile(nodes, "written", () => accessSync(nodes, constants.W_OK | constants.X_OK));
+    withFileErrors(nodes, "written", () => accessSync(nodes, constants.W_OK | constants.X_OK));
     return undo;
   } catch (error) {
     undo();

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { type NodeId, REPLACED_FILE } from "@quorate/wire";
 
 import { CommandError } from "../../shell/errors.ts";
-import { namesIn, nodeFolder } from "./node-folder.ts";
+import { listFolder, nodeFolder } from "./node-folder.ts";
 import { realPathOf } from "./state-directory.ts";
 import type { ClusterFile, LocalNode } from "./stored-cluster.ts";
 
@@ -12,7 +12,7 @@ import type { ClusterFile, LocalNode } from "./stored-cluster.ts";
  * Names that do not count as data: left by a new volume, an exited process or an interrupted
  * bootstrap.
  */
-const WITHOUT_DATA = /^(?:lost\+found|lock|raft\.db\.bootstrap-.*)$/u;
+const NON_DATA_NAMES = /^(?:lost\+found|lock|raft\.db\.bootstrap-.*)$/u;
 
 /**
  * Whether the node has never written anything durable.
@@ -20,12 +20,12 @@ const WITHOUT_DATA = /^(?:lost\+found|lock|raft\.db\.bootstrap-.*)$/u;
  * @throws CommandError `failed` if the directory is unreadable, which must not count as empty.
  */
 export function isDataEmpty(dataDirectory: string): boolean {
-  return namesIn(dataDirectory).every((name) => WITHOUT_DATA.test(name));
+  return listFolder(dataDirectory).every((name) => NON_DATA_NAMES.test(name));
 }
 
 /** Whether a node was started in this folder, or has data there. @throws CommandError `failed`. */
 export function holdsNode(folder: string): boolean {
-  const wasStarted = namesIn(folder).some((name) => name === "run.json" || name === "node.log");
+  const wasStarted = listFolder(folder).some((name) => name === "run.json" || name === "node.log");
   return wasStarted || !isDataEmpty(join(folder, "data"));
 }
 
@@ -43,7 +43,7 @@ function hasData(cluster: ClusterFile, node: LocalNode): boolean {
  * votes and the entries that it acknowledged (Raft §5.2, §5.4). Also refuses one whose lineage was
  * replaced.
  */
-export function checkDataIsThere(
+export function requireNodeData(
   cluster: ClusterFile,
   node: LocalNode,
   dataDirectory: string,
@@ -51,7 +51,7 @@ export function checkDataIsThere(
   if (isDataReplaced(dataDirectory)) throw replacedError(node.id, dataDirectory);
   if (!isDataLost(cluster, node, dataDirectory)) return;
   const intact = cluster.nodes.filter((member) => hasData(cluster, member)).length;
-  if (intact === 0) throw allGone(cluster);
+  if (intact === 0) throw allDataMissingError(cluster);
   const hasMajority = 2 * intact > cluster.nodes.length;
   throw new CommandError("failed", `the data of ${node.id} is gone: ${dataDirectory} is empty`, {
     why: [
@@ -71,7 +71,7 @@ export function isDataReplaced(dataDirectory: string): boolean {
   return existsSync(join(dataDirectory, REPLACED_FILE));
 }
 
-/** Why such a node cannot be started. */
+/** The error for starting a node whose lineage was replaced. */
 export function replacedError(id: NodeId, dataDirectory: string): CommandError {
   return new CommandError("failed", `the data of ${id} is from before a restore or recovery`, {
     why: [`it cannot rejoin, and ${dataDirectory} may have writes that the cluster now lacks`],
@@ -80,7 +80,7 @@ export function replacedError(id: NodeId, dataDirectory: string): CommandError {
 }
 
 /** If the data of every node is gone, it was probably moved, or its disk is not mounted. */
-function allGone(cluster: ClusterFile): CommandError {
+function allDataMissingError(cluster: ClusterFile): CommandError {
   const { name, directory } = cluster;
   const what = realPathOf(directory) === null ? "does not exist" : "contains none of its nodes";
   return new CommandError("failed", `the data of cluster "${name}" is gone: ${directory} ${what}`, {
@@ -89,10 +89,14 @@ function allGone(cluster: ClusterFile): CommandError {
   });
 }
 
-/** How many nodes have created a member's directory. Any of them may hold acknowledged writes. */
-export function foundedCount({ directory, nodes }: ClusterFile): number {
+/**
+ * How many nodes have initialized their data directory as members. Any of them may hold
+ * acknowledged writes.
+ */
+export function countInitializedNodes({ directory, nodes }: ClusterFile): number {
   // During a recovery, `raft.db` is in the folder `recovery`.
-  const isMembers = (name: string): boolean => name === "raft.db" || name === "recovery";
-  return nodes.filter(({ id }) => namesIn(join(nodeFolder(directory, id), "data")).some(isMembers))
-    .length;
+  const isMemberData = (name: string): boolean => name === "raft.db" || name === "recovery";
+  return nodes.filter(({ id }) =>
+    listFolder(join(nodeFolder(directory, id), "data")).some(isMemberData),
+  ).length;
 }

@@ -3,7 +3,7 @@ import { basename, join } from "node:path";
 
 import type { ClusterId, NodeId } from "@quorate/wire";
 
-import { onFileIfThere } from "../../shell/file-failure.ts";
+import { withFileErrorsOrNull } from "../../shell/file-failure.ts";
 import { nodeLogPath } from "./node-log.ts";
 
 /** The folder that holds a node's log, `run.json` and data. */
@@ -12,8 +12,8 @@ export function nodeFolder(directory: string, id: NodeId): string {
 }
 
 /** Lists a folder; empty if it does not exist. @throws CommandError `failed`. */
-export function namesIn(folder: string): string[] {
-  return onFileIfThere(folder, "read", () => readdirSync(folder)) ?? [];
+export function listFolder(folder: string): string[] {
+  return withFileErrorsOrNull(folder, "read", () => readdirSync(folder)) ?? [];
 }
 
 /** The database row that names the cluster is in one of the first pages. */
@@ -23,7 +23,7 @@ const SQLITE_MAGIC = "SQLite format 3\0";
 
 /** Reads raw bytes from a file. Returns null if it does not exist. */
 function readPart(path: string, fromByte: number, byteCount: number): Buffer | null {
-  return onFileIfThere(path, "read", () => {
+  return withFileErrorsOrNull(path, "read", () => {
     const file = openSync(path, "r");
     try {
       const buffer = Buffer.alloc(byteCount);
@@ -43,7 +43,7 @@ function readPart(path: string, fromByte: number, byteCount: number): Buffer | n
 export type Ownership = "ours" | "foreign" | "unknown";
 
 /** @throws CommandError `failed` if the files cannot be read. */
-export function ownershipOf(folder: string, clusterId: ClusterId): Ownership {
+export function detectOwnership(folder: string, clusterId: ClusterId): Ownership {
   const id = basename(folder);
   const database = readPart(join(folder, "data", "raft.db"), 0, DATABASE_HEAD_BYTES);
   // SQLite stores a row's strings verbatim and contiguously, so the database need not be opened.

@@ -9,7 +9,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 
-import { onFileIfThere } from "../../shell/file-failure.ts";
+import { withFileErrorsOrNull } from "../../shell/file-failure.ts";
 
 /**
  * Maximum size of each of a log's two files. At this size `node.log` is rotated to `node.log.1`,
@@ -28,14 +28,14 @@ const HEAD_BYTES = 256;
 /**
  * Marks the copy of the first line that a running node writes at the top of a file after rotation.
  */
-const REPEATED = '{"again":';
+const REPEATED_LINE_PREFIX = '{"again":';
 
 export function nodeLogPath(nodeDirectory: string): string {
   return join(nodeDirectory, "node.log");
 }
 
 /** The path of the rotated file. */
-function olderPart(path: string): string {
+function rotatedPath(path: string): string {
   return `${path}.1`;
 }
 
@@ -43,17 +43,17 @@ function olderPart(path: string): string {
 export function openNodeLog(nodeDirectory: string): number {
   const path = nodeLogPath(nodeDirectory);
   if (existsSync(path) && statSync(path).size > LOG_PART_MAX_BYTES) {
-    renameSync(path, olderPart(path));
+    renameSync(path, rotatedPath(path));
   }
   return openSync(path, "a", 0o600);
 }
 
 /** One open log file. A missing file reads as empty; an unreadable one is an error. */
-class LogPart {
+class LogFile {
   readonly #descriptor: number | null;
 
   constructor(path: string) {
-    this.#descriptor = onFileIfThere(path, "read", () => openSync(path, "r"));
+    this.#descriptor = withFileErrorsOrNull(path, "read", () => openSync(path, "r"));
   }
 
   get sizeBytes(): number {
@@ -86,47 +86,47 @@ export class LogFollower {
 
   constructor(path: string) {
     this.#path = path;
-    const part = new LogPart(path);
+    const file = new LogFile(path);
     try {
-      this.#head = part.read(0, HEAD_BYTES);
-      this.#offset = endOfLastLine(part);
+      this.#head = file.read(0, HEAD_BYTES);
+      this.#offset = endOfLastLine(file);
     } finally {
-      part.close();
+      file.close();
     }
   }
 
   /** The last `count` complete lines before the current offset, oldest first. */
   newest(count: number): string[] {
-    const part = new LogPart(this.#path);
-    const older = new LogPart(olderPart(this.#path));
+    const file = new LogFile(this.#path);
+    const older = new LogFile(rotatedPath(this.#path));
     try {
-      const isThere = isPrefix(this.#head, part.read(0, HEAD_BYTES));
+      const isCurrentFile = isPrefix(this.#head, file.read(0, HEAD_BYTES));
       const olderHead = older.read(0, HEAD_BYTES);
       // During a rotation, the same file may be seen under both names.
-      const isTwice = olderHead.length > 0 && isPrefix(this.#head, olderHead);
-      if (!isThere) return isTwice ? newestLines(older, this.#offset, count) : [];
-      const lines = newestLines(part, this.#offset, count);
-      if (isTwice || lines.length >= count) return lines;
+      const isRotatedFile = olderHead.length > 0 && isPrefix(this.#head, olderHead);
+      if (!isCurrentFile) return isRotatedFile ? newestLines(older, this.#offset, count) : [];
+      const lines = newestLines(file, this.#offset, count);
+      if (isRotatedFile || lines.length >= count) return lines;
       return [...newestLines(older, older.sizeBytes, count - lines.length), ...lines];
     } finally {
-      part.close();
+      file.close();
       older.close();
     }
   }
 
   /** Calls `onLine` for each new complete line. */
   readNew(onLine: (line: string) => void): void {
-    const part = new LogPart(this.#path);
+    const file = new LogFile(this.#path);
     try {
-      const head = part.read(0, HEAD_BYTES);
+      const head = file.read(0, HEAD_BYTES);
       if (!isPrefix(this.#head, head)) {
         this.#readRestOfOlder(onLine);
         this.#offset = 0;
       }
       this.#head = head;
-      this.#offset = readLines(part, this.#offset, onLine);
+      this.#offset = readLines(file, this.#offset, onLine);
     } finally {
-      part.close();
+      file.close();
     }
   }
 
@@ -134,11 +134,13 @@ export class LogFollower {
    * Finishes the file that was rotated away. If it was rotated twice, its remaining lines are lost.
    */
   #readRestOfOlder(onLine: (line: string) => void): void {
-    const older = new LogPart(olderPart(this.#path));
+    const older = new LogFile(rotatedPath(this.#path));
     try {
-      const isIt = isPrefix(this.#head, older.read(0, HEAD_BYTES));
-      if (!isIt) onLine("… lines are missing: the log was rotated faster than it could be read");
-      readLines(older, isIt ? this.#offset : 0, onLine);
+      const isSameFile = isPrefix(this.#head, older.read(0, HEAD_BYTES));
+      if (!isSameFile) {
+        onLine("… lines are missing: the log was rotated faster than it could be read");
+      }
+      readLines(older, isSameFile ? this.#offset : 0, onLine);
     } finally {
       older.close();
     }
@@ -151,23 +153,23 @@ function isPrefix(before: Buffer, now: Buffer): boolean {
 }
 
 /** Returns the offset after the last complete line. */
-function readLines(part: LogPart, from: number, onLine: (line: string) => void): number {
+function readLines(file: LogFile, from: number, onLine: (line: string) => void): number {
   let rest = Buffer.alloc(0);
   for (let position = from; ;) {
-    const chunk = part.read(position, CHUNK_BYTES);
+    const chunk = file.read(position, CHUNK_BYTES);
     if (chunk.length === 0) return position - rest.length;
     position += chunk.length;
     const text = Buffer.concat([rest, chunk]);
     const end = text.lastIndexOf("\n") + 1;
     const lines = text.subarray(0, end).toString("utf8").split("\n");
     lines.pop();
-    for (const line of lines) if (!line.startsWith(REPEATED)) onLine(line);
+    for (const line of lines) if (!line.startsWith(REPEATED_LINE_PREFIX)) onLine(line);
     rest = text.subarray(end);
   }
 }
 
 /** The last `count` complete lines before `end`, reading backwards only as far as needed. */
-function newestLines(part: LogPart, end: number, count: number): string[] {
+function newestLines(file: LogFile, end: number, count: number): string[] {
   if (count === 0) return [];
   const chunks: Buffer[] = [];
   let newlines = 0;
@@ -175,18 +177,18 @@ function newestLines(part: LogPart, end: number, count: number): string[] {
   for (let start = end; start > 0 && newlines <= count + 1;) {
     const length = Math.min(CHUNK_BYTES, start);
     start -= length;
-    const chunk = part.read(start, length);
+    const chunk = file.read(start, length);
     for (const byte of chunk) if (byte === NEWLINE) newlines += 1;
     chunks.unshift(chunk);
   }
   const lines = Buffer.concat(chunks).toString("utf8").split("\n").slice(0, -1);
-  return lines.filter((line) => !line.startsWith(REPEATED)).slice(-count);
+  return lines.filter((line) => !line.startsWith(REPEATED_LINE_PREFIX)).slice(-count);
 }
 
-function endOfLastLine(part: LogPart): number {
-  for (let end = part.sizeBytes; end > 0;) {
+function endOfLastLine(file: LogFile): number {
+  for (let end = file.sizeBytes; end > 0;) {
     const start = Math.max(0, end - CHUNK_BYTES);
-    const at = part.read(start, end - start).lastIndexOf("\n");
+    const at = file.read(start, end - start).lastIndexOf("\n");
     if (at >= 0) return start + at + 1;
     end = start;
   }
@@ -194,7 +196,7 @@ function endOfLastLine(part: LogPart): number {
 }
 
 /** The message of a log record of level error or fatal, or a plain `error:` line; else null. */
-function failureIn(line: string): string | null {
+function parseFailure(line: string): string | null {
   if (line.startsWith("error: ")) return line.slice("error: ".length);
   if (!line.startsWith("{")) return null;
   try {
@@ -206,9 +208,9 @@ function failureIn(line: string): string | null {
 }
 
 /** The errors logged since the latest start in `lines`, or the last lines if there are none. */
-export function failuresIn(lines: readonly string[]): string[] {
+export function findFailures(lines: readonly string[]): string[] {
   const start = lines.findLastIndex((line) => line.includes('"msg":"starting"'));
   const newest = lines.slice(start + 1);
-  const failures = new Set(newest.map(failureIn).filter((failure) => failure !== null));
+  const failures = new Set(newest.map(parseFailure).filter((failure) => failure !== null));
   return failures.size > 0 ? [...failures] : newest.slice(-3);
 }

@@ -3,9 +3,9 @@ import { join } from "node:path";
 
 import { parseAddress } from "@quorate/wire/net";
 
-import { onFileIfThere } from "../../shell/file-failure.ts";
+import { withFileErrorsOrNull } from "../../shell/file-failure.ts";
 import { DamagedFileError, JsonFields } from "./json-file.ts";
-import { namesIn } from "./node-folder.ts";
+import { listFolder } from "./node-folder.ts";
 import { nodeLogPath } from "./node-log.ts";
 import { readRunFile } from "./run-file.ts";
 import type { LocalNode, PortOffsets, StoredCluster } from "./stored-cluster.ts";
@@ -28,8 +28,8 @@ interface LoggedStart {
 }
 
 /** The start and the end of a log, or an empty string if it does not exist. */
-function endsOfLog(path: string): string {
-  const ends = onFileIfThere(path, "read", () => {
+function readHeadAndTail(path: string): string {
+  const ends = withFileErrorsOrNull(path, "read", () => {
     const file = openSync(path, "r");
     try {
       const { size } = fstatSync(file);
@@ -50,8 +50,8 @@ function memberFrom(path: string, fields: JsonFields): Omit<LocalNode, "joining"
   return { id: fields.identifier("id"), host: address.host, port: address.port };
 }
 
-/** A local node is given its side ports as bare numbers. */
-function offsetsIn(config: JsonFields): PortOffsets {
+/** A local node is given its HTTP and etcd ports as bare numbers. */
+function parsePortOffsets(config: JsonFields): PortOffsets {
   const offsetOf = (name: string): number =>
     config.has(name)
       ? Number(config.string(name)) - Number(parseAddress(config.string("listenAddress"))?.port)
@@ -63,7 +63,7 @@ function offsetsIn(config: JsonFields): PortOffsets {
   };
 }
 
-function startIn(path: string, line: string): LoggedStart | null {
+function parseStartRecord(path: string, line: string): LoggedStart | null {
   try {
     const record = new JsonFields(path, JSON.parse(line));
     const config = record.objectOrNull("config");
@@ -75,7 +75,7 @@ function startIn(path: string, line: string): LoggedStart | null {
       isSecure: line.includes('"isSecure":true'),
       isSlow: line.includes('"slow":true'),
       app: config.has("app") ? config.path("app") : null,
-      offsets: offsetsIn(config),
+      offsets: parsePortOffsets(config),
       maxTxnOps: /"maxTxnOps":(\d+)/u.exec(line)?.[1],
       members: config.objects("initialCluster").map((fields) => memberFrom(path, fields)),
     };
@@ -86,11 +86,11 @@ function startIn(path: string, line: string): LoggedStart | null {
   }
 }
 
-function startsIn(path: string): LoggedStart[] {
-  const lines = endsOfLog(path)
+function readStartRecords(path: string): LoggedStart[] {
+  const lines = readHeadAndTail(path)
     .split("\n")
     .filter((line) => line.endsWith(STARTING));
-  return lines.map((line) => startIn(path, line)).filter((start) => start !== null);
+  return lines.map((line) => parseStartRecord(path, line)).filter((start) => start !== null);
 }
 
 /** Whether the node's last recorded exit was its removal from the cluster. */
@@ -104,9 +104,9 @@ function wasRemoved(nodeDirectory: string): boolean {
  */
 function rebuildDescription(folder: string, name: string): StoredCluster | null {
   const nodes = join(folder, "nodes");
-  const ids = namesIn(nodes);
+  const ids = listFolder(nodes);
   const starts = ids
-    .flatMap((id) => startsIn(nodeLogPath(join(nodes, id))))
+    .flatMap((id) => readStartRecords(nodeLogPath(join(nodes, id))))
     .toSorted((left, right) => left.time.localeCompare(right.time));
   const newest = starts.at(-1);
   if (newest === undefined) return null;
@@ -120,7 +120,7 @@ function rebuildDescription(folder: string, name: string): StoredCluster | null 
     nodes: members.map((member) => ({ ...member, joining: false })),
     removedIds,
     // If any node has data, the cluster has run, and no node may start with an empty log.
-    bootstrapped: ids.some((id) => namesIn(join(nodes, id, "data")).length > 0),
+    bootstrapped: ids.some((id) => listFolder(join(nodes, id, "data")).length > 0),
     ...(newest.isSecure ? { secure: true } : {}),
     ...(newest.isSlow ? { slow: true } : {}),
     ...(newest.app === null ? {} : { app: newest.app }),
@@ -149,7 +149,7 @@ export function readDescription(folder: string, name: string): StoredCluster | n
 
 /** The error for a description that cannot be rebuilt. The data itself is untouched. */
 function lostError(folder: string, name: string, damage: DamagedFileError): DamagedFileError {
-  const hasNodes = namesIn(join(folder, "nodes")).length > 0;
+  const hasNodes = listFolder(join(folder, "nodes")).length > 0;
   const description = join(folder, "cluster.json");
   return new DamagedFileError("failed", damage.message, {
     why: [

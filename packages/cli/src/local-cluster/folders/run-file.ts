@@ -1,7 +1,7 @@
 import { join } from "node:path";
 
 import { DamagedFileError, type JsonFields, readJsonFields } from "./json-file.ts";
-import type { NotedProcess } from "../../process/process-identity.ts";
+import type { ProcessIdentity } from "../../process/process-identity.ts";
 import { replaceFile } from "./state-directory.ts";
 
 /** How a `quorate` command ended a node's process. */
@@ -12,7 +12,7 @@ export interface LastExit {
 }
 
 /** The contents of `run.json`: the node's most recently started process. */
-export interface RunFile extends NotedProcess {
+export interface RunFile extends ProcessIdentity {
   /** From the node's hello; null until the first handshake. */
   readonly bootId: string | null;
   readonly address: string;

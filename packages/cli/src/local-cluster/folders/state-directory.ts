@@ -18,27 +18,27 @@ import { makeDurableFolder, syncFolder } from "@quorate/wire/files";
 import type { Environment } from "../../shell/environment.ts";
 import {
   fileFailure,
-  isAbsence,
-  onFile,
-  onFileIfThere,
+  isPathMissing,
+  withFileErrors,
+  withFileErrorsOrNull,
   systemCode,
 } from "../../shell/file-failure.ts";
 import { passwdHome } from "../../shell/passwd-home.ts";
-import { ownNameOf } from "./own-name.ts";
+import { canonicalName } from "./canonical-name.ts";
 
 /** The folder that holds this user's local clusters, one subfolder each (XDG base directories). */
-export function stateRootOf(environment: Environment): string {
+export function resolveStateRoot(environment: Environment): string {
   const stateHome = environment["XDG_STATE_HOME"] ?? "";
   const home = environment["HOME"] ?? "";
-  const homeOf = (): string => (home === "" ? passwdHome() : home);
+  const getHome = (): string => (home === "" ? passwdHome() : home);
   // Absolute, because the path is stored and must mean the same from another working directory.
-  if (stateHome !== "") return join(resolve(expandHome(stateHome, homeOf, existsSync)), "quorate");
-  return join(resolve(homeOf()), ".local", "state", "quorate");
+  if (stateHome !== "") return join(resolve(expandHome(stateHome, getHome, existsSync)), "quorate");
+  return join(resolve(getHome()), ".local", "state", "quorate");
 }
 
 /** Resolves `path`. Returns null if it does not exist or is a dangling symlink. */
 export function realPathOf(path: string): string | null {
-  return onFileIfThere(path, "accessed", () => realpathSync(path));
+  return withFileErrorsOrNull(path, "accessed", () => realpathSync(path));
 }
 
 /**
@@ -48,13 +48,15 @@ export function realPathOf(path: string): string | null {
  * @throws CommandError `failed` if `stateRoot` is unreadable, which must not count as empty.
  */
 export function listClusterNames(stateRoot: string): string[] {
-  return namesIn(stateRoot)
+  return listStateRoot(stateRoot)
     .filter((name) => isIdentifier(name) && !name.startsWith("."))
-    .filter((name) => ownNameOf(stateRoot, name) === name && mayHoldCluster(join(stateRoot, name)))
+    .filter(
+      (name) => canonicalName(stateRoot, name) === name && mayHoldCluster(join(stateRoot, name)),
+    )
     .toSorted();
 }
 
-function namesIn(stateRoot: string): string[] {
+function listStateRoot(stateRoot: string): string[] {
   try {
     return readdirSync(stateRoot);
   } catch (error) {
@@ -74,7 +76,7 @@ function mayHoldCluster(folder: string): boolean {
   } catch (error) {
     if (systemCode(error) === null) throw error;
     // The error is reported when the cluster is opened.
-    return !isAbsence(error);
+    return !isPathMissing(error);
   }
 }
 
@@ -88,14 +90,14 @@ export const IF_SUPPORTED = { ignore: ["EINVAL"] } as const;
  * @throws CommandError `failed`, leaving the old contents in place.
  */
 export function replaceFile(path: string, text: string): void {
-  const written = `${path}.${process.pid}.tmp`;
-  onFile(path, "written", () => {
+  const tempPath = `${path}.${process.pid}.tmp`;
+  withFileErrors(path, "written", () => {
     try {
-      writeFileSync(written, text, { mode: 0o600, flush: true });
-      giveToOwnerOf(dirname(path), written);
-      renameSync(written, path);
+      writeFileSync(tempPath, text, { mode: 0o600, flush: true });
+      chownToFolderOwner(dirname(path), tempPath);
+      renameSync(tempPath, path);
     } catch (error) {
-      removeIfThere(written);
+      tryRemove(tempPath);
       throw error;
     }
     syncFolder(dirname(path), IF_SUPPORTED);
@@ -106,14 +108,14 @@ export function replaceFile(path: string, text: string): void {
  * Files that a command makes under sudo are given to the owner of the folder. Otherwise that user
  * would be locked out.
  */
-function giveToOwnerOf(folder: string, made: string): void {
+function chownToFolderOwner(folder: string, createdPath: string): void {
   if (process.geteuid?.() !== 0) return;
   const { uid, gid } = statSync(folder);
-  if (uid !== 0) chownSync(made, uid, gid);
+  if (uid !== 0) chownSync(createdPath, uid, gid);
 }
 
 /** Ignores system errors, so that the original failure is the one reported. */
-function removeIfThere(path: string): void {
+function tryRemove(path: string): void {
   try {
     rmSync(path, { force: true });
   } catch (error) {
@@ -128,8 +130,10 @@ function removeIfThere(path: string): void {
  * @throws CommandError `failed`.
  */
 export function makePrivateDirectory(path: string): string | null {
-  const onCreated = (folder: string): void => giveToOwnerOf(dirname(folder), folder);
-  return onFile(path, "created", () => makeDurableFolder(path, { ...IF_SUPPORTED, onCreated }));
+  const onCreated = (folder: string): void => chownToFolderOwner(dirname(folder), folder);
+  return withFileErrors(path, "created", () =>
+    makeDurableFolder(path, { ...IF_SUPPORTED, onCreated }),
+  );
 }
 
 /** Deletes a folder if it is empty. Returns false if it is not empty or is a mount point. */
@@ -138,9 +142,9 @@ export function removeIfEmpty(path: string): boolean {
     rmdirSync(path);
     return true;
   } catch (error) {
-    if (isAbsence(error)) return true;
+    if (isPathMissing(error)) return true;
     if (["ENOTEMPTY", "EEXIST", "EBUSY"].includes(systemCode(error) ?? "")) return false;
-    return onFile(path, "deleted", () => {
+    return withFileErrors(path, "deleted", () => {
       throw error;
     });
   }

@@ -23,7 +23,10 @@ export function caPathOf(keyPath: string): string {
   return `${keyPath.replace(/\.key$/u, "")}.ca.pem`;
 }
 
-/** How far a node's other ports are from its own. Absent: no node has that port. */
+/**
+ * The offsets of a node's side ports (HTTP and etcd) from its main port. Absent: no node has that
+ * port.
+ */
 export interface PortOffsets {
   /** For metrics and probes. */
   readonly httpPortOffset?: number | undefined;
@@ -93,7 +96,7 @@ export interface ClusterFile extends PortOffsets {
   readonly app?: string;
   /** The backup of an unfinished `up --from`. Until that finishes, blank nodes wait for it. */
   readonly restoreFrom?: string | undefined;
-  /** The flag that follows it in the command, if that named an earlier state of an archive. */
+  /** The `--to` or `--to-rev` flag of that command, if it selected an earlier state of an archive. */
   readonly restorePoint?: string | undefined;
 }
 
@@ -111,7 +114,7 @@ export interface FolderMark {
   readonly mark: string;
 }
 
-function homeOf(fields: JsonFields): FolderMark | null {
+function readHome(fields: JsonFields): FolderMark | null {
   const home = fields.has("home") ? fields.objectOrNull("home") : null;
   return home === null ? null : { path: home.path("path"), mark: home.string("mark") };
 }
@@ -147,7 +150,7 @@ export function readStoredCluster(folder: string, name: string): StoredCluster |
     ...(isRestoring ? { restoreFrom: fields.path("restoreFrom") } : {}),
     ...(fields.has("restorePoint") ? { restorePoint: fields.string("restorePoint") } : {}),
     removedIds: formatVersion === FIXED_NODES_FORMAT ? [] : fields.identifiers("removedIds"),
-    home: homeOf(fields),
+    home: readHome(fields),
     nodes: fields.objects("nodes").map((node) => ({
       id: node.identifier("id"),
       host: node.string("host"),

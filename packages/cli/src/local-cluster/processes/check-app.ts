@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 
 import { throwIfInterrupted } from "../../process/interrupts.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { onFile } from "../../shell/file-failure.ts";
+import { withFileErrors } from "../../shell/file-failure.ts";
 import { daemonEnvironment } from "./node-process.ts";
 import type { LocalNodeReport } from "./node-report.ts";
 
@@ -50,7 +50,9 @@ export async function checkApp(
 async function findFault(app: string, depth: CheckDepth): Promise<ModuleFault | null> {
   const program = fileURLToPath(import.meta.resolve("#lab"));
   // Like each node, the check has a working directory of its own.
-  const cwd = onFile(tmpdir(), "written", () => mkdtempSync(join(tmpdir(), "quorate-check-")));
+  const cwd = withFileErrors(tmpdir(), "written", () =>
+    mkdtempSync(join(tmpdir(), "quorate-check-")),
+  );
   try {
     const child = spawn(process.execPath, [program, "check-app", app, depth, ...NODE_ARGUMENTS], {
       cwd,

@@ -5,15 +5,15 @@ import { fileURLToPath } from "node:url";
 
 import { CommandError } from "../../shell/errors.ts";
 import { addressOf, type ClusterFile, type LocalNode } from "../folders/cluster-file.ts";
-import { checkKeyIsThere } from "../folders/local-key.ts";
+import { requireKeyFile } from "../folders/local-key.ts";
 import {
-  checkDataIsThere,
+  requireNodeData,
   isDataEmpty,
   isDataReplaced,
   replacedError,
 } from "../folders/node-data.ts";
 import {
-  failuresIn,
+  findFailures,
   LOG_PART_MAX_BYTES,
   nodeLogPath,
   openNodeLog,
@@ -52,7 +52,7 @@ function daemonProgram(): string[] {
 }
 
 /** Kills a daemon when its parent exits, even by `kill -9`. */
-const LIFELINE = `data:text/javascript,
+const PARENT_WATCHDOG = `data:text/javascript,
   const end = () => process.kill(process.pid, "SIGKILL");
   if (process.getBuiltinModule("worker_threads").isMainThread) {
     if (!process.connected) end();
@@ -61,7 +61,7 @@ const LIFELINE = `data:text/javascript,
 
 /** The command of a daemon that exits with this process. It needs an IPC channel. */
 export function childDaemonProgram(): string[] {
-  return [process.execPath, "--import", LIFELINE, ...daemonProgram()];
+  return [process.execPath, "--import", PARENT_WATCHDOG, ...daemonProgram()];
 }
 
 /** The daemon's environment, without settings that this shell has for some other daemon. */
@@ -108,8 +108,8 @@ export function spawnNode(
   nodeDirectory: string,
 ): SpawnedNode {
   const dataDirectory = join(nodeDirectory, "data");
-  checkDataIsThere(cluster, node, dataDirectory);
-  checkKeyIsThere(cluster);
+  requireNodeData(cluster, node, dataDirectory);
+  requireKeyFile(cluster);
   makePrivateDirectory(nodeDirectory);
   const log = openNodeLog(nodeDirectory);
   let child: ChildProcess;
@@ -126,12 +126,12 @@ export function spawnNode(
     closeSync(log);
   }
   child.unref();
-  const run = noteProcess(child, node, nodeDirectory);
+  const run = recordProcess(child, node, nodeDirectory);
   const exited = rejectAtExit(child, node, nodeDirectory);
   return { run, exited, ignoreExit: () => child.removeAllListeners("exit") };
 }
 
-function noteProcess(child: ChildProcess, node: LocalNode, nodeDirectory: string): RunFile {
+function recordProcess(child: ChildProcess, node: LocalNode, nodeDirectory: string): RunFile {
   const { pid } = child;
   if (pid === undefined) {
     throw new CommandError("failed", `${node.id} could not be started`, {
@@ -164,7 +164,7 @@ function rejectAtExit(child: ChildProcess, node: LocalNode, nodeDirectory: strin
       const reason = code === CONFLICT_EXIT_CODE ? "localConflict" : "failed";
       reject(
         new CommandError(reason, `${node.id} ${ending} while starting`, {
-          why: failuresIn(readLogTail(nodeLogPath(nodeDirectory), 20)),
+          why: findFailures(readLogTail(nodeLogPath(nodeDirectory), 20)),
           try: [`quorate logs ${node.id}`],
         }),
       );

@@ -3,10 +3,10 @@ import { basename, join } from "node:path";
 import type { NodeId } from "@quorate/wire";
 
 import { CommandError } from "../../shell/errors.ts";
-import type { ClusterPlace } from "../folders/cluster-place.ts";
+import type { ClusterLocation } from "../folders/cluster-location.ts";
 import { systemCode } from "../../shell/file-failure.ts";
 import { isDataLost, isDataReplaced } from "../folders/node-data.ts";
-import { namesIn, nodeFolder } from "../folders/node-folder.ts";
+import { listFolder, nodeFolder } from "../folders/node-folder.ts";
 import { nodeLogPath } from "../folders/node-log.ts";
 import { findProcessIn, wasStartedIn } from "./process-folder.ts";
 import { stateOfProcess } from "../../process/process-identity.ts";
@@ -42,50 +42,54 @@ export interface LocalNodeReport {
   readonly logPath: string;
 }
 
-function describeCopy({ kind, original }: ClusterPlace): string {
+function describeCopy({ kind, original }: ClusterLocation): string {
   const other = basename(original ?? "");
   return kind === "copy" ? `a copy of ${other}` : `the same as ${other}`;
 }
 
 /** Finds the process running in the node's folder when `run.json` is missing. */
 function findUnrecorded(cluster: ClusterFile, folder: string, address: string): RunFile | null {
-  return namesIn(folder).length === 0 ? null : findProcessIn(folder, cluster.clusterId, address);
+  return listFolder(folder).length === 0 ? null : findProcessIn(folder, cluster.clusterId, address);
 }
 
 type ProcessReport = Pick<LocalNodeReport, "state" | "pid" | "run" | "pidRecycled">;
 
 const NO_PROCESS: ProcessReport = { state: "down", pid: null, run: null, pidRecycled: false };
 
-function reportProcess(run: RunFile | null, place: ClusterPlace, folder: string): ProcessReport {
+function reportProcess(
+  run: RunFile | null,
+  location: ClusterLocation,
+  folder: string,
+): ProcessReport {
   if (run === null) return NO_PROCESS;
   const state = stateOfProcess(run);
   if (state === "gone" || state === "recycled") {
     return { ...NO_PROCESS, run, pidRecycled: state === "recycled" };
   }
   // In a copied folder `run.json` describes a process of the original.
-  const isHere = wasStartedIn(run.pid, folder) ?? place.kind === "own";
+  const isHere = wasStartedIn(run.pid, folder) ?? location.kind === "own";
   return isHere ? { state, pid: run.pid, run, pidRecycled: false } : { ...NO_PROCESS, run };
 }
 
 /** Reads a node's files and looks up its process. Read errors are reported in `trouble`. */
 export function reportNode(
   cluster: ClusterFile,
-  place: ClusterPlace,
+  location: ClusterLocation,
   node: LocalNode,
 ): LocalNodeReport {
   const folder = nodeFolder(cluster.directory, node.id);
   const dataDirectory = join(folder, "data");
   const address = `${node.host}:${node.port}`;
-  const known = { id: node.id, address, port: node.port, dataDirectory };
+  const base = { id: node.id, address, port: node.port, dataDirectory };
   const etcdEndpoint = etcdUrlOf(cluster, node);
   const etcd = etcdEndpoint === null ? {} : { etcdEndpoint };
-  const report = { ...known, ...etcd, logPath: nodeLogPath(folder) };
+  const report = { ...base, ...etcd, logPath: nodeLogPath(folder) };
   try {
     const run = readRunFile(folder) ?? findUnrecorded(cluster, folder, address);
     const dataLost = isDataLost(cluster, node, dataDirectory);
-    const trouble = place.kind === "own" ? null : describeCopy(place);
+    const trouble = location.kind === "own" ? null : describeCopy(location);
     const dataReplaced = isDataReplaced(dataDirectory);
-    const process = reportProcess(run, place, folder);
+    const process = reportProcess(run, location, folder);
     const hasFailed = process.state === "down" && run?.bootId === null && run.lastExit === null;
     const failedOn = hasFailed ? dataDirectory : null;
     return { ...report, ...process, dataLost, dataReplaced, failedOn, trouble };

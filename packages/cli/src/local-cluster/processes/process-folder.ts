@@ -12,10 +12,10 @@ import type { RunFile } from "../folders/run-file.ts";
  * Runs a query against `/proc`. Returns null if this is not Linux, or the process has exited or
  * belongs to another user.
  */
-function askSystem<Answer>(question: () => Answer): Answer | null {
+function queryProc<Answer>(query: () => Answer): Answer | null {
   if (process.platform !== "linux") return null;
   try {
-    return question();
+    return query();
   } catch (error) {
     if (systemCode(error) === null) throw error;
     return null;
@@ -27,17 +27,17 @@ function askSystem<Answer>(question: () => Answer): Answer | null {
  * follows a rename. Null if that cannot be determined, or the directory was deleted.
  */
 export function wasStartedIn(pid: number, folder: string): boolean | null {
-  return askSystem(() => {
+  return queryProc(() => {
     const link = `/proc/${pid}/cwd`;
     if (readlinkSync(link).endsWith(" (deleted)")) return null;
-    const [workingDirectory, asked] = [statSync(link), statSync(folder)];
-    return workingDirectory.dev === asked.dev && workingDirectory.ino === asked.ino;
+    const [workingDirectory, expected] = [statSync(link), statSync(folder)];
+    return workingDirectory.dev === expected.dev && workingDirectory.ino === expected.ino;
   });
 }
 
 /** Whether the process is this node's `quorated`, according to its command line. */
-function isNodeOf(pid: number, id: string, clusterId: ClusterId): boolean {
-  const flags = askSystem(() => readFileSync(`/proc/${pid}/cmdline`, "utf8"))?.split("\0") ?? [];
+function isNodeProcess(pid: number, id: string, clusterId: ClusterId): boolean {
+  const flags = queryProc(() => readFileSync(`/proc/${pid}/cmdline`, "utf8"))?.split("\0") ?? [];
   const valueOf = (flag: string): string | undefined => flags[flags.indexOf(flag) + 1];
   return valueOf("--name") === id && valueOf("--cluster-id") === clusterId;
 }
@@ -59,11 +59,12 @@ export function findProcessIn(
   clusterId: ClusterId,
   address: string,
 ): RunFile | null {
-  const pids = (askSystem(() => readdirSync("/proc")) ?? []).filter((name) => /^\d+$/u.test(name));
+  const pids = (queryProc(() => readdirSync("/proc")) ?? []).filter((name) => /^\d+$/u.test(name));
   const pid = pids
     .map(Number)
     .find(
-      (one) => isNodeOf(one, basename(folder), clusterId) && wasStartedIn(one, folder) === true,
+      (one) =>
+        isNodeProcess(one, basename(folder), clusterId) && wasStartedIn(one, folder) === true,
     );
   const observed = pid === undefined ? null : observeProcess(pid);
   if (pid === undefined || observed === null) return null;

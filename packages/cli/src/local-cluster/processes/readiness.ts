@@ -5,19 +5,19 @@ import { CommandError } from "../../shell/errors.ts";
 import { type ProgressLimits, ProgressTimeout } from "../../connection/progress-timeout.ts";
 import { type HandshakeTarget, handshakeUntilReady } from "./handshake.ts";
 import type { LocalNodeReport } from "./node-report.ts";
-import { startProgressOf } from "./start-progress.ts";
+import { readStartProgress } from "./start-progress.ts";
 
 /** How to wait for a node that was started. */
-export interface StartWait extends ProgressLimits {
+export interface StartWaitOptions extends ProgressLimits {
   /** Whether to stop waiting, and leave the node running, once it reports a slow start. */
-  readonly leavesSlow: boolean;
+  readonly detachIfSlow: boolean;
   readonly signal: AbortSignal;
 }
 
 /** The node's process is running but not ready yet. It was left running. */
 export class UnfinishedStart extends CommandError {}
 
-interface Starting {
+interface StartingNode {
   readonly target: HandshakeTarget & { readonly nodeId: NodeId };
   /** Rejects when the process exits. */
   readonly exited: Promise<never>;
@@ -26,33 +26,37 @@ interface Starting {
 
 /**
  * Waits for a starting node to reply, for as long as it makes progress. Returns null if
- * `leavesSlow` ended the wait.
+ * `detachIfSlow` ended the wait.
  *
  * @throws UnfinishedStart if it stalls or the timeout expires. The process keeps running.
  * @throws CommandError if the process exits.
  */
-export async function awaitReady(starting: Starting, wait: StartWait): Promise<Hello | null> {
+export async function awaitReady(
+  starting: StartingNode,
+  wait: StartWaitOptions,
+): Promise<Hello | null> {
   const { target, exited, observe } = starting;
   const timeout = new ProgressTimeout(wait);
-  const over = new AbortController();
-  let end: UnfinishedStart | null = null;
+  const cancel = new AbortController();
+  let timeoutError: UnfinishedStart | null = null;
   const shouldContinue = (): boolean => {
     const node = observe();
-    const progress = startProgressOf(node);
-    if (wait.leavesSlow && progress !== null) return false;
-    const verdict = timeout.check(progress === null ? "" : String(progress.moves));
-    if (verdict === "wait") return true;
-    end = verdict === "expired" ? lateStart(node, wait) : stalledStart(node, wait);
+    const progress = readStartProgress(node);
+    if (wait.detachIfSlow && progress !== null) return false;
+    const status = timeout.check(progress === null ? "" : String(progress.moves));
+    if (status === "wait") return true;
+    timeoutError =
+      status === "expired" ? startTimeoutError(node, wait) : startStalledError(node, wait);
     return false;
   };
   const ready = handshakeUntilReady(
     target,
     shouldContinue,
-    AbortSignal.any([wait.signal, over.signal]),
+    AbortSignal.any([wait.signal, cancel.signal]),
   );
   try {
     const hello = await Promise.race([ready, exited]);
-    if (hello === null && end !== null) throw end as UnfinishedStart;
+    if (hello === null && timeoutError !== null) throw timeoutError as UnfinishedStart;
     return hello;
   } catch (error) {
     if (error instanceof CommandError || wait.signal.aborted) throw error;
@@ -63,7 +67,7 @@ export async function awaitReady(starting: Starting, wait: StartWait): Promise<H
       cause: error,
     });
   } finally {
-    over.abort();
+    cancel.abort();
     // Nothing awaits this any more, so suppress an unhandled rejection.
     ready.catch(() => undefined);
   }
@@ -71,11 +75,11 @@ export async function awaitReady(starting: Starting, wait: StartWait): Promise<H
 
 /** Returns `: it is at 43 %`, or an empty string if the node has reported no progress. */
 function progressSuffix(node: LocalNodeReport): string {
-  const progress = startProgressOf(node);
+  const progress = readStartProgress(node);
   return progress === null ? "" : `: it is at ${progress.percent} %`;
 }
 
-function lateStart(node: LocalNodeReport, { totalMs }: StartWait): UnfinishedStart {
+function startTimeoutError(node: LocalNodeReport, { totalMs }: StartWaitOptions): UnfinishedStart {
   const waited = formatDuration(totalMs ?? 0);
   const what = `${node.id} is not ready after ${waited}${progressSuffix(node)}`;
   return new UnfinishedStart("checkFailed", what, {
@@ -84,7 +88,7 @@ function lateStart(node: LocalNodeReport, { totalMs }: StartWait): UnfinishedSta
   });
 }
 
-function stalledStart(node: LocalNodeReport, { stallMs }: StartWait): UnfinishedStart {
+function startStalledError(node: LocalNodeReport, { stallMs }: StartWaitOptions): UnfinishedStart {
   const { id, pid, state } = node;
   const forHowLong = `no progress for ${formatDuration(stallMs)}`;
   const isPaused = state === "paused";

@@ -19,13 +19,13 @@ export interface StartProgress {
 const FILE = "starting.json";
 
 /** Returns null if the node is down, already listening, or has only just been started. */
-export function startProgressOf(
+export function readStartProgress(
   node: Pick<LocalNodeReport, "pid" | "dataDirectory">,
 ): StartProgress | null {
   if (node.pid === null) return null;
   try {
     const reported: unknown = JSON.parse(readFileSync(join(node.dataDirectory, FILE), "utf8"));
-    return isOf(reported, node.pid) ? reported : null;
+    return isProgressOfProcess(reported, node.pid) ? reported : null;
   } catch {
     // The file is missing, or is being written.
     return null;
@@ -33,7 +33,7 @@ export function startProgressOf(
 }
 
 /** Whether this process wrote the file, rather than an earlier one that was killed. */
-function isOf(reported: unknown, pid: number): reported is StartProgress {
+function isProgressOfProcess(reported: unknown, pid: number): reported is StartProgress {
   if (typeof reported !== "object" || reported === null) return false;
   const fields = reported as Partial<Record<keyof StartProgress | "pid", unknown>>;
   return (
@@ -47,9 +47,9 @@ function isOf(reported: unknown, pid: number): reported is StartProgress {
 /**
  * The progress of a node that refuses connections. A node that has not completed a handshake since
  * it was started is still starting, even before it reports progress. `reported` is the result of
- * {@link startProgressOf}.
+ * {@link readStartProgress}.
  */
-export function startOfRefusing(
+export function inferStartProgress(
   { pid, run }: { readonly pid: number | null; readonly run: Pick<RunFile, "bootId"> | null },
   reported: StartProgress | null,
 ): StartProgress | null {
@@ -65,7 +65,7 @@ const LISTED_MAX = 5;
  */
 export function describeStarts(nodes: readonly LocalNodeReport[]): string {
   const starts = nodes.flatMap((node) => {
-    const progress = startProgressOf(node);
+    const progress = readStartProgress(node);
     return progress === null ? [] : [{ node, percent: progress.percent }];
   });
   if (starts.length === 0) return "";

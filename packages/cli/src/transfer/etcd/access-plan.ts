@@ -24,7 +24,7 @@ export interface AccessPlan {
 export async function readEtcdAccess(source: EtcdSource): Promise<EtcdAccess> {
   const roles = new Map<string, KeyPermission[]>();
   for (const role of (await source.call("RoleList", {})).roles) {
-    roles.set(role, (await source.call("RoleGet", { role })).perm.flatMap(permissionOf));
+    roles.set(role, (await source.call("RoleGet", { role })).perm.flatMap(convertPermission));
   }
   const users = new Map<string, readonly string[]>();
   for (const name of (await source.call("UserList", {})).users) {
@@ -34,7 +34,7 @@ export async function readEtcdAccess(source: EtcdSource): Promise<EtcdAccess> {
 }
 
 /** Nothing for a permission that covers no key. */
-function permissionOf({ permType, key, rangeEnd }: etcd.Permission): KeyPermission[] {
+function convertPermission({ permType, key, rangeEnd }: etcd.Permission): KeyPermission[] {
   const type = TYPES[permType];
   const first = key.length === 0 ? Buffer.of(0) : key;
   const isBounded = rangeEnd.length > 0 && !isOpenEnd(rangeEnd);
@@ -61,30 +61,30 @@ function fingerprint(permissions: readonly KeyPermission[]): string {
     .join();
 }
 
-/** Why the role's users in etcd must not get the role of that name here. Null if they may. */
-function objectionTo(role: string, source: EtcdAccess, here: AccessInfo): string | null {
+/** Why the role's users in etcd must not get Quorate's role of that name. Null if they may. */
+function checkRole(role: string, source: EtcdAccess, destination: AccessInfo): string | null {
   if (role === "root") return null;
   if (!isAccessName(role)) return "its name is not valid here";
   if (BUILT_IN_ROLES.some((name) => name === role)) return "a built-in role has its name";
-  const existing = here.roles.find(({ name }) => name === role)?.permissions;
+  const existing = destination.roles.find(({ name }) => name === role)?.permissions;
   const wanted = fingerprint(source.roles.get(role) ?? []);
   const isOther = existing !== undefined && fingerprint(existing) !== wanted;
   return isOther ? "it exists here with other permissions" : null;
 }
 
 /** Nobody gains a permission that etcd does not give them, and nothing that exists is changed. */
-export function planAccess(source: EtcdAccess, here: AccessInfo): AccessPlan {
+export function planAccess(source: EtcdAccess, destination: AccessInfo): AccessPlan {
   const notes: string[] = [];
   const roles: AuthChange[][] = [];
   const grantable = new Set(["root"]);
   for (const [role, permissions] of source.roles) {
-    const objection = objectionTo(role, source, here);
-    if (objection !== null) {
-      notes.push(`skipped role ${JSON.stringify(role)} and its grants to users: ${objection}`);
+    const skipReason = checkRole(role, source, destination);
+    if (skipReason !== null) {
+      notes.push(`skipped role ${JSON.stringify(role)} and its grants to users: ${skipReason}`);
       continue;
     }
     grantable.add(role);
-    if (role === "root" || here.roles.some(({ name }) => name === role)) continue;
+    if (role === "root" || destination.roles.some(({ name }) => name === role)) continue;
     const grants = permissions.map((one): AuthChange => ({
       kind: "grantPermission",
       role,
@@ -96,7 +96,7 @@ export function planAccess(source: EtcdAccess, here: AccessInfo): AccessPlan {
   const users: AuthChange[][] = [];
   for (const [user, all] of source.users) {
     const held = all.filter((role) => grantable.has(role));
-    const existing = here.users.find(({ name }) => name === user);
+    const existing = destination.users.find(({ name }) => name === user);
     const skipped = `skipped user ${JSON.stringify(user)}`;
     if (!isAccessName(user)) {
       notes.push(`${skipped}: its name is not valid here`);

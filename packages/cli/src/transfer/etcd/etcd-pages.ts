@@ -4,7 +4,10 @@ import * as etcd from "@quorate/wire/etcd";
 import { CommandError } from "../../shell/errors.ts";
 import type { EtcdSource } from "./etcd-source.ts";
 
-/** etcd limits a page only by its keys, so their number follows the size of the last page. */
+/**
+ * etcd limits a page only by its number of keys, so that limit is adjusted from the last page's
+ * size to reach about this many bytes.
+ */
 const PAGE_BYTES = 4 * 1024 * 1024;
 const PAGE_KEYS_FIRST = 16;
 const PAGE_KEYS_MAX = 2_000;

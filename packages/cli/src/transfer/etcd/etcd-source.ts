@@ -51,14 +51,14 @@ export class EtcdSource {
       const login = this.#loginOn(client);
       try {
         await login;
-        return this.#checked(client, await client.call(name, request, this.#callOptions()));
+        return this.#checkClusterId(client, await client.call(name, request, this.#callOptions()));
       } catch (error) {
         signal.throwIfAborted();
         if (!(error instanceof etcd.EtcdError)) throw error;
-        const isRenewed = hasExpired(error) && renewals < 3;
-        if (!isRenewed && !TRANSIENT.has(error.code)) throw error;
+        const shouldRenewToken = hasExpired(error) && renewals < 3;
+        if (!shouldRenewToken && !TRANSIENT.has(error.code)) throw error;
         if (this.#logins.get(client) === login) this.#logins.delete(client);
-        if (isRenewed) {
+        if (shouldRenewToken) {
           renewals += 1;
           continue;
         }
@@ -98,7 +98,7 @@ export class EtcdSource {
   }
 
   /** A revision of one cluster means nothing in another. */
-  #checked<Response>(client: etcd.EtcdClient, response: Response): Response {
+  #checkClusterId<Response>(client: etcd.EtcdClient, response: Response): Response {
     const clusterId = (response as etcd.HeaderResponse).header?.clusterId ?? null;
     this.#clusterId ??= clusterId;
     if (clusterId === null || clusterId === this.#clusterId) return response;

@@ -38,8 +38,8 @@ export function partitionOf(
   if (others.length === 0) return null;
   switch (shape) {
     case "halves": {
-      const mates = others.slice(0, Math.floor(ids.length / 2) - (dice.chance(0.5) ? 1 : 0));
-      const side = [leader, ...mates].slice(0, ids.length - 1);
+      const withLeader = others.slice(0, Math.floor(ids.length / 2) - (dice.chance(0.5) ? 1 : 0));
+      const side = [leader, ...withLeader].slice(0, ids.length - 1);
       return cutsBetween([side, ids.filter((id) => !side.includes(id))]);
     }
     case "leader":
@@ -49,17 +49,20 @@ export function partitionOf(
       return dice.chance(0.5) ? cutsOneWay([leader], some) : cutsOneWay(some, [leader]);
     }
     case "bridge": {
-      const [, ...apart] = others;
-      if (apart.length === 0) return null;
-      const mates = apart.slice(0, Math.floor((apart.length - 1) / 2));
-      return cutsBetween([[leader, ...mates], apart.filter((id) => !mates.includes(id))]);
+      const [, ...nonBridge] = others;
+      if (nonBridge.length === 0) return null;
+      const withLeader = nonBridge.slice(0, Math.floor((nonBridge.length - 1) / 2));
+      return cutsBetween([
+        [leader, ...withLeader],
+        nonBridge.filter((id) => !withLeader.includes(id)),
+      ]);
     }
     case "ring":
-      return ringOf([leader, ...others]);
+      return ringCuts([leader, ...others]);
   }
 }
 
-function ringOf(ring: readonly NodeId[]): LinkCut[] | null {
+function ringCuts(ring: readonly NodeId[]): LinkCut[] | null {
   if (ring.length < 4) return null;
   return ring.flatMap((from, at) =>
     ring

@@ -7,7 +7,7 @@ import type { FaultContext, FaultEvent, FaultKind, FaultTarget } from "./fault-k
 import type { PartitionedCluster, PartitionShape } from "./partition-shapes.ts";
 import { PARTITION_SHAPES, partitionOf } from "./partition-shapes.ts";
 import { Rotation } from "./rotation.ts";
-import { paced } from "../../connection/connection-settings.ts";
+import { scaleIfSlow } from "../../connection/connection-settings.ts";
 
 /** A partition expires by itself after this, which is longer than any is held. */
 const TTL_MS = 60_000;
@@ -41,7 +41,7 @@ export class PartitionFault implements FaultKind {
     const { shape, cuts } = this.#choose({ leader, ids, dice });
     const missed = (why: string): FaultEvent => ({ kind: "missed", shape, why });
     this.#isCut = true;
-    const outcomes = await setCuts(target.client, target.nodes, cuts, paced(TTL_MS));
+    const outcomes = await setCuts(target.client, target.nodes, cuts, scaleIfSlow(TTL_MS));
     const accepted = outcomes.filter(({ error }) => error === null).length;
     if (accepted === 0) return missed("no node accepted the fault");
     const proof = await awaitEffect(context, leader, cuts);
@@ -86,9 +86,9 @@ async function awaitEffect(
   leader: NodeId,
   cuts: readonly LinkCut[],
 ): Promise<string | null> {
-  const deadline = performance.now() + paced(EFFECT_WAIT_MS);
+  const deadline = performance.now() + scaleIfSlow(EFFECT_WAIT_MS);
   while (performance.now() < deadline && !signal.aborted) {
-    const statuses = await askAll(target);
+    const statuses = await fetchStatuses(target);
     const reported = cutsIn(statuses);
     const inForce = cuts.filter((cut) =>
       reported.some(({ from, to }) => from === cut.from && to === cut.to),
@@ -100,7 +100,7 @@ async function awaitEffect(
   return null;
 }
 
-async function askAll({ client, nodes }: FaultTarget): Promise<NodeStatus[]> {
+async function fetchStatuses({ client, nodes }: FaultTarget): Promise<NodeStatus[]> {
   const answers = await Promise.all(
     nodes.map(({ address }) =>
       client.status(address).catch((error: unknown) => {

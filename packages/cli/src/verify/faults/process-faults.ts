@@ -44,7 +44,7 @@ function nextVictims(
 function chooseVictims(
   shape: VictimShape,
   { monitor, nodes }: FaultTarget,
-  dice: Dice,
+  random: Dice,
 ): Victims | string {
   const report = monitor.report();
   const running = report.nodes.filter((node) => node.localState === "running");
@@ -55,13 +55,13 @@ function chooseVictims(
       if (leader === null || !ids.includes(leader)) return "there is currently no leader";
       return { ids: [leader], text: `${leader}, the leader` };
     case "follower": {
-      const id = dice.pick(ids.filter((one) => one !== leader));
+      const id = random.pick(ids.filter((one) => one !== leader));
       return id === undefined ? "no follower is running" : { ids: [id], text: `${id}, a follower` };
     }
     case "majority": {
       const count = Math.floor(nodes.length / 2) + 1;
       if (ids.length < count) return "fewer than a majority of nodes are running";
-      const some = dice.shuffle(ids).slice(0, count).toSorted();
+      const some = random.shuffle(ids).slice(0, count).toSorted();
       return { ids: some, text: `${some.join(", ")}, a majority` };
     }
     case "all":
@@ -102,12 +102,12 @@ export class KillFault implements FaultKind {
   async heal({ cluster }: FaultTarget): Promise<void> {
     if (cluster === null || this.#killed.size === 0) return;
     const down = [...this.#killed].filter((id) => cluster.node(id).state === "down");
-    if (down.length > 0) await startAgain(cluster, down);
+    if (down.length > 0) await restartNodes(cluster, down);
     this.#killed.clear();
   }
 }
 
-async function startAgain(cluster: LocalCluster, ids: readonly NodeId[]): Promise<void> {
+async function restartNodes(cluster: LocalCluster, ids: readonly NodeId[]): Promise<void> {
   using _held = await lockCluster({
     stateRoot: cluster.stateRoot,
     clusterName: cluster.name,

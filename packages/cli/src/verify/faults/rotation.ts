@@ -11,9 +11,9 @@ export class Rotation<Item> {
   }
 
   /** @throws RangeError if there are no items. */
-  next(dice: Pick<Dice, "shuffle">): Item {
+  next(random: Pick<Dice, "shuffle">): Item {
     if (this.#rest.length === 0) {
-      this.#rest = dice.shuffle(this.#items);
+      this.#rest = random.shuffle(this.#items);
       this.#putBack.clear();
     }
     const [item] = this.#rest.splice(0, 1);

@@ -6,7 +6,7 @@ import { SeededRandom } from "@quorate/wire/random";
 
 import { TargetError } from "../../../src/archive/target.ts";
 import { type Branch, ModelCluster, serialOf } from "./model-cluster.ts";
-import { SimArchiver, type Surroundings } from "./sim-archiver.ts";
+import { SimArchiver, type ArchiverEnvironment } from "./sim-archiver.ts";
 import { VirtualClock } from "./virtual-clock.ts";
 
 /** A full backup or a segment. `serials` identify the entries that end at `index`. */
@@ -17,7 +17,7 @@ interface Part {
   readonly serials: readonly string[];
 }
 
-export class ArchiveWorld implements Surroundings {
+export class ArchiveWorld implements ArchiverEnvironment {
   readonly clock = new VirtualClock();
   readonly cluster = new ModelCluster(this.clock);
   readonly objects = new Map<string, Uint8Array>();
@@ -59,7 +59,9 @@ export class ArchiveWorld implements Surroundings {
   restorable(branch: Branch = this.cluster.branch): Set<number> {
     const reached = new Set<number>();
     for (const parts of Map.groupBy(this.#parts.values(), ({ folder }) => folder).values()) {
-      const own = parts.filter((part) => isOf(part, branch) && part.folder.includes(branch.origin));
+      const own = parts.filter(
+        (part) => belongsTo(part, branch) && part.folder.includes(branch.origin),
+      );
       const segments = own.filter(({ isFull }) => !isFull);
       const entries = new Set(
         segments.flatMap(({ index, serials }) => serials.map((_, at) => index - at)),
@@ -87,10 +89,12 @@ export class ArchiveWorld implements Surroundings {
       throw new TargetError("unreachable", "the disk is full");
     }
     this.objects.set(name, bytes);
-    const part = partOf(name, bytes);
+    const part = decodePart(name, bytes);
     if (part !== null) this.#parts.set(name, part);
     const parts = [...this.#parts.values()].filter(({ folder }) => name.startsWith(`${folder}/`));
-    const isPure = this.cluster.branches.some((branch) => parts.every((one) => isOf(one, branch)));
+    const isPure = this.cluster.branches.some((branch) =>
+      parts.every((one) => belongsTo(one, branch)),
+    );
     assert.ok(isPure, `${name} mixes two lineages`);
     if (!name.endsWith("/head")) return;
     const { index } = decodeSegment(bytes).header;
@@ -110,7 +114,7 @@ export class ArchiveWorld implements Surroundings {
   remove(name: string, isChecked = true): void {
     const part = this.#parts.get(name);
     const branches = this.cluster.branches.filter(
-      (branch) => part !== undefined && isChecked && isOf(part, branch),
+      (branch) => part !== undefined && isChecked && belongsTo(part, branch),
     );
     const before = branches.map((branch) => this.restorable(branch));
     this.objects.delete(name);
@@ -128,7 +132,7 @@ export class ArchiveWorld implements Surroundings {
   }
 }
 
-function partOf(name: string, bytes: Uint8Array): Part | null {
+function decodePart(name: string, bytes: Uint8Array): Part | null {
   const folder = name.split("/", 2).join("/");
   if (name.endsWith(".seg")) {
     const { header, entries } = decodeSegment(bytes);
@@ -143,7 +147,7 @@ function partOf(name: string, bytes: Uint8Array): Part | null {
 }
 
 /** Serials are unique, so the last entry decides. */
-function isOf({ index, serials }: Part, { log }: Branch): boolean {
+function belongsTo({ index, serials }: Part, { log }: Branch): boolean {
   const entry = log[index - 1];
   return entry !== undefined && serialOf(entry.data) === serials.at(-1);
 }

@@ -11,7 +11,7 @@ import type { SimArchiver } from "./sim-archiver.ts";
 const MIB = 1024 * 1024;
 const YEAR_MS = 365 * 86_400_000;
 
-async function running(retentionMs?: number): Promise<[ArchiveWorld, SimArchiver]> {
+async function startArchiver(retentionMs?: number): Promise<[ArchiveWorld, SimArchiver]> {
   const world = new ArchiveWorld("example", retentionMs);
   const archiver = world.start();
   await world.write(3000);
@@ -28,7 +28,7 @@ function folders(world: ArchiveWorld): string[] {
 }
 
 test("archiver: archives a write within two seconds, and writes at most one segment per second", async () => {
-  const [world] = await running();
+  const [world] = await startArchiver();
   for (let round = 0; round < 100; round++) {
     await world.write(130, 130);
     const dueMs = world.clock.nowMs() - 2000;
@@ -43,7 +43,7 @@ test("archiver: archives a write within two seconds, and writes at most one segm
 });
 
 test("archiver: the lag stays low while idle, and grows while the cluster or the archive storage is down", async () => {
-  const [world, archiver] = await running();
+  const [world, archiver] = await startArchiver();
   await world.clock.pass(60_000);
   assert.ok(archiver.lagMs < 6000);
   const head = decodeSegment(world.objects.get("c/o0/head") ?? assert.fail()).header;
@@ -65,7 +65,7 @@ test("archiver: the lag stays low while idle, and grows while the cluster or the
 });
 
 test("archiver: keeps reading the log during a slow full backup, and reports lag until the backup is stored", async () => {
-  const [world, archiver] = await running();
+  const [world, archiver] = await startArchiver();
   world.backupMs = 20_000;
   archiver.pause(1000);
   await world.write(1000);
@@ -85,7 +85,7 @@ test("archiver: keeps reading the log during a slow full backup, and reports lag
 });
 
 test("archiver: buffers a bounded amount while the archive storage is down, and catches up without loss", async () => {
-  const [world, archiver] = await running();
+  const [world, archiver] = await startArchiver();
   world.isTargetUp = false;
   await world.write(7000, 100, MIB);
   assert.ok(archiver.readBytes < 45 * MIB);
@@ -127,7 +127,7 @@ test("archiver: a second archiver on the same archive is refused, even if both s
 });
 
 test("archiver: another host takes over after 15 s of silence, and the paused archiver exits on resuming", async () => {
-  const [world, old] = await running();
+  const [world, old] = await startArchiver();
   old.pause(25_000);
   const next = world.start("b");
   await world.write(14_000);
@@ -141,7 +141,7 @@ test("archiver: another host takes over after 15 s of silence, and the paused ar
 });
 
 test("archiver: a clean stop flushes buffered entries, and lets another host take over at once", async () => {
-  const [world, old] = await running();
+  const [world, old] = await startArchiver();
   world.isTargetUp = false;
   await world.write(1000);
   await world.clock.pass(500);
@@ -155,7 +155,7 @@ test("archiver: a clean stop flushes buffered entries, and lets another host tak
 });
 
 test("archiver: starts a new archive folder after a cluster restore or a rollback of all disks", async () => {
-  const [world, archiver] = await running();
+  const [world, archiver] = await startArchiver();
   world.cluster.restore();
   await world.write(3000);
   world.cluster.elect();
@@ -172,7 +172,7 @@ test("archiver: starts a new archive folder after a cluster restore or a rollbac
 
 test("archiver: a full backup taken after a rollback of all disks is not stored in the old archive folder", async () => {
   for (let seed = 1; seed <= sampled(8); seed++) {
-    const [world, old] = await running();
+    const [world, old] = await startArchiver();
     const { cluster } = world;
     old.isKilled = true;
     world.remove(world.names(/\.snap$/u)[0] ?? "", false);
@@ -191,7 +191,7 @@ test("archiver: a full backup taken after a rollback of all disks is not stored 
 
 test("archiver: makes the latest state restorable again after archive objects were deleted or damaged", async () => {
   for (const harm of ["last segment", "middle segment", "full backup", "damage", "claim"]) {
-    const [world, archiver] = await running();
+    const [world, archiver] = await startArchiver();
     await world.write(3000);
     archiver.isKilled = true;
     const segments = world.names(/\.seg$/u);
@@ -210,7 +210,7 @@ test("archiver: makes the latest state restorable again after archive objects we
 });
 
 test("archiver: retention deletes only old backups, old segments and the archives of replaced clusters", async () => {
-  const [world] = await running(20_000);
+  const [world] = await startArchiver(20_000);
   world.objects.set("c/unrelated/head", Buffer.alloc(0));
   world.cluster.restore();
   await world.write(15_000, 500);
@@ -221,7 +221,7 @@ test("archiver: retention deletes only old backups, old segments and the archive
 });
 
 test("archiver: every write within the retention stays restorable while older ones expire", async () => {
-  const [world, archiver] = await running(20_000);
+  const [world, archiver] = await startArchiver(20_000);
   const expired = world.cluster.revision;
   await world.write(40_000, 500);
   const oldest = world.cluster.revision;
@@ -237,7 +237,7 @@ test("archiver: every write within the retention stays restorable while older on
 });
 
 test("archiver: after a restore, retention keeps the original cluster's archive while it is still updated", async () => {
-  const [world] = await running(20_000);
+  const [world] = await startArchiver(20_000);
   const { header } = decodeSegment(world.objects.get("c/o0/head") ?? assert.fail());
   world.cluster.restore();
   // The restore was a rehearsal, so the original's archiver still updates its head.
@@ -251,7 +251,7 @@ test("archiver: after a restore, retention keeps the original cluster's archive 
 });
 
 test("archiver: neither a clock that jumps nor an outage makes anything expire", async () => {
-  const [world] = await running(60_000);
+  const [world] = await startArchiver(60_000);
   const oldest = world.names(/\.snap$/u)[0] ?? "";
   for (const errorMs of [YEAR_MS, -YEAR_MS, 0]) {
     world.cluster.clockErrorMs = world.cluster.followerErrorMs = errorMs;
@@ -276,7 +276,7 @@ test("archiver: refuses a cluster that embeds an application", async () => {
 });
 
 test("archiver: retention deletes expired objects even when the cluster is idle", async () => {
-  const [world] = await running(20_000);
+  const [world] = await startArchiver(20_000);
   await world.clock.pass(60_000);
   assert.equal(world.names(/\.(?:snap|seg)$/u).length, 1);
   await world.write(200);

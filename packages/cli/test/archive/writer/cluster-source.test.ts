@@ -12,7 +12,7 @@ import { VirtualClock } from "./virtual-clock.ts";
 const EMPTY = new ModelCluster(new VirtualClock()).read(null);
 
 /** Three nodes. `next` gives the reply to each read, whichever node gets it; null refuses. */
-async function sourceOf(t: TestContext, next: () => Partial<ReadEntriesReply> | null) {
+async function createSource(t: TestContext, next: () => Partial<ReadEntriesReply> | null) {
   const scripted = await cluster(t);
   for (const node of scripted.nodes) {
     node.capabilities = [...node.capabilities, LARGE_REVISIONS_CAPABILITY];
@@ -29,7 +29,7 @@ async function sourceOf(t: TestContext, next: () => Partial<ReadEntriesReply> | 
 
 test("archive source: entries that one node has compacted are read from another member of the same cluster", async (t) => {
   let replies: (Partial<ReadEntriesReply> | null)[] = [];
-  const source = await sourceOf(t, () => replies.shift() ?? null);
+  const source = await createSource(t, () => replies.shift() ?? null);
   // The source gives up on a member after a second, which a busy machine may need.
   await until("the entries", async () => {
     replies = [
@@ -47,7 +47,7 @@ test("archive source: entries that one node has compacted are read from another 
 test("archive source: a failed search for the leader is not repeated at once", async (t) => {
   let isFirst = true;
   let hasLeader = false;
-  const source = await sourceOf(t, () => {
+  const source = await createSource(t, () => {
     const isLeader = hasLeader && !isFirst;
     isFirst = false;
     return { summary: { isLeader, isRoutine: true, stamps: null } };
@@ -59,7 +59,7 @@ test("archive source: a failed search for the leader is not repeated at once", a
 });
 
 test("archive source: a refused backup is reported as a request error, not as a temporary folder error", async (t) => {
-  const source = await sourceOf(t, () => null);
+  const source = await createSource(t, () => null);
   await assert.rejects(
     source.withBackup(t.signal, () => assert.fail()),
     { name: "RequestError" },

@@ -6,7 +6,7 @@ import { ArchiveWorld } from "./archive-world.ts";
 
 const RETENTION_MS = 15_000;
 
-function faultsOf(world: ArchiveWorld): (() => unknown)[] {
+function createFaults(world: ArchiveWorld): (() => unknown)[] {
   const { cluster, random } = world;
   const victim = (): (typeof world.archivers)[number] =>
     world.archivers.find(({ isRunning }) => isRunning) ?? random.pick(world.archivers);
@@ -37,7 +37,7 @@ function faultsOf(world: ArchiveWorld): (() => unknown)[] {
   ];
 }
 
-/** What the lag promises: the archive has the last write that preceded it. */
+/** Checks that the archive contains every write that is older than the reported lag. */
 function checkLag(world: ArchiveWorld): void {
   const { branch, branches } = world.cluster;
   if (branches.length > 1 || world.cluster.clockErrorMs !== 0) return;
@@ -54,7 +54,7 @@ for (let seed = 1; seed <= scaled(sampled(12), 400); seed++) {
   test(`archiver: never mixes diverged logs under random faults, and catches up afterwards (seed ${seed})`, async () => {
     const world = new ArchiveWorld(seed, RETENTION_MS);
     const { random, cluster, archivers } = world;
-    const faults = faultsOf(world).filter(() => random.chance(0.7));
+    const faults = createFaults(world).filter(() => random.chance(0.7));
     const supervise = (): unknown => archivers.some(({ isRunning }) => isRunning) || world.start();
     for (let step = 0; step < 40; step++) {
       supervise();

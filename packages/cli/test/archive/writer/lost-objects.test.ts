@@ -8,7 +8,7 @@ import { TargetError } from "../../../src/archive/target.ts";
 const FULLS = /\.snap$/u;
 const SEGMENTS = /\.seg$/u;
 
-async function running(retentionMs?: number): Promise<[ArchiveWorld, SimArchiver]> {
+async function startArchiver(retentionMs?: number): Promise<[ArchiveWorld, SimArchiver]> {
   const world = new ArchiveWorld("lost objects", retentionMs);
   const archiver = world.start();
   await world.write(6000);
@@ -22,7 +22,7 @@ async function assertRecovers(world: ArchiveWorld, archiver: SimArchiver): Promi
 }
 
 test("archiver: after a restart, the lag is high until a damaged full backup is replaced", async () => {
-  const [world, old] = await running();
+  const [world, old] = await startArchiver();
   old.isKilled = true;
   world.damage(world.names(FULLS)[0] ?? "");
   world.backupMs = 8000;
@@ -34,7 +34,7 @@ test("archiver: after a restart, the lag is high until a damaged full backup is 
 });
 
 test("archiver: after a restart, a damaged segment leads to a full backup", async () => {
-  const [world, old] = await running();
+  const [world, old] = await startArchiver();
   old.isKilled = true;
   world.damage(world.names(SEGMENTS)[2] ?? "");
   await assertRecovers(world, world.start());
@@ -42,7 +42,7 @@ test("archiver: after a restart, a damaged segment leads to a full backup", asyn
 
 test("archiver: detects at its next heartbeat that the archive storage was emptied or rolled back", async () => {
   for (const isEmptied of [true, false]) {
-    const [world, archiver] = await running();
+    const [world, archiver] = await startArchiver();
     const before = isEmptied ? [] : [...world.objects].filter(([name]) => !name.endsWith("/head"));
     await world.write(6000);
     await world.clock.pass(2000);
@@ -54,7 +54,7 @@ test("archiver: detects at its next heartbeat that the archive storage was empti
 });
 
 test("archiver: after a storage outage, reports a new revision only once the revision is restorable", async () => {
-  const [world, archiver] = await running();
+  const [world, archiver] = await startArchiver();
   const { revision } = archiver.progress;
   world.isTargetUp = false;
   await world.write(600);
@@ -69,7 +69,7 @@ test("archiver: after a storage outage, reports a new revision only once the rev
 });
 
 test("archiver: retention keeps an old full backup while the only replacement is damaged", async () => {
-  const [world] = await running(20_000);
+  const [world] = await startArchiver(20_000);
   while (world.names(FULLS).length < 2) await world.write(500, 500);
   const [oldest = "", damaged = ""] = world.names(FULLS);
   world.damage(damaged);
@@ -80,7 +80,7 @@ test("archiver: retention keeps an old full backup while the only replacement is
 });
 
 test("archiver: keeps the pre-restore archive until the restored cluster has an intact full backup", async () => {
-  const [world] = await running(20_000);
+  const [world] = await startArchiver(20_000);
   world.cluster.restore();
   await world.clock.pass(5000);
   world.damage(world.names(/o1\/full/u)[0] ?? "");
@@ -92,7 +92,7 @@ test("archiver: keeps the pre-restore archive until the restored cluster has an 
 });
 
 test("archiver: on a full disk, a restart with a shorter retention frees space", async () => {
-  const [world, old] = await running(30_000);
+  const [world, old] = await startArchiver(30_000);
   await world.write(40_000, 500);
   old.isKilled = true;
   world.isTargetFull = true;
@@ -103,7 +103,7 @@ test("archiver: on a full disk, a restart with a shorter retention frees space",
 });
 
 test("archiver: after a log gap, retention frees space for a backup but keeps the last restorable state", async () => {
-  const [world, old] = await running(30_000);
+  const [world, old] = await startArchiver(30_000);
   await world.write(40_000, 500);
   old.isKilled = true;
   const [oldest = ""] = world.names(FULLS);
@@ -123,7 +123,7 @@ test("archiver: after a log gap, retention frees space for a backup but keeps th
 test("archiver: if two full backups share an index, retention keeps the intact backup", async () => {
   for (const at of [0, 1]) {
     for (const twinMs of [-1, 1]) {
-      const [world] = await running(20_000);
+      const [world] = await startArchiver(20_000);
       while (world.names(FULLS).length <= at) await world.write(500, 500);
       const good = world.names(FULLS)[at] ?? "";
       const twin = good.replace(/\d+(?=\.snap)/u, (ms) =>
@@ -151,7 +151,7 @@ test("archiver: retakes a full backup whose local file disappears before the upl
 
 test("archiver: reports high lag after a restart while the cluster or the archive storage is down", async () => {
   for (const isClusterUp of [true, false]) {
-    const [world, old] = await running();
+    const [world, old] = await startArchiver();
     old.isKilled = true;
     world.cluster.isUp = isClusterUp;
     world.isTargetUp = !isClusterUp;
@@ -164,14 +164,14 @@ test("archiver: reports high lag after a restart while the cluster or the archiv
 });
 
 test("archiver: stops if another archiver is writing to a newer fork of the archive", async () => {
-  const [world, archiver] = await running(20_000);
+  const [world, archiver] = await startArchiver(20_000);
   world.objects.set("c/o0.1/writer/0000000000000001", Buffer.of());
   await world.clock.pass(5000);
   assert.match(String(archiver.error), /another archiver is writing to target\/c\/o0\.1/u);
 });
 
 test("archiver: a read error at startup is retried and not reported as damage", async (t) => {
-  const [world, old] = await running();
+  const [world, old] = await startArchiver();
   old.isKilled = true;
   for (const name of world.names(SEGMENTS)) world.remove(name, false);
   const get = world.objects.get.bind(world.objects);
@@ -186,7 +186,7 @@ test("archiver: a read error at startup is retried and not reported as damage", 
 });
 
 test("archiver: stopping during the verification of a full backup reports no damage", async (t) => {
-  const [world, old] = await running();
+  const [world, old] = await startArchiver();
   old.isKilled = true;
   const archiver = world.start();
   const get = world.objects.get.bind(world.objects);

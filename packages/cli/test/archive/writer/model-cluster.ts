@@ -21,7 +21,7 @@ export class ModelCluster {
   readonly branches: Branch[] = [this.branch];
   isUp = true;
   hasApplication = false;
-  /** Of the leader, and of the follower that sends the backups. */
+  /** The clock offsets of the leader, and of the follower that sends the backups. */
   clockErrorMs = 0;
   followerErrorMs = 0;
   isLeaderRead = true;

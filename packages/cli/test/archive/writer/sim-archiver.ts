@@ -11,8 +11,8 @@ import { runArchiver } from "../../../src/archive/writer/archiver.ts";
 import type { ModelCluster } from "./model-cluster.ts";
 import type { VirtualClock } from "./virtual-clock.ts";
 
-/** What an archiver's process runs in. */
-export interface Surroundings {
+/** The simulated environment of an archiver's process. */
+export interface ArchiverEnvironment {
   readonly clock: VirtualClock;
   readonly cluster: ModelCluster;
   readonly random: SeededRandom;
@@ -37,13 +37,13 @@ export class SimArchiver {
   error: Error | null = null;
   isKilled = false;
   readBytes = 0;
-  readonly #world: Surroundings;
+  readonly #world: ArchiverEnvironment;
   readonly #stop = new AbortController();
   readonly #abandon = new AbortController();
   #pausedUntilMs = 0;
   #file: Uint8Array | null = null;
 
-  constructor(world: Surroundings, host: string) {
+  constructor(world: ArchiverEnvironment, host: string) {
     const { clock, archivers, retentionMs } = world;
     this.#world = world;
     this.progress.currentAtMs += clock.nowMs();

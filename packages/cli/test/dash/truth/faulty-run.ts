@@ -2,10 +2,10 @@ import type { EntryId, NodeId } from "@quorate/wire";
 import { encodeCommand } from "../../../../node/src/kv/commands/command-codec.ts";
 import type { RaftView } from "../../../../node/src/raft/index.ts";
 import { describeEntry } from "../../../../node/src/reports/entry-text.ts";
-import type { Read } from "../../../../node/src/sim/stepped/cluster.ts";
+import type { Read } from "../../../../node/src/model/stepped/cluster.ts";
 import type { SceneLink } from "../../../src/dash/diagram/scene.ts";
-import { type Moment, momentOf } from "../../../src/dash/live/moment.ts";
-import { TraceFollower } from "../../../src/dash/live/trace-follower.ts";
+import { type LiveFrame, buildLiveFrame } from "../../../src/dash/live/live-frame.ts";
+import { TraceTailer } from "../../../src/dash/live/trace-tailer.ts";
 import { TracedCluster } from "../../playback/traced-cluster.ts";
 
 /** A quarter of the time between heartbeats, as on a slow cluster. */
@@ -25,7 +25,7 @@ export class FaultyRun {
   readonly real: TracedCluster;
   readonly entries: Map<string, TrueEntry> = new Map();
   readonly reads: { readonly id: NodeId; readonly read: Read }[] = [];
-  readonly #follower = new TraceFollower(() => this.real.nowMs, { isWhole: true });
+  readonly #follower = new TraceTailer(() => this.real.nowMs, { isWhole: true });
   #minority: readonly NodeId[] = [];
   #revision = 0;
   #serial = 0;
@@ -72,7 +72,7 @@ export class FaultyRun {
   }
 
   /** Lets a moment pass, perhaps after a fault or a request, and returns the next frame. */
-  async next(): Promise<Moment> {
+  async next(): Promise<LiveFrame> {
     const { real } = this;
     if (real.random.chance(0.05)) this.#disturb();
     if (real.random.chance(0.15)) this.#request();
@@ -85,11 +85,11 @@ export class FaultyRun {
     const cut = { state: "cut", delayMs: null, lossRate: 0, perSecond: null } as const;
     const linkOf = (from: NodeId, to: NodeId): SceneLink[] =>
       this.isCut(from, to) ? [{ from, to, ...cut }] : [];
-    return momentOf(
+    return buildLiveFrame(
       { events, entryAt, problem: null },
       {
         nowMs: real.nowMs,
-        flightMs: FLIGHT_MS,
+        messageDelayMs: FLIGHT_MS,
         nodes: ids.map((id) => ({ id, absence: real.cluster.isUp(id) ? null : "down" })),
         links: ids.flatMap((from) => ids.flatMap((to) => linkOf(from, to))),
         selectedId: null,

@@ -1,6 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Scene, SceneEntry, SceneNode, Workings } from "../../../src/dash/diagram/scene.ts";
+import type {
+  Scene,
+  SceneEntry,
+  SceneNode,
+  NodeInternals,
+} from "../../../src/dash/diagram/scene.ts";
 import { createPaint } from "../../../src/dash/text/paint.ts";
 import { sceneHeader } from "../../../src/dash/widgets/scene-header.ts";
 import { FaultyRun } from "./faulty-run.ts";
@@ -11,7 +16,7 @@ const SEEDS = 5;
 const FRAMES = 400;
 const PAINT = createPaint("none");
 
-async function* frames() {
+async function* randomFrames() {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const run = new FaultyRun(seed);
     for (let frame = 0; frame < FRAMES; frame++) {
@@ -26,7 +31,7 @@ function headerOf(scene: Scene): string {
 
 test("live view: under random faults, every frame agrees with the simulator's actual state", async () => {
   const unseen = new Set(KNOWN_CLAIMS);
-  for await (const { scene, sentence, run, where } of frames()) {
+  for await (const { scene, sentence, run, where } of randomFrames()) {
     const claims = claimsIn(sentence, run);
     const wrong = [
       ...falseClaimsOf(scene, run),
@@ -42,27 +47,27 @@ test("live view: under random faults, every frame agrees with the simulator's ac
   assert.ok(unseen.size < KNOWN_CLAIMS.length / 4, `never claimed: ${[...unseen].join("; ")}`);
 });
 
-type Lie = (scene: Scene) => Scene;
+type SceneCorruption = (scene: Scene) => Scene;
 
-function inNodes(change: (node: SceneNode) => Partial<SceneNode>): Lie {
+function inNodes(change: (node: SceneNode) => Partial<SceneNode>): SceneCorruption {
   const changed = (node: SceneNode): SceneNode => ({ ...node, ...change(node) });
   return (scene) => ({ ...scene, nodes: scene.nodes.map(changed) });
 }
 
-function inWorkings(change: (workings: Workings) => Partial<Workings>): Lie {
+function inWorkings(change: (workings: NodeInternals) => Partial<NodeInternals>): SceneCorruption {
   return inNodes(({ workings }) =>
     workings === undefined ? {} : { workings: { ...workings, ...change(workings) } },
   );
 }
 
-function restaged(from: SceneEntry["stage"], stage: SceneEntry["stage"]): Lie {
+function restaged(from: SceneEntry["stage"], stage: SceneEntry["stage"]): SceneCorruption {
   const changed = (entry: SceneEntry): SceneEntry =>
     entry.stage === from ? { ...entry, stage } : entry;
   return inWorkings(({ log }) => ({ log: log.map(changed) }));
 }
 
-/** By the subject under which the check must report them. */
-const LIES: Readonly<Record<string, Lie>> = {
+/** Keyed by the subject under which the check must report each corruption. */
+const CORRUPTIONS: Readonly<Record<string, SceneCorruption>> = {
   role: inNodes(({ role }) => ({ role: role === "candidate" ? "leader" : role })),
   vote: inNodes(({ id }) => ({ votedFor: id })),
   tally: inWorkings(({ tally }) => ({
@@ -86,9 +91,9 @@ const FALSE_WORDINGS: Readonly<Record<string, readonly [RegExp, string]>> = {
 };
 
 test("live view: the comparison with the simulator detects every deliberately falsified frame", async () => {
-  const missed = new Set([...Object.keys({ ...LIES, ...FALSE_WORDINGS }), "header"]);
-  for await (const { scene, sentence, run } of frames()) {
-    for (const [subject, lie] of Object.entries(LIES).filter(([name]) => missed.has(name))) {
+  const missed = new Set([...Object.keys({ ...CORRUPTIONS, ...FALSE_WORDINGS }), "header"]);
+  for await (const { scene, sentence, run } of randomFrames()) {
+    for (const [subject, lie] of Object.entries(CORRUPTIONS).filter(([name]) => missed.has(name))) {
       if (falseClaimsOf(lie(scene), run).some((one) => one.startsWith(`${subject} of`))) {
         missed.delete(subject);
       }

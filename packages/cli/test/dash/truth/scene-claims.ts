@@ -134,7 +134,7 @@ function isCounted(tally: Tally, id: NodeId, run: FaultyRun): boolean {
   });
 }
 
-function wordsFor(message: RaftMessage): string {
+function labelPattern(message: RaftMessage): string {
   switch (message.type) {
     case "AppendEntries":
       return message.entries.length > 0
@@ -176,7 +176,7 @@ function messageClaims(
     };
   }
   const fits = ({ message }: (typeof sent)[number]): boolean =>
-    new RegExp(`^(${wordsFor(message)})`, "u").test(label);
+    new RegExp(`^(${labelPattern(message)})`, "u").test(label);
   return {
     sending: within(sent, 2).some(fits),
     loss: verdict !== "lost" || run.isCut(from, to),

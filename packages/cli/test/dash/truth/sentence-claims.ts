@@ -9,11 +9,15 @@ type Check = (run: FaultyRun, ...words: string[]) => boolean;
 
 const CHECKS: Readonly<Record<string, Check>> = {
   "^NODES [a-z ]*asks? for votes in term #": (run, id, term) =>
-    was(run, id, (view) => view.votedFor === id && view.currentTerm === Number(term)),
+    wasInState(run, id, (view) => view.votedFor === id && view.currentTerm === Number(term)),
   "(?<=votes in term #(?:;.*)?; )NODES votes? for NODE": (run, term, id, to) =>
-    was(run, id, (view) => view.votedFor === to && view.currentTerm === Number(term)),
+    wasInState(run, id, (view) => view.votedFor === to && view.currentTerm === Number(term)),
   "^NODE asks for pre-votes for term #": (run, id, term) =>
-    was(run, id, (view) => view.role === "preCandidate" && view.currentTerm + 1 === Number(term)),
+    wasInState(
+      run,
+      id,
+      (view) => view.role === "preCandidate" && view.currentTerm + 1 === Number(term),
+    ),
   "NODES refuse[s,]": (run, id) =>
     run.real.sent.some(
       ({ from, message }) => from === id && "voteGranted" in message && !message.voteGranted,
@@ -31,7 +35,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
         from === peer && to === id && message.term === Number(term) && view.role === "leader",
     ),
   "^NODE .*steps down": (run, id) =>
-    was(run, id, ({ role }) => role === "leader") && !leads(run, id),
+    wasInState(run, id, ({ role }) => role === "leader") && !leads(run, id),
   "^NODE hands over its leadership: it tells NODE": (run, id, to) =>
     sent(run, id, to, ({ type }) => type === "TimeoutNow"),
   "^No leader sends|nobody is elected| is gone": (run) => run.real.leader === undefined,
@@ -112,7 +116,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
         one.prevLogIndex === Number(index),
     ),
   "NODE steps nextIndex back to # for NODES": (run, id, next, peer) =>
-    was(run, id, ({ peers }) =>
+    wasInState(run, id, ({ peers }) =>
       peers.some((one) => one.id === peer && one.nextIndex === Number(next)),
     ),
   "NODES drops? entr(?:y|ies) #": (run, id, index) =>
@@ -132,12 +136,12 @@ const CHECKS: Readonly<Record<string, Check>> = {
     received(run, from, id, (one) => one.type === "AppendEntries" && one.entries.length > 0),
 
   "NODES (?:takes|each take) a snapshot up to entry #": (run, id, index) =>
-    was(run, id, ({ snapshotIndex }) => snapshotIndex === Number(index)),
+    wasInState(run, id, ({ snapshotIndex }) => snapshotIndex === Number(index)),
   "NODE has discarded the entries that NODE needs.* entry #": (run, id, to, index) =>
     sent(run, id, to, isSnapshot(index)),
   "NODE installs NODE's snapshot up to entry #": (run, id, from, index) =>
     received(run, from, id, isSnapshot(index)) &&
-    was(run, id, ({ firstLogIndex }) => firstLogIndex === Number(index) + 1),
+    wasInState(run, id, ({ firstLogIndex }) => firstLogIndex === Number(index) + 1),
 
   "NODE adds NODES without a vote": (run, id, added) =>
     run.now(id).configuration.learners.includes(added),
@@ -152,7 +156,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
   "have C_old,new, so it is committed, and NODE": (run, id) =>
     committed(run, id, "C_old,new").length > 0,
   "NODE commits C_new.* votes of NODES count": (run, id, voter) =>
-    was(
+    wasInState(
       run,
       id,
       (view) =>
@@ -194,9 +198,9 @@ export function claimsIn(sentence: string, run: FaultyRun): { claim: string; isT
   );
 }
 
-type Fits = (message: RaftMessage) => boolean;
+type MessagePredicate = (message: RaftMessage) => boolean;
 
-function isSnapshot(index: string): Fits {
+function isSnapshot(index: string): MessagePredicate {
   return (one) => one.type === "InstallSnapshot" && one.lastIncludedIndex === Number(index);
 }
 
@@ -204,19 +208,19 @@ function isRecent({ real }: FaultyRun, atMs: number): boolean {
   return real.nowMs - atMs < 20 * FLIGHT_MS;
 }
 
-function sent(run: FaultyRun, from: NodeId, to: NodeId, fits: Fits): boolean {
+function sent(run: FaultyRun, from: NodeId, to: NodeId, fits: MessagePredicate): boolean {
   return run.real.sent.some(
     (one) => isRecent(run, one.atMs) && one.from === from && one.to === to && fits(one.message),
   );
 }
 
-function received(run: FaultyRun, from: NodeId, to: NodeId, fits: Fits): boolean {
+function received(run: FaultyRun, from: NodeId, to: NodeId, fits: MessagePredicate): boolean {
   return run.real.deliveries.some(
     (one) => isRecent(run, one.atMs) && one.from === from && one.to === to && fits(one.message),
   );
 }
 
-function was(run: FaultyRun, id: NodeId, fits: (view: RaftView) => boolean): boolean {
+function wasInState(run: FaultyRun, id: NodeId, fits: (view: RaftView) => boolean): boolean {
   return run.real.views.get(id)?.some(fits) === true;
 }
 

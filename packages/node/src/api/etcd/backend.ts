@@ -6,7 +6,7 @@ import { Callers } from "./callers.ts";
 import { etcdIdOf } from "./ids.ts";
 import type { NodeParts } from "./node-parts.ts";
 import type { Call, ClientConnection } from "./rpc.ts";
-import { Lanes } from "./sending/lane.ts";
+import { PrincipalChannels } from "./sending/principal-channel.ts";
 import { Sender } from "./sending/sender.ts";
 
 /** Sends native requests through the node's service, on behalf of a call. */
@@ -15,7 +15,7 @@ export class Backend {
   readonly callers: Callers;
   readonly #clusterId: string;
   readonly #memberId: string;
-  readonly #lanes: Lanes;
+  readonly #channels: PrincipalChannels;
   readonly #senders = new WeakMap<Caller, Sender>();
   /** A follower replies to a forwarded write before it has applied it. */
   #repliedRevision = 0;
@@ -23,7 +23,7 @@ export class Backend {
   constructor(parts: NodeParts) {
     this.parts = parts;
     this.callers = new Callers(parts);
-    this.#lanes = new Lanes(parts);
+    this.#channels = new PrincipalChannels(parts);
     this.#clusterId = etcdIdOf(parts.clusterId);
     this.#memberId = etcdIdOf(parts.clusterId, parts.nodeId);
   }
@@ -59,16 +59,16 @@ export class Backend {
 
   #addSender(caller: Caller, connection: ClientConnection): Sender {
     const { parts } = this;
-    const lane = this.#lanes.of(caller);
+    const channel = this.#channels.of(caller);
     const onRevision = (revision: number): void => {
       this.#repliedRevision = Math.max(this.#repliedRevision, revision);
     };
-    const sender = new Sender({ parts, caller, connection, lane, onRevision });
+    const sender = new Sender({ parts, caller, connection, channel, onRevision });
     this.#senders.set(caller, sender);
-    lane.enter();
+    channel.retain();
     connection.onClose(() => {
       parts.service.release(sender.context);
-      lane.leave();
+      channel.release();
     });
     return sender;
   }

@@ -2,7 +2,7 @@ import type { Principal } from "@quorate/wire";
 import { Code, type EtcdError } from "@quorate/wire/etcd";
 import { allMembers, assert } from "../../raft/index.ts";
 import type { Owner } from "../../budget/shares.ts";
-import { ownerOf } from "../../service/access/owner-of.ts";
+import { budgetOwner } from "../../service/access/budget-owner.ts";
 import type { Caller } from "../../service/request-context.ts";
 import { etcdError } from "./errors.ts";
 import type { NodeParts } from "./node-parts.ts";
@@ -11,10 +11,10 @@ import { Tokens } from "./tokens/tokens.ts";
 
 export const INVALID_TOKEN: EtcdError = etcdError(Code.unauthenticated, "invalid auth token");
 
-/** Who has called on one connection. A proxy's connection carries the tokens of many users. */
-interface Known {
-  /** By the connection's certificate, or anonymous. */
-  readonly own: Caller;
+/** The callers seen on one connection. A proxy's connection carries the tokens of many users. */
+interface ConnectionCallers {
+  /** Identified by the connection's certificate, or anonymous. */
+  readonly defaultCaller: Caller;
   /** By the version of the password, which no two users share. A new token keeps its caller. */
   readonly byPassword: Map<number, Caller>;
 }
@@ -24,7 +24,7 @@ export class Callers {
   readonly #parts: NodeParts;
   /** Null without a certificate. Such a node never has authentication. */
   readonly #tokens: Tokens | null;
-  readonly #byConnection = new WeakMap<ClientConnection, Known>();
+  readonly #byConnection = new WeakMap<ClientConnection, ConnectionCallers>();
 
   constructor(parts: NodeParts) {
     const { clusterId, tls, driver, wallMs } = parts;
@@ -54,20 +54,20 @@ export class Callers {
 
   /** Null if the token is not valid. */
   find(connection: ClientConnection, token: string | null): Caller | null {
-    const known = this.#knownOn(connection);
-    if (token === null) return known.own;
+    const callers = this.#callersFor(connection);
+    if (token === null) return callers.defaultCaller;
     const { policy } = this.#parts.service.access;
     const principal = connection.isEncrypted ? (this.#tokens?.principalOf(token) ?? null) : null;
     if (principal === null) {
       // As in etcd, a token means nothing while authentication is disabled.
-      return policy.isAuthEnabled ? null : known.own;
+      return policy.isAuthEnabled ? null : callers.defaultCaller;
     }
-    return callerOn(known, principal);
+    return getOrAddCaller(callers, principal);
   }
 
   /** The caller of the calls that have no token. */
-  ownOf(connection: ClientConnection): Caller {
-    return this.#knownOn(connection).own;
+  defaultCallerFor(connection: ClientConnection): Caller {
+    return this.#callersFor(connection).defaultCaller;
   }
 
   /** Whether {@link find} can do without checking a signature. */
@@ -76,41 +76,44 @@ export class Callers {
   }
 
   ownerOf(caller: Caller): Owner {
-    return ownerOf(caller, this.#parts.service.access.policy);
+    return budgetOwner(caller, this.#parts.service.access.policy);
   }
 
   /** Call once a password has been accepted. Returns a token for its user. */
   logIn(connection: ClientConnection, { principal }: Caller): string {
     assert(this.#tokens !== null, "a node without a certificate has accepted a password");
-    const { user, version } = passwordOf(principal);
-    connection.noteLogin(callerOn(this.#knownOn(connection), principal));
+    const { user, version } = passwordCredential(principal);
+    connection.noteLogin(getOrAddCaller(this.#callersFor(connection), principal));
     return this.#tokens.issue(user, version);
   }
 
-  #knownOn(connection: ClientConnection): Known {
-    let known = this.#byConnection.get(connection);
-    if (known === undefined) {
+  #callersFor(connection: ClientConnection): ConnectionCallers {
+    let callers = this.#byConnection.get(connection);
+    if (callers === undefined) {
       const { address, isEncrypted, identity } = connection;
       const { access } = this.#parts.service;
-      const own = access.identify({ name: "etcd", address, isEncrypted }, identity);
-      known = { own, byPassword: new Map() };
-      this.#byConnection.set(connection, known);
+      const defaultCaller = access.identify({ name: "etcd", address, isEncrypted }, identity);
+      callers = { defaultCaller, byPassword: new Map() };
+      this.#byConnection.set(connection, callers);
     }
-    return known;
+    return callers;
   }
 }
 
-function callerOn({ own, byPassword }: Known, principal: Principal | null): Caller {
-  const { version } = passwordOf(principal);
+function getOrAddCaller(
+  { defaultCaller, byPassword }: ConnectionCallers,
+  principal: Principal | null,
+): Caller {
+  const { version } = passwordCredential(principal);
   let caller = byPassword.get(version);
   if (caller === undefined) {
-    caller = { ...own, principal, node: null };
+    caller = { ...defaultCaller, principal, node: null };
     byPassword.set(version, caller);
   }
   return caller;
 }
 
-function passwordOf(principal: Principal | null): { user: string; version: number } {
+function passwordCredential(principal: Principal | null): { user: string; version: number } {
   assert(
     principal?.kind === "user" && principal.credential.kind === "password",
     "a token is only for a password",

@@ -19,16 +19,17 @@ export const LOGIN_FAILED: EtcdError = etcdError(
 
 /**
  * - `transient`: it clears by itself, once there is a leader or the load has passed.
- * - `recorded`: only the store gives it, and a session records it. So it holds for every copy of a write.
+ * - `recorded`: only the store returns it, and the session records it, so every retry of the write
+ * gets it too.
  */
-type Kind = "transient" | "recorded" | "other";
+type RefusalKind = "transient" | "recorded" | "other";
 
 /** Where etcd has no text for a refusal, the client gets the node's own message. */
-type Row = readonly [kind: Kind, status: number, text: string | null];
+type RefusalMapping = readonly [kind: RefusalKind, status: number, text: string | null];
 
-const ANONYMOUS: Row = ["other", Code.invalidArgument, "user name is empty"];
+const ANONYMOUS: RefusalMapping = ["other", Code.invalidArgument, "user name is empty"];
 
-const REFUSALS: Readonly<Record<RequestErrorCode, Row>> = {
+const REFUSALS: Readonly<Record<RequestErrorCode, RefusalMapping>> = {
   notLeader: ["transient", Code.unavailable, "leader changed"],
   noLeader: ["transient", Code.unavailable, "no leader"],
   leadershipLost: ["transient", Code.unavailable, "leader changed"],
@@ -67,11 +68,11 @@ const REFUSALS: Readonly<Record<RequestErrorCode, Row>> = {
   roleExists: ["other", Code.failedPrecondition, "role name already exists"],
 };
 
-export function kindOf(code: RequestErrorCode): Kind {
+export function refusalKind(code: RequestErrorCode): RefusalKind {
   return REFUSALS[code][0];
 }
 
-export function statusOf(
+export function toGrpcStatus(
   { code, reason, message }: Pick<ErrorReply, "code" | "reason" | "message">,
   caller: Caller | undefined,
 ): readonly [code: number, text: string] {
@@ -81,7 +82,7 @@ export function statusOf(
 }
 
 /** At `invalid auth token` clients log in again, which helps only those that have a password. */
-function unauthenticated(caller: Caller | undefined): Row {
+function unauthenticated(caller: Caller | undefined): RefusalMapping {
   const principal = caller?.principal;
   if (principal === null) return ANONYMOUS;
   const isCertificate = principal?.kind === "user" && principal.credential.kind !== "password";
@@ -93,7 +94,7 @@ export class RefusedError extends EtcdError {
   readonly refusal: ErrorReply;
 
   constructor(refusal: ErrorReply, caller?: Caller) {
-    super(...statusOf(refusal, caller));
+    super(...toGrpcStatus(refusal, caller));
     this.refusal = refusal;
   }
 }

@@ -8,33 +8,42 @@ const POLL_MS = 10;
 /** Long enough for an election and two entries, and shorter than etcdctl's timeout, so that it shows the reason. */
 const WAIT_MAX_MS = 4000;
 
-const NOT_BEGUN =
+const NOT_READY_MESSAGE =
   "quorate: the store is not ready for etcd's clients: that needs a leader, and every member up " +
   "once with a version that supports this API";
 
-type Parts = Pick<NodeParts, "clock" | "slow"> & { readonly store: { readonly revision: number } };
+type Dependencies = Pick<NodeParts, "clock" | "slow"> & {
+  readonly store: { readonly revision: number };
+};
 type AnyHandler = (...parameters: unknown[]) => Promise<unknown>;
 
 /**
  * Holds back every call while the store is at revision 0, which etcd's clients take for "no revision".
  * A leader moves an empty store to revision 1 as soon as it learns that a member serves this API.
  */
-export function fromFirstRevision(parts: Parts, handlers: Partial<Handlers>): Partial<Handlers> {
+export function delayUntilFirstRevision(
+  dependencies: Dependencies,
+  handlers: Partial<Handlers>,
+): Partial<Handlers> {
   const entries = Object.entries(handlers as Record<string, AnyHandler>).map(([name, handler]) => {
-    const callAt = METHODS[name as MethodName].kind === "bidirectional" ? 0 : 1;
+    const callIndex = METHODS[name as MethodName].kind === "bidirectional" ? 0 : 1;
     const gated: AnyHandler = (...parameters) =>
-      parts.store.revision > 0
+      dependencies.store.revision > 0
         ? handler(...parameters)
-        : firstRevision(parts, parameters[callAt] as Call).then(() => handler(...parameters));
+        : awaitFirstRevision(dependencies, parameters[callIndex] as Call).then(() =>
+            handler(...parameters),
+          );
     return [name, gated];
   });
   return Object.fromEntries(entries) as Partial<Handlers>;
 }
 
-async function firstRevision({ store, clock, slow }: Parts, call: Call): Promise<void> {
+async function awaitFirstRevision({ store, clock, slow }: Dependencies, call: Call): Promise<void> {
   const endMs = clock.nowMs() + pacedMs(WAIT_MAX_MS, slow);
   while (store.revision === 0) {
-    if (call.isEnded || clock.nowMs() >= endMs) throw new EtcdError(Code.unavailable, NOT_BEGUN);
+    if (call.isEnded || clock.nowMs() >= endMs) {
+      throw new EtcdError(Code.unavailable, NOT_READY_MESSAGE);
+    }
     await new Promise<void>((resolve) => void clock.after(POLL_MS, resolve));
   }
 }

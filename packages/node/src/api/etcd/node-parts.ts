@@ -20,7 +20,7 @@ export interface NodeParts {
   >;
   /** The quota of the store. */
   readonly storeMaxBytes: number;
-  /** The setting of that name. */
+  /** The node's `slow` setting. */
   readonly slow?: boolean;
   /** The node's certificate, which signs tokens. Null for a plaintext node. */
   readonly tls: Pick<NodeTls, "current"> | null;

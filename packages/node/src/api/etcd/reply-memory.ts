@@ -3,8 +3,8 @@ import type { Reservation, Shortfall } from "../../budget/account.ts";
 import { timedOut } from "./errors.ts";
 import type { Call } from "./rpc.ts";
 
-/** Within what a connection may always hold, so it is not worth a reservation. */
-export const FREE_BYTES = 2048;
+/** A reply up to this size needs no reservation, because a connection may always hold that much. */
+export const UNRESERVED_MAX_BYTES = 2048;
 
 /**
  * For a reply whose size is known only once it has been read. `read` reports the size so far to `fits`,
@@ -18,7 +18,7 @@ export async function readWithinBudget<Reply>(
   let neededBytes = 0;
   const fits = (bytes: number): boolean => {
     neededBytes = bytes;
-    return bytes <= FREE_BYTES || memory.tryHold(bytes);
+    return bytes <= UNRESERVED_MAX_BYTES || memory.tryHold(bytes);
   };
   try {
     for (;;) {
@@ -56,8 +56,9 @@ export class ReplyMemory {
   }
 
   /**
-   * Releases what it holds, and waits for `bytes`. After a refusal it waits again if `progress` has
-   * changed, because then the replies before it are being read, unless it would not fit without them.
+   * Releases the reservation, and waits for `bytes`. After a refusal it waits again if `progress`
+   * has changed, which shows that earlier replies are being read, unless `bytes` would not fit even
+   * without them.
    * @throws EtcdError
    */
   async wait(bytes: number, progress: () => number = () => 0): Promise<void> {

@@ -20,7 +20,10 @@ export interface ClientConnection {
   readonly identity: Identity | null;
   /** Calls `listener` once the connection has closed, which may be now. */
   onClose(listener: () => void): void;
-  /** `caller` has logged in here. The connection is no stranger's while one of its callers is a valid user. */
+  /**
+   * `caller` has logged in here. The connection counts as authenticated while one of its callers is
+   * a valid user.
+   */
   noteLogin(caller: Caller): void;
   /** Backpressure: calls `read` once the client can take a reply that may be large, which may be now. */
   whenWritable(read: () => void): void;
@@ -30,7 +33,10 @@ export interface ClientConnection {
 
 export interface Call {
   readonly connection: ClientConnection;
-  /** For all memory that the call holds. It is its user's, because a proxy's connection has many. */
+  /**
+   * Charged for all memory that the call holds. It belongs to the call's user, because a proxy's
+   * connection has many users.
+   */
   readonly account: Account;
   /** From the metadata `token` or `authorization`. */
   readonly token: string | null;

@@ -2,7 +2,7 @@ import type { Connection } from "@quorate/wire/net";
 import { ConnectionError } from "@quorate/wire/net";
 import type { Account, Reservation, Shortfall } from "../../budget/account.ts";
 import type { MemoryBudget } from "../../budget/memory-budget.ts";
-import type { Owner, Use } from "../../budget/shares.ts";
+import type { Owner, MemoryUse } from "../../budget/shares.ts";
 import { connectionBytes } from "../../budget/socket-sizes.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import type { CallerMemory } from "../../service/request-context.ts";
@@ -13,7 +13,7 @@ export const QUEUED_MIN_BYTES = 4096;
 const RECOUNT_MS = 100;
 
 /** A waiting request holds up the later ones, so it waits only briefly if renewals may be among them. */
-const HOLDER_WAIT_MS = 250;
+const LEASE_HOLDER_WAIT_MS = 250;
 /** For this long after a refusal nothing waits, so that the rest of a backlog is not refused one wait at a time. */
 const REFUSING_MS = 1000;
 /** What a paused socket has read ahead. Connections that wait to be read may hold an eighth of the pool. */
@@ -37,7 +37,7 @@ export class ClientMemory implements CallerMemory {
   #inboundBytes = 0;
   #queuedBytes = 0;
   #refusedMs = -Infinity;
-  #recounter: Timer | null = null;
+  #recountTimer: Timer | null = null;
 
   constructor(options: ClientMemoryOptions, owner: Owner) {
     const { connection, budget } = options;
@@ -62,27 +62,27 @@ export class ClientMemory implements CallerMemory {
     this.#refusedMs = this.#options.clock.nowMs();
   }
 
-  tryCharge(use: Use, bytes: number, isEssential = false): Shortfall | null {
+  tryCharge(use: MemoryUse, bytes: number, isEssential = false): Shortfall | null {
     return this.account.tryCharge(use, bytes, isEssential);
   }
 
-  release(use: Use, bytes: number): void {
+  release(use: MemoryUse, bytes: number): void {
     this.account.release(use, bytes);
   }
 
   /** As {@link Account.reserve}, but it never keeps the connection's later requests waiting for long. */
   reserve(
-    use: Use,
+    use: MemoryUse,
     bytes: number,
     done: (shortfall: Shortfall | null) => void,
     isEssential = false,
   ): Reservation {
     const { clock } = this.#options;
-    const decided = (shortfall: Shortfall | null): void => {
+    const onDecided = (shortfall: Shortfall | null): void => {
       if (shortfall !== null) this.noteRefusal();
       done(shortfall);
     };
-    const reservation = this.account.reserve(use, bytes, decided, isEssential);
+    const reservation = this.account.reserve(use, bytes, onDecided, isEssential);
     const waitMs = reservation.isGranted ? null : this.#waitMaxMs();
     if (waitMs !== null) clock.after(waitMs, () => reservation.decide());
     return reservation;
@@ -103,34 +103,34 @@ export class ClientMemory implements CallerMemory {
     this.#queuedBytes = queuedBytes;
     if (moreInbound !== 0) account.charge("requests", moreInbound);
     if (moreQueued !== 0) account.charge("replies", moreQueued);
-    // Input that the node does not read is not late by the client's fault.
+    // While the node has paused reading, the client does not count as stalled.
     if (isPaused && queuedBytes === 0) account.noteProgress();
     if (isPaused || queuedBytes > 0) {
-      this.#recounter ??= clock.after(RECOUNT_MS, this.#recountLater);
+      this.#recountTimer ??= clock.after(RECOUNT_MS, this.#recountLater);
     }
   }
 
   close(): void {
-    this.#recounter?.cancel();
+    this.#recountTimer?.cancel();
     this.account.close();
   }
 
   readonly #recountLater = (): void => {
-    this.#recounter = null;
+    this.#recountTimer = null;
     this.recount();
   };
 
   /** Null: as long as the budget allows. */
   #waitMaxMs(): number | null {
     if (this.#options.clock.nowMs() < this.#refusedMs + REFUSING_MS) return 0;
-    return this.holdsLease ? HOLDER_WAIT_MS : null;
+    return this.holdsLease ? LEASE_HOLDER_WAIT_MS : null;
   }
 }
 
 /** The wait of a connection's next message for memory. Its owner charges the message once it exists. */
-export class RoomWait {
+export class MemoryWait {
   readonly #memory: Pick<Account, "reserve">;
-  readonly #use: Use;
+  readonly #use: MemoryUse;
   readonly #wake: (shortfall: Shortfall | null) => void;
   #reservation: Reservation | null = null;
   #reservedBytes = 0;
@@ -138,7 +138,7 @@ export class RoomWait {
 
   constructor(
     memory: Pick<Account, "reserve">,
-    use: Use,
+    use: MemoryUse,
     wake: (shortfall: Shortfall | null) => void,
   ) {
     this.#memory = memory;
@@ -146,7 +146,7 @@ export class RoomWait {
     this.#wake = wake;
   }
 
-  /** After `wait`, `wake` is called once it is worth asking again. */
+  /** If this returns `wait`, call it again once `wake` has been called. */
   ask(bytes: number): "granted" | "wait" | Shortfall {
     if (this.#reservation?.isGranted === true && bytes > 2 * this.#reservedBytes) this.cancel();
     if (this.#reservation === null) this.#reservedBytes = bytes;
@@ -154,9 +154,9 @@ export class RoomWait {
       this.#shortfall = shortfall;
       this.#wake(shortfall);
     });
-    const verdict = this.#shortfall ?? (this.#reservation.isGranted ? "granted" : "wait");
-    if (verdict !== "wait") this.cancel();
-    return verdict;
+    const result = this.#shortfall ?? (this.#reservation.isGranted ? "granted" : "wait");
+    if (result !== "wait") this.cancel();
+    return result;
   }
 
   cancel(): void {

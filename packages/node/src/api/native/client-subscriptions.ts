@@ -40,7 +40,7 @@ export class ClientSubscriptions implements StreamSink {
     const { service, context, refuse } = this.#options;
     const { requestId } = request;
     const subscription =
-      this.#refuseByConnection(requestId) ?? service.subscribe(request, context, this);
+      this.#checkNewStream(requestId) ?? service.subscribe(request, context, this);
     if ("code" in subscription) {
       refuse(requestId, subscription);
       return;
@@ -58,10 +58,10 @@ export class ClientSubscriptions implements StreamSink {
 
   send(message: StreamMessage): void {
     const { connection, knowsAccess, fail } = this.#options;
-    const known = knowsAccess ? message : withoutAuditEvents(message);
-    if (known === null || !this.#streams.has(message.requestId)) return;
+    const decodable = knowsAccess ? message : withoutAuditEvents(message);
+    if (decodable === null || !this.#streams.has(message.requestId)) return;
     try {
-      connection.send(known);
+      connection.send(decodable);
       this.#options.memory.recount();
     } catch (error) {
       this.cancel(message.requestId);
@@ -96,7 +96,7 @@ export class ClientSubscriptions implements StreamSink {
     for (const requestId of this.#streams.keys()) this.cancel(requestId);
   }
 
-  #refuseByConnection(requestId: RequestId): Refusal | null {
+  #checkNewStream(requestId: RequestId): Refusal | null {
     if (this.#streams.has(requestId)) {
       return { code: "invalid", message: `stream ${requestId} is already open` };
     }

@@ -4,7 +4,7 @@ import type { GuardedWatch, NodeService } from "../../service/node-service.ts";
 import type { Refusal } from "../../service/refusal.ts";
 import type { RequestContext } from "../../service/request-context.ts";
 import type { Watcher, WatchSink } from "../../service/watch/watch-hub.ts";
-import { type ClientMemory, RoomWait } from "./client-memory.ts";
+import { type ClientMemory, MemoryWait } from "./client-memory.ts";
 import type { ReplyQueue } from "./reply-queue.ts";
 import type { ReplySource, ReplyScheduler } from "../shared/reply-scheduler.ts";
 
@@ -12,7 +12,7 @@ import type { ReplySource, ReplyScheduler } from "../shared/reply-scheduler.ts";
 const WATCH_BYTES = 2560;
 
 /** What must be free before a message is built: a full batch of events. Its real size is charged later. */
-const MESSAGE_ROOM_BYTES: number = 512 * 1024;
+const MESSAGE_RESERVE_BYTES: number = 512 * 1024;
 /** Each message is charged at least this many bytes of the scheduler's budget. */
 const MESSAGE_MIN_BYTES = 1024;
 /**
@@ -39,7 +39,7 @@ export interface ClientWatchesOptions {
  */
 export class ClientWatches implements WatchSink, ReplySource {
   readonly #options: ClientWatchesOptions;
-  readonly #room: RoomWait;
+  readonly #memoryWait: MemoryWait;
   readonly #watches = new Map<RequestId, GuardedWatch>();
   /** Watches that may have events, in round-robin order. */
   readonly #ready = new Set<RequestId>();
@@ -50,14 +50,16 @@ export class ClientWatches implements WatchSink, ReplySource {
 
   constructor(options: ClientWatchesOptions) {
     this.#options = options;
-    this.#room = new RoomWait(options.memory.account, "replies", () => options.scheduler.add(this));
+    this.#memoryWait = new MemoryWait(options.memory.account, "replies", () =>
+      options.scheduler.add(this),
+    );
   }
 
   open(request: WatchRequest): void {
     const { service, context, memory, replies, refuse } = this.#options;
     const { requestId } = request;
     const watch =
-      this.#refuseByConnection(requestId) ??
+      this.#checkNewWatch(requestId) ??
       service.progress.refusal() ??
       service.watch(request, context, this);
     if ("code" in watch) {
@@ -103,7 +105,7 @@ export class ClientWatches implements WatchSink, ReplySource {
     this.#watches.clear();
     this.#ready.clear();
     this.#first = null;
-    this.#room.cancel();
+    this.#memoryWait.cancel();
     this.#options.scheduler.remove(this);
   }
 
@@ -120,44 +122,44 @@ export class ClientWatches implements WatchSink, ReplySource {
   sendNext(): number {
     const { replies, scheduler, refuse } = this.#options;
     if (this.#ready.size === 0 || !replies.isWritable()) {
-      this.#room.cancel();
+      this.#memoryWait.cancel();
       return 0;
     }
-    const room = this.#findRoom();
-    if (room === "wait") return 0;
+    const memory = this.#requestMemory();
+    if (memory === "wait") return 0;
     const requestId = this.#takeReady();
     if (requestId === null) return 0;
-    const message = room === "granted" ? (this.#watches.get(requestId)?.next() ?? null) : room;
+    const message = memory === "granted" ? (this.#watches.get(requestId)?.next() ?? null) : memory;
     let bytes = 0;
     if (message !== null && "code" in message) {
       this.cancel(requestId);
       refuse(requestId, message);
     } else if (message !== null) {
-      bytes = replies.send(this.#options.sharesEvents ? this.#shared(message) : message);
+      bytes = replies.send(this.#options.sharesEvents ? this.#withSharers(message) : message);
     }
     if (this.#ready.size > 0) scheduler.add(this);
     return Math.max(bytes, MESSAGE_MIN_BYTES);
   }
 
   /**
-   * After a refusal a watch waits again, and falls behind meanwhile. It is ended only if connections and
-   * watches have taken the room, because those do not go away.
+   * After a refusal a watch waits again, and falls behind meanwhile. It is ended only if the memory
+   * is held by connections and watches, because waiting does not free that.
    */
-  #findRoom(): "granted" | "wait" | Refusal {
+  #requestMemory(): "granted" | "wait" | Refusal {
     const { account, largestBytes } = this.#options.memory;
     if (account.isClosed) return "wait";
-    const bytes = Math.min(MESSAGE_ROOM_BYTES, largestBytes / 16);
+    const bytes = Math.min(MESSAGE_RESERVE_BYTES, largestBytes / 16);
     if (account.hasRoom("replies", bytes)) {
-      this.#room.cancel();
+      this.#memoryWait.cancel();
       return "granted";
     }
-    const verdict = this.#room.ask(bytes);
-    const isFinal = typeof verdict === "string" || bytes > account.attainableBytes;
-    return isFinal ? verdict : this.#room.ask(bytes);
+    const result = this.#memoryWait.ask(bytes);
+    const isFinal = typeof result === "string" || bytes > account.attainableBytes;
+    return isFinal ? result : this.#memoryWait.ask(bytes);
   }
 
   /** Adds the watches that are next in turn, for as long as they are due the same message. */
-  #shared(message: WatchEvents): WatchEvents {
+  #withSharers(message: WatchEvents): WatchEvents {
     const alsoFor: RequestId[] = [];
     while (alsoFor.length < SHARERS_MAX) {
       const requestId = this.#takeReady();
@@ -188,7 +190,7 @@ export class ClientWatches implements WatchSink, ReplySource {
     if (this.#first === requestId) this.#first = null;
   }
 
-  #refuseByConnection(requestId: RequestId): Refusal | null {
+  #checkNewWatch(requestId: RequestId): Refusal | null {
     if (this.#watches.has(requestId)) {
       return { code: "invalid", message: `watch ${requestId} is already open` };
     }

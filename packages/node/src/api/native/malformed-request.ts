@@ -4,14 +4,15 @@ import type { ConnectionError } from "@quorate/wire/net";
 import type { Refusal } from "../../service/refusal.ts";
 
 /** Builds the refusal for a protocol violation, and identifies the request that caused it. */
-export function refuseMalformed(error: ConnectionError): {
+export function malformedRefusal(error: ConnectionError): {
   readonly requestId: RequestId;
   readonly refusal: Refusal;
 } {
   const { cause } = error;
-  const isOurs = cause instanceof DecodeError || cause instanceof FrameError;
-  const reason = isOurs ? cause.message : error.message.slice(`${error.address}: `.length);
-  const isTooLarge = isOurs && (cause.code === "bodyTooLarge" || cause.code === "tooManyValues");
+  const isCodecError = cause instanceof DecodeError || cause instanceof FrameError;
+  const reason = isCodecError ? cause.message : error.message.slice(`${error.address}: `.length);
+  const isTooLarge =
+    isCodecError && (cause.code === "bodyTooLarge" || cause.code === "tooManyValues");
   return {
     requestId: (cause instanceof DecodeError ? cause.requestId : null) ?? CONNECTION_REQUEST_ID,
     refusal: { code: isTooLarge ? "tooLarge" : "invalid", message: `malformed request: ${reason}` },

@@ -1,7 +1,7 @@
 import type { Connection, UnauthenticatedLimits } from "@quorate/wire/net";
 import { ConnectionError } from "@quorate/wire/net";
 import type { MemoryBudget } from "../../budget/memory-budget.ts";
-import { hasRoomToConnect, PortClients } from "../../budget/port-clients.ts";
+import { hasMemoryToConnect, PortClients } from "../../budget/port-clients.ts";
 import type { Owner } from "../../budget/shares.ts";
 import { connectionBytes, unauthenticatedLimits } from "../../budget/socket-sizes.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -30,16 +30,19 @@ export class NativeClients {
   /** Whether to accept the hello of a client of `owner`. */
   admits(owner: Owner, isEncrypted: boolean): boolean {
     const bytes = connectionBytes(isEncrypted);
-    return this.#clients.admits(owner) && hasRoomToConnect(this.#budget, owner, bytes);
+    return this.#clients.admits(owner) && hasMemoryToConnect(this.#budget, owner, bytes);
   }
 
-  /** Null if a connection of `from` may pass to `to`. A login needs the same room as a hello. */
-  judgeMove(from: Owner, to: Owner, isEncrypted: boolean, isLink: boolean): Refusal | null {
+  /**
+   * Null if a connection may change its owner from `from` to `to`. A login needs the same capacity
+   * as a new connection.
+   */
+  checkOwnerChange(from: Owner, to: Owner, isEncrypted: boolean, isLink: boolean): Refusal | null {
     if (from.name === to.name) return null;
-    const hasRoom = isLink
-      ? hasRoomToConnect(this.#budget, to, connectionBytes(isEncrypted), true)
+    const hasCapacity = isLink
+      ? hasMemoryToConnect(this.#budget, to, connectionBytes(isEncrypted), true)
       : this.admits(to, isEncrypted);
-    if (hasRoom) return null;
+    if (hasCapacity) return null;
     const message = `the node has no room for another connection of ${to.name}: close some connections, or use another node`;
     return { code: "overloaded", message };
   }

@@ -28,13 +28,13 @@ import { ClientWatches } from "./client-watches.ts";
 import type { LeadershipWaits } from "../../service/leadership-waits.ts";
 import type { Log } from "../../reports/log.ts";
 import type { Meter } from "../../reports/meter.ts";
-import { refuseMalformed } from "./malformed-request.ts";
+import { malformedRefusal } from "./malformed-request.ts";
 import type { Refusal } from "../../service/refusal.ts";
 import {
   type Effect,
-  refuseFailedReply,
-  refuseLongReply,
-  refuseOverflowingReply,
+  failedReplyRefusal,
+  checkReplyLength,
+  overflowRefusal,
 } from "./reply-failure.ts";
 import type { UnaryRequest } from "../../service/request-router.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -42,7 +42,7 @@ import { ClientSubscriptions } from "./client-subscriptions.ts";
 import { withOlderCode } from "./older-clients.ts";
 import { type AdmittedRequest, RequestGate } from "./request-gate.ts";
 import { RequestTimer } from "./request-timer.ts";
-import { ownerOf } from "../../service/access/owner-of.ts";
+import { budgetOwner } from "../../service/access/budget-owner.ts";
 import { isEssential, pendingBytes, traitsOf, withOwnKeys } from "../../service/request-traits.ts";
 import type { ClientMemory } from "./client-memory.ts";
 import type { NativeClients } from "./native-clients.ts";
@@ -64,7 +64,7 @@ export interface NativeConnectionOptions {
   readonly leadershipWaits: LeadershipWaits;
 }
 
-type Reply = (reply: ClientReply) => void;
+type ReplyCallback = (reply: ClientReply) => void;
 
 /** Reading pauses at this many pending requests, and resumes at half as many. */
 const PENDING_MAX = 512;
@@ -91,7 +91,7 @@ export class NativeConnection implements ConnectionHandlers {
   readonly #subscriptions: ClientSubscriptions;
   readonly #context: RequestContext & { allowsForwarding: boolean };
   /** Whether the client can decode the error codes and events of access control. */
-  readonly #knowsAccess: boolean;
+  readonly #supportsAccess: boolean;
   #pendingCount = 0;
   #valueBytes = 0;
   /** The size of the latest request's frame. No later one is read while a request is held. */
@@ -104,7 +104,7 @@ export class NativeConnection implements ConnectionHandlers {
     const refuse = (requestId: RequestId, refusal: Refusal): void =>
       this.#refuse(requestId, refusal);
     const knowsAccess = connection.isEncrypted || capabilities.includes(ACCESS_CAPABILITY);
-    this.#knowsAccess = knowsAccess;
+    this.#supportsAccess = knowsAccess;
     this.#timer =
       options.meter === undefined ? null : new RequestTimer(options.meter, options.clock);
     const gate = new RequestGate({
@@ -114,19 +114,19 @@ export class NativeConnection implements ConnectionHandlers {
       refuse,
       onIdentified: (requestId) => this.#timer?.end(requestId, "ok"),
       onHolding: () => this.admission.update(),
-      judgeCaller: (caller) =>
-        clients.judgeMove(
+      checkCaller: (caller) =>
+        clients.checkOwnerChange(
           this.#memory.account.owner,
-          ownerOf(caller, service.access.policy),
+          budgetOwner(caller, service.access.policy),
           connection.isEncrypted,
           caller.via !== null,
         ),
       chargeHeld: (bytes) => this.#memory.account.charge("requests", bytes),
       onCaller: () =>
-        this.#memory.account.assign(ownerOf(this.#gate.caller, service.access.policy)),
+        this.#memory.account.assign(budgetOwner(this.#gate.caller, service.access.policy)),
     });
     this.#gate = gate;
-    const memory = clients.add(connection, ownerOf(gate.caller, service.access.policy));
+    const memory = clients.add(connection, budgetOwner(gate.caller, service.access.policy));
     this.#memory = memory;
     this.#waiters = new ClientWaiters(memory);
     this.admission = this.#createIntake();
@@ -176,7 +176,7 @@ export class NativeConnection implements ConnectionHandlers {
       memory: this.#memory,
       reads: clients.reads,
       isHolding: () => this.#gate.isHolding,
-      judgeLarge: () => this.#gate.judgeLarge(),
+      checkLargeFrame: () => this.#gate.checkLargeFrame(),
       refuse: (requestId, refusal) => {
         this.#refuse(requestId ?? CONNECTION_REQUEST_ID, refusal);
         const isAnonymous =
@@ -251,7 +251,7 @@ export class NativeConnection implements ConnectionHandlers {
   };
 
   onViolation(error: ConnectionError): ErrorReply {
-    const { requestId, refusal } = refuseMalformed(error);
+    const { requestId, refusal } = malformedRefusal(error);
     const reply = this.#options.service.refuse(requestId, refusal);
     this.#timer?.replied(reply);
     return reply;
@@ -300,8 +300,8 @@ export class NativeConnection implements ConnectionHandlers {
   #accept(request: UnaryRequest, ifUnanswered?: Refusal): void {
     const { account } = this.#memory;
     const bytes = pendingBytes(request, this.#bodyBytes);
-    const isRead = this.#bodyBytes > SMALL_BODY_BYTES && !account.isClosed;
-    const granted = isRead ? Math.min(bytes, 2 * this.#bodyBytes) : 0;
+    const isPrecharged = this.#bodyBytes > SMALL_BODY_BYTES && !account.isClosed;
+    const granted = isPrecharged ? Math.min(bytes, 2 * this.#bodyBytes) : 0;
     const shortfall =
       granted === bytes
         ? null
@@ -314,13 +314,13 @@ export class NativeConnection implements ConnectionHandlers {
     if (this.#pendingCount >= PENDING_MAX || this.#valueBytes >= PENDING_MAX_BYTES) {
       this.admission.setFull(true);
     }
-    const reply = this.#replyOf(request.type, bytes, valueBytes);
+    const reply = this.#createReplyCallback(request.type, bytes, valueBytes);
     if (request.type === "Put") this.#options.service.handle(request, this.#context, reply);
     else if (ifUnanswered === undefined) this.#handle(request, reply);
-    else this.#handle(request, this.#answerOr(ifUnanswered, reply));
+    else this.#handle(request, this.#refusingIfUnanswered(ifUnanswered, reply));
   }
 
-  #answerOr(refusal: Refusal, reply: Reply): Reply {
+  #refusingIfUnanswered(refusal: Refusal, reply: ReplyCallback): ReplyCallback {
     return (outgoing) => {
       const isUnanswered = outgoing.type === "QueryReply" && outgoing.answer === null;
       reply(isUnanswered ? this.#options.service.refuse(outgoing.requestId, refusal) : outgoing);
@@ -328,7 +328,11 @@ export class NativeConnection implements ConnectionHandlers {
   }
 
   /** Separate, so that the closure does not retain the request's frame until the reply. */
-  #replyOf(type: UnaryRequest["type"], bytes: number, valueBytes: number): Reply {
+  #createReplyCallback(
+    type: UnaryRequest["type"],
+    bytes: number,
+    valueBytes: number,
+  ): ReplyCallback {
     return (reply) => {
       this.#end(bytes, valueBytes);
       if (type === "LeaseKeepAlive") this.#sendRenewal(reply);
@@ -338,12 +342,12 @@ export class NativeConnection implements ConnectionHandlers {
     };
   }
 
-  #handle(request: UnaryRequest, reply: Reply): void {
+  #handle(request: UnaryRequest, reply: ReplyCallback): void {
     const { service, connection } = this.#options;
     if (request.type === "Status") {
       this.#status(request, reply);
     } else if (traitsOf(request.type).isSlow) {
-      this.#replies.whenWritableAlone(request, this.#readerOf(request, reply));
+      this.#replies.whenWritableAlone(request, this.#createRead(request, reply));
     } else {
       service.handle(request, this.#context, reply);
       // Flush now: the fault may end the process within this event loop iteration.
@@ -351,7 +355,7 @@ export class NativeConnection implements ConnectionHandlers {
     }
   }
 
-  #readerOf(request: UnaryRequest, reply: Reply): () => void {
+  #createRead(request: UnaryRequest, reply: ReplyCallback): () => void {
     const submit = (): void => this.#options.service.handle(request, this.#context, reply);
     return () => this.#read(request, submit);
   }
@@ -366,11 +370,11 @@ export class NativeConnection implements ConnectionHandlers {
     }
   }
 
-  #status(request: StatusRequest, reply: Reply): void {
+  #status(request: StatusRequest, reply: ReplyCallback): void {
     const { leadWaitMs } = request;
     // Status serves as a health check, so it does not wait behind large replies.
     const enqueue = (): void =>
-      this.#replies.whenWritable(request, this.#readerOf(request, reply), true);
+      this.#replies.whenWritable(request, this.#createRead(request, reply), true);
     if (leadWaitMs === undefined) enqueue();
     else this.#options.leadershipWaits.add(leadWaitMs, enqueue);
   }
@@ -382,23 +386,26 @@ export class NativeConnection implements ConnectionHandlers {
       this.#sendReply("LeaseKeepAlive", reply);
       return;
     }
-    this.#tolerateHolder(reply);
+    this.#noteLeaseHolder(reply);
     connection.sendUrgent(reply);
     this.#timer?.replied(reply);
   }
 
-  /** A holder that blocks its event loop cannot finish a new handshake in time, but it can renew on this connection. */
-  #tolerateHolder(reply: { readonly ttlMs: number }): void {
+  /**
+   * A lease holder that blocks its event loop cannot finish a new handshake in time, but it can
+   * renew on this connection.
+   */
+  #noteLeaseHolder(reply: { readonly ttlMs: number }): void {
     this.#memory.holdsLease = true;
     this.#options.connection.tolerateSilence(Math.min(reply.ttlMs, HOLDER_SILENCE_MAX_MS));
   }
 
   #sendReply(type: UnaryRequest["type"], reply: ClientReply): void {
-    if (reply.type === "LeaseReply") this.#tolerateHolder(reply);
+    if (reply.type === "LeaseReply") this.#noteLeaseHolder(reply);
     const { capabilities } = this.#options.connection.remoteHello;
     const isLimited =
       reply.type === "TxnReply" && !capabilities.includes(LARGE_REVISIONS_CAPABILITY);
-    const tooLong = isLimited ? refuseLongReply(reply) : null;
+    const tooLong = isLimited ? checkReplyLength(reply) : null;
     if (tooLong !== null) return this.#refuse(reply.requestId, tooLong);
     const { reservesReply, isReadOnly } = traitsOf(type);
     const isError = reply.type === "ErrorReply";
@@ -406,7 +413,7 @@ export class NativeConnection implements ConnectionHandlers {
     try {
       const fits = reservesReply === "never" || isError || this.#replies.fits(reply);
       if (fits) this.#replies.send(isError ? this.#decodable(reply) : reply);
-      else this.#refuse(reply.requestId, refuseOverflowingReply(effect));
+      else this.#refuse(reply.requestId, overflowRefusal(effect));
       if (fits) this.#timer?.replied(reply);
     } catch (error) {
       this.#fail(reply.requestId, error, effect);
@@ -415,7 +422,7 @@ export class NativeConnection implements ConnectionHandlers {
 
   /** Fails one request whose reply could not be built or encoded. */
   #fail(requestId: RequestId, error: unknown, effect: Effect): void {
-    const refusal = refuseFailedReply(error, effect);
+    const refusal = failedReplyRefusal(error, effect);
     // Any client can request too much. Any other failure is a bug that an operator should see.
     if (refusal.code !== "tooLarge") this.#options.log.warn({ err: error }, "a reply failed");
     this.#refuse(requestId, refusal);
@@ -431,7 +438,7 @@ export class NativeConnection implements ConnectionHandlers {
   }
 
   #decodable(reply: ErrorReply): ErrorReply {
-    return this.#knowsAccess ? reply : withOlderCode(reply);
+    return this.#supportsAccess ? reply : withOlderCode(reply);
   }
 
   /** Ends a read whose reply will not be built. */

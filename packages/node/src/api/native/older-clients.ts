@@ -1,4 +1,7 @@
-/* A client rejects words that it does not know, so one without the capability `access` is sent none of these. */
+/*
+ * A client rejects enum values that it does not know, so one without the capability `access` is
+ * sent none of these.
+ */
 import type { ErrorReply, NodeEventKind, RequestErrorCode, StreamMessage } from "@quorate/wire";
 
 const ACCESS_CODES: ReadonlySet<RequestErrorCode> = new Set([

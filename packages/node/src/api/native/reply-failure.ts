@@ -12,7 +12,7 @@ import type { Refusal } from "../../service/refusal.ts";
 export type Effect = Outcome | "executed";
 
 /** Building or encoding the reply threw `error`. */
-export function refuseFailedReply(error: unknown, effect: Effect): Refusal {
+export function failedReplyRefusal(error: unknown, effect: Effect): Refusal {
   const reason = error instanceof Error ? error.message : String(error);
   return error instanceof EncodeError && error.code === "tooLarge"
     ? withEffect(effect, "tooLarge", `the reply does not fit into a message: ${reason}`)
@@ -20,7 +20,7 @@ export function refuseFailedReply(error: unknown, effect: Effect): Refusal {
 }
 
 /** The reply would overflow the connection. A retry in the same session gets the original reply. */
-export function refuseOverflowingReply(effect: Effect): Refusal {
+export function overflowRefusal(effect: Effect): Refusal {
   return withEffect(effect, "overloaded", "too many large replies are unread on this connection");
 }
 
@@ -28,7 +28,7 @@ export function refuseOverflowingReply(effect: Effect): Refusal {
 const ENVELOPE_VALUES = 7;
 
 /** Returns null if a client without the capability `large-revisions` can decode `reply`. */
-export function refuseLongReply(reply: TxnReply): Refusal | null {
+export function checkReplyLength(reply: TxnReply): Refusal | null {
   if (ENVELOPE_VALUES + valuesIn(reply.answer) <= BODY_VALUES_MAX) return null;
   return withEffect(
     "executed",

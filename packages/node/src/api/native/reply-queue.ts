@@ -3,7 +3,7 @@ import { encodeFrame, FRAME_BODY_MAX_BYTES } from "@quorate/wire";
 import type { Connection } from "@quorate/wire/net";
 import { QUEUE_MAX_BYTES } from "@quorate/wire/net";
 import type { Refusal } from "../../service/refusal.ts";
-import { type ClientMemory, QUEUED_MIN_BYTES, RoomWait } from "./client-memory.ts";
+import { type ClientMemory, QUEUED_MIN_BYTES, MemoryWait } from "./client-memory.ts";
 import { type ReplySource, type ReplyScheduler, BUDGET_BYTES } from "../shared/reply-scheduler.ts";
 
 /** While the client has more unread bytes than this, its next large reply is not built. */
@@ -13,7 +13,7 @@ const UNREAD_MAX_BYTES = 64 * 1024;
 const BACKLOG_MAX_BYTES: number = QUEUE_MAX_BYTES - 1024 * 1024;
 
 /** With more unread bytes than this, the largest reply might not fit. */
-const KEEP_ABOVE_BYTES: number = BACKLOG_MAX_BYTES - FRAME_BODY_MAX_BYTES;
+const DEFER_ABOVE_BYTES: number = BACKLOG_MAX_BYTES - FRAME_BODY_MAX_BYTES;
 
 /** A part of a range ends with the first value that takes it over its limit, so no read of keys is larger. */
 const READ_MAX_BYTES: number = 2 * 1024 * 1024;
@@ -47,15 +47,15 @@ export interface ReplyQueueOptions {
  */
 export class ReplyQueue implements ReplySource {
   readonly #options: ReplyQueueOptions;
-  readonly #room: RoomWait;
+  readonly #memoryWait: MemoryWait;
   #waiting: QueuedReply[] = [];
   /** See {@link whenFitting}. */
-  readonly #kept = new Set<{ readonly bytes: number; readonly send: () => void }>();
+  readonly #deferred = new Set<{ readonly bytes: number; readonly send: () => void }>();
   #sentBytes = 0;
 
   constructor(options: ReplyQueueOptions) {
     this.#options = options;
-    this.#room = new RoomWait(options.memory, "replies", () => options.scheduler.add(this));
+    this.#memoryWait = new MemoryWait(options.memory, "replies", () => options.scheduler.add(this));
   }
 
   /** Sends a reply that is already built, regardless of backpressure. Returns its size in bytes. */
@@ -90,20 +90,20 @@ export class ReplyQueue implements ReplySource {
    */
   whenFitting(sizeBytes: number, send: () => void): void {
     const { connection, memory } = this.#options;
-    const hasRoom = connection.queuedBytes <= KEEP_ABOVE_BYTES;
-    if (memory.account.isClosed || (hasRoom && this.#kept.size === 0)) return send();
+    const hasCapacity = connection.queuedBytes <= DEFER_ABOVE_BYTES;
+    if (memory.account.isClosed || (hasCapacity && this.#deferred.size === 0)) return send();
     const bytes = Math.max(sizeBytes, SMALL_BYTES);
-    this.#kept.add({ bytes, send });
+    this.#deferred.add({ bytes, send });
     memory.account.charge("replies", bytes);
-    this.#sendKept();
+    this.#sendDeferred();
   }
 
-  #sendKept(): void {
-    for (const kept of this.#kept) {
-      if (this.#countUnread() > KEEP_ABOVE_BYTES) return;
-      this.#kept.delete(kept);
-      this.#options.memory.account.release("replies", kept.bytes);
-      kept.send();
+  #sendDeferred(): void {
+    for (const deferred of this.#deferred) {
+      if (this.#countUnread() > DEFER_ABOVE_BYTES) return;
+      this.#deferred.delete(deferred);
+      this.#options.memory.account.release("replies", deferred.bytes);
+      deferred.send();
     }
   }
 
@@ -116,8 +116,13 @@ export class ReplyQueue implements ReplySource {
     const isNext = isUrgent || this.#waiting.length === 0;
     if (memory.account.isClosed) {
       drop(request, null);
-    } else if (isNext && scheduler.hasBudget && this.isWritable() && this.#need(request) === 0) {
-      scheduler.charge(this.#bytesOf(build));
+    } else if (
+      isNext &&
+      scheduler.hasBudget &&
+      this.isWritable() &&
+      this.#neededBytes(request) === 0
+    ) {
+      scheduler.charge(this.#buildAndMeasure(build));
     } else {
       if (isUrgent) this.#waiting.unshift({ request, build });
       else this.#waiting.push({ request, build });
@@ -141,7 +146,7 @@ export class ReplyQueue implements ReplySource {
     const at = this.#waiting.findIndex(({ request }) => request.requestId === requestId);
     const [cancelled] = at < 0 ? [] : this.#waiting.splice(at, 1);
     if (cancelled === undefined) return;
-    if (at === 0) this.#room.cancel();
+    if (at === 0) this.#memoryWait.cancel();
     this.#options.drop(cancelled.request, null);
     this.drained();
   }
@@ -150,26 +155,26 @@ export class ReplyQueue implements ReplySource {
     const [next] = this.#waiting;
     // If the connection is not writable, `drained` reschedules this queue later.
     if (next === undefined || !this.isWritable()) return 0;
-    const bytes = this.#need(next.request);
-    const verdict = bytes === 0 ? "granted" : this.#room.ask(bytes);
-    if (verdict === "wait") return 0;
-    this.#room.cancel();
+    const bytes = this.#neededBytes(next.request);
+    const result = bytes === 0 ? "granted" : this.#memoryWait.ask(bytes);
+    if (result === "wait") return 0;
+    this.#memoryWait.cancel();
     this.#waiting.shift();
     this.drained();
-    if (verdict === "granted") return this.#bytesOf(next.build);
-    this.#options.drop(next.request, verdict);
+    if (result === "granted") return this.#buildAndMeasure(next.build);
+    this.#options.drop(next.request, result);
     return REPLY_MIN_BYTES;
   }
 
   /** Call when the connection has drained. */
   drained(): void {
-    if (this.#kept.size > 0) this.#sendKept();
+    if (this.#deferred.size > 0) this.#sendDeferred();
     if (this.#waiting.length > 0) this.#options.scheduler.add(this);
   }
 
   close(): void {
-    this.#kept.clear();
-    this.#room.cancel();
+    this.#deferred.clear();
+    this.#memoryWait.cancel();
     this.#options.scheduler.remove(this);
     for (const { request } of this.#waiting.splice(0)) this.#options.drop(request, null);
   }
@@ -180,7 +185,7 @@ export class ReplyQueue implements ReplySource {
   }
 
   /** The memory to wait for. While there is plenty, no time is spent on an estimate. */
-  #need(request: ClientRequest): number {
+  #neededBytes(request: ClientRequest): number {
     const { memory, estimate } = this.#options;
     if (memory.account.hasRoom("replies", READ_MAX_BYTES)) return 0;
     const bytes = Math.min(estimate(request), READ_MAX_BYTES, memory.largestBytes / 2);
@@ -197,7 +202,7 @@ export class ReplyQueue implements ReplySource {
     return connection.queuedBytes;
   }
 
-  #bytesOf(build: () => void): number {
+  #buildAndMeasure(build: () => void): number {
     const before = this.#sentBytes;
     build();
     return Math.max(REPLY_MIN_BYTES, this.#sentBytes - before);

@@ -32,8 +32,8 @@ export interface RequestGateOptions {
   readonly refuse: (requestId: RequestId, refusal: Refusal) => void;
   /** {@link RequestGate.isHolding} has changed. */
   readonly onHolding: () => void;
-  /** Null if the node has room for the connection as one of `caller`. */
-  readonly judgeCaller: (caller: Caller) => Refusal | null;
+  /** Null if the node has capacity for this connection once it belongs to `caller`. */
+  readonly checkCaller: (caller: Caller) => Refusal | null;
   /** Charges the frames of held requests, or releases them if `bytes` is negative. */
   readonly chargeHeld: (bytes: number) => void;
   /** The caller, or the validity of its credentials, may have changed. */
@@ -95,11 +95,11 @@ export class RequestGate {
   }
 
   /** Null if the caller may send a large frame. After `wait`, ask again once the hold has ended. */
-  judgeLarge(): Refusal | "wait" | null {
+  checkLargeFrame(): Refusal | "wait" | null {
     const check = this.#largeCheck;
-    const verdict = this.#isRecognized() ? null : check.judge(UNDECODED, this.caller);
-    if (verdict === "wait") return verdict;
-    const denial = verdict === null ? null : check.deny(UNDECODED.type, this.caller, verdict);
+    const decision = this.#isAuthenticated() ? null : check.judge(UNDECODED, this.caller);
+    if (decision === "wait") return decision;
+    const denial = decision === null ? null : check.deny(UNDECODED.type, this.caller, decision);
     check.reset();
     return denial;
   }
@@ -116,13 +116,13 @@ export class RequestGate {
   }
 
   #checkDeadline(): void {
-    if (this.#isRecognized() || !this.#options.connection.isOpen) {
+    if (this.#isAuthenticated() || !this.#options.connection.isOpen) {
       this.#cancelDeadline();
       return;
     }
     this.#deadline ??= this.#options.clock.after(LOGIN_DEADLINE_MS, () => {
       this.#deadline = null;
-      if (!this.#isRecognized()) this.#expel();
+      if (!this.#isAuthenticated()) this.#closeUnauthenticated();
     });
   }
 
@@ -130,10 +130,10 @@ export class RequestGate {
   #admit(request: ClientRequest): boolean {
     const { dispatch, refuse } = this.#options;
     const { caller } = this;
-    const verdict = this.#check.judge(request, caller);
-    if (verdict === "wait") return false;
-    if (verdict !== null) {
-      refuse(request.requestId, this.#check.deny(request.type, caller, verdict));
+    const decision = this.#check.judge(request, caller);
+    if (decision === "wait") return false;
+    if (decision !== null) {
+      refuse(request.requestId, this.#check.deny(request.type, caller, decision));
     } else if (request.type === "Authenticate") this.#logIn(request);
     else if (request.type === "ActAs") this.#actAs(request);
     else dispatch(request);
@@ -160,13 +160,13 @@ export class RequestGate {
   }
 
   #logIn(request: AuthenticateRequest): void {
-    const { connection, access, refuse, judgeCaller, onLogin } = this.#options;
+    const { connection, access, refuse, checkCaller, onLogin } = this.#options;
     const { requestId } = request;
     const address = connection.remoteAddress;
     const anonymous = { ...this.caller, address, principal: null, node: null, via: null };
     const release = this.hold();
     access.logIn(request, anonymous, (checked) => {
-      const result = "code" in checked ? checked : (judgeCaller(checked) ?? checked);
+      const result = "code" in checked ? checked : (checkCaller(checked) ?? checked);
       if ("code" in result) {
         this.caller = anonymous;
         refuse(requestId, result);
@@ -185,7 +185,7 @@ export class RequestGate {
     const principal = withIssueTime(named, issuedAtMs);
     const { node, via } = this.caller;
     this.caller = { ...this.caller, principal, address, node: null, via: node ?? via };
-    const refusal = this.#options.judgeCaller(this.caller);
+    const refusal = this.#options.checkCaller(this.caller);
     if (refusal !== null) {
       // Never released: the member reports the requests behind this one as not applied.
       this.hold();
@@ -198,14 +198,14 @@ export class RequestGate {
     this.#options.onIdentified(requestId);
   }
 
-  #isRecognized(): boolean {
+  #isAuthenticated(): boolean {
     const { node, via } = this.caller;
     return (
       node !== null || via !== null || this.#options.access.policy.rightsOf(this.caller) !== null
     );
   }
 
-  #expel(): void {
+  #closeUnauthenticated(): void {
     const { connection, refuse } = this.#options;
     if (!connection.isOpen) return;
     refuse(CONNECTION_REQUEST_ID, { code: "unauthenticated" });

@@ -2,7 +2,7 @@ import type { RequestId } from "@quorate/wire";
 import type { Connection, FrameAdmission } from "@quorate/wire/net";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import type { Refusal } from "../../service/refusal.ts";
-import { type ClientMemory, RoomWait } from "./client-memory.ts";
+import { type ClientMemory, MemoryWait } from "./client-memory.ts";
 import type { ReadScheduler, StoppedReader } from "./read-scheduler.ts";
 
 /** The most discarded requests that wait for their refusal. */
@@ -23,7 +23,7 @@ export interface RequestIntakeOptions {
   /** While this is true, no frame is read. The owner calls `update` when it changes. */
   readonly isHolding: () => boolean;
   /** Whether the caller may send a large frame: null if so, and `wait` if a hold has begun. */
-  readonly judgeLarge: () => Refusal | "wait" | null;
+  readonly checkLargeFrame: () => Refusal | "wait" | null;
   /** A large frame is being discarded. `requestId` is null if it is no request. */
   readonly refuse: (requestId: RequestId | null, refusal: Refusal) => void;
 }
@@ -36,17 +36,17 @@ export interface RequestIntakeOptions {
  */
 export class RequestIntake implements FrameAdmission, StoppedReader {
   readonly #options: RequestIntakeOptions;
-  readonly #room: RoomWait;
+  readonly #memoryWait: MemoryWait;
   readonly #discarded: RequestId[] = [];
   #retryTimer: Timer | null = null;
   #isFull = false;
-  #awaitsRoom = false;
+  #awaitsMemory = false;
   #isPaused = false;
 
   constructor(options: RequestIntakeOptions) {
     this.#options = options;
-    this.#room = new RoomWait(options.memory.account, "requests", (shortfall) =>
-      this.#decided(shortfall),
+    this.#memoryWait = new MemoryWait(options.memory.account, "requests", (shortfall) =>
+      this.#onMemoryDecided(shortfall),
     );
   }
 
@@ -66,12 +66,14 @@ export class RequestIntake implements FrameAdmission, StoppedReader {
   }
 
   admit(bodyBytes: number, requestId: RequestId | null): "read" | "wait" | "skip" {
-    const { isHolding, judgeLarge, refuse } = this.#options;
-    const verdict = isHolding() ? "wait" : (judgeLarge() ?? this.#askForRoom(bodyBytes, requestId));
-    if (verdict === "granted") return "read";
-    if (verdict === "wait" || verdict === "skip") return verdict;
-    if (this.#discarded.length === 0) this.#room.cancel();
-    refuse(requestId, verdict);
+    const { isHolding, checkLargeFrame, refuse } = this.#options;
+    const decision = isHolding()
+      ? "wait"
+      : (checkLargeFrame() ?? this.#requestMemory(bodyBytes, requestId));
+    if (decision === "granted") return "read";
+    if (decision === "wait" || decision === "skip") return decision;
+    if (this.#discarded.length === 0) this.#memoryWait.cancel();
+    refuse(requestId, decision);
     return "skip";
   }
 
@@ -91,7 +93,7 @@ export class RequestIntake implements FrameAdmission, StoppedReader {
 
   update(): void {
     const { connection, reads, isHolding } = this.#options;
-    const isStopped = this.#awaitsRoom || isHolding();
+    const isStopped = this.#awaitsMemory || isHolding();
     const isPaused = isStopped || this.#isFull;
     // Deferred, because the driver may be in the middle of applying entries.
     if (!isStopped && connection.hasWaitingFrames) reads.add(this);
@@ -103,38 +105,39 @@ export class RequestIntake implements FrameAdmission, StoppedReader {
 
   close(): void {
     this.#retryTimer?.cancel();
-    this.#room.cancel();
+    this.#memoryWait.cancel();
     this.#options.reads.remove(this);
   }
 
-  #askForRoom(
+  #requestMemory(
     bodyBytes: number,
     requestId: RequestId | null,
-  ): ReturnType<RoomWait["ask"]> | "skip" {
+  ): ReturnType<MemoryWait["ask"]> | "skip" {
     this.#retryTimer?.cancel();
-    const verdict = this.#room.ask(bodyBytes);
-    if (verdict !== "wait") return verdict;
+    const decision = this.#memoryWait.ask(bodyBytes);
+    if (decision !== "wait") return decision;
     const { length } = this.#discarded;
     const pauses =
-      length === 0 ? this.#awaitsRoom || this.#options.memory.mayPause : length >= DISCARDED_MAX;
+      length === 0 ? this.#awaitsMemory || this.#options.memory.mayPause : length >= DISCARDED_MAX;
     if (!pauses && requestId !== null) {
       this.#discarded.push(requestId);
       return "skip";
     }
-    this.#awaitsRoom = true;
+    this.#awaitsMemory = true;
     this.update();
     return "wait";
   }
 
-  #decided(shortfall: Refusal | null): void {
+  #onMemoryDecided(shortfall: Refusal | null): void {
     const { memory, clock, refuse } = this.#options;
     if (shortfall !== null) memory.noteRefusal();
-    if (!this.#awaitsRoom) {
-      if (shortfall === null) this.#retryTimer = clock.after(RETRY_MS, () => this.#room.cancel());
-      else this.#room.cancel();
+    if (!this.#awaitsMemory) {
+      if (shortfall === null) {
+        this.#retryTimer = clock.after(RETRY_MS, () => this.#memoryWait.cancel());
+      } else this.#memoryWait.cancel();
     }
     for (const requestId of this.#discarded.splice(0)) refuse(requestId, shortfall ?? RETRY_NOW);
-    this.#awaitsRoom = false;
+    this.#awaitsMemory = false;
     this.update();
   }
 }

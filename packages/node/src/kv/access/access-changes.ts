@@ -4,9 +4,9 @@ import { countWhile } from "../primitives/binary-search.ts";
 import type { StoreRefusal } from "../commands/kv-result.ts";
 import { compareBytes } from "../primitives/compare-bytes.ts";
 import { copyRange } from "../mvcc/key-range.ts";
-import { PASSWORD_HASH_MAX_BYTES, refuseSize } from "./access-limits.ts";
+import { PASSWORD_HASH_MAX_BYTES, checkAccessLimits } from "./access-limits.ts";
 import type { AccessRecords, StoredPassword, UserRecord } from "./access-records.ts";
-import { refuseChanges } from "./change-check.ts";
+import { checkChanges } from "./change-check.ts";
 import { ADMIN_OWNER } from "./rights.ts";
 
 type UserChange = Extract<AccessChange, { readonly user: string }>;
@@ -20,9 +20,9 @@ export function changeRecords(
   wallClockMs: number,
 ): AccessRecords | StoreRefusal {
   const draft = new AccessDraft(records, wallClockMs);
-  let refusal = refuseChanges(changes);
+  let refusal = checkChanges(changes);
   for (const change of changes) refusal ??= draft.apply(change);
-  return refusal ?? refuseSize(draft) ?? draft;
+  return refusal ?? checkAccessLimits(draft) ?? draft;
 }
 
 /** Copies the maps, and replaces their values instead of modifying them. */
@@ -166,10 +166,10 @@ class AccessDraft implements AccessRecords {
     if (permissions === undefined) return noSuchRole(role);
     if (change.kind === "grantPermission") {
       const granted = { type: change.permission.type, ...copyRange(change.permission) };
-      const { at, count } = placeOf(permissions, granted);
+      const { at, count } = searchRanges(permissions, granted);
       this.roles.set(role, permissions.toSpliced(at, count, granted));
     } else if (change.kind === "revokePermission") {
-      const { at, count } = placeOf(permissions, change.range);
+      const { at, count } = searchRanges(permissions, change.range);
       if (count === 0) return invalid(`role ${role} has no permission on exactly this range`);
       this.roles.set(role, permissions.toSpliced(at, count));
     } else {
@@ -209,7 +209,7 @@ export function isBuiltIn(role: string): boolean {
 }
 
 /** Where `range` belongs among sorted ranges, and whether it is there: a `count` of 1 or 0. */
-function placeOf(sorted: readonly KeyRange[], range: KeyRange): { at: number; count: number } {
+function searchRanges(sorted: readonly KeyRange[], range: KeyRange): { at: number; count: number } {
   const at = countWhile(sorted, (one) => compareRanges(one, range) < 0);
   const found = sorted[at];
   return { at, count: found !== undefined && compareRanges(found, range) === 0 ? 1 : 0 };

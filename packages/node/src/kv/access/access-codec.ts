@@ -52,15 +52,15 @@ export function encodeRecords(records: AccessRecords): Uint8Array {
 
 /** @throws KvSnapshotError if the record is malformed. */
 export function readRecords(reader: RecordReader): AccessRecords {
-  const named = <Value>(read: (from: RecordReader) => Value): Map<string, Value> =>
+  const readMap = <Value>(read: (from: RecordReader) => Value): Map<string, Value> =>
     new Map(readList(reader, () => [readText(reader), read(reader)]));
   return {
     revision: reader.safeInteger(),
     isTlsRequired: reader.u8() !== 0,
     isAuthEnabled: reader.u8() !== 0,
-    users: named(readUser),
-    roles: named(() => readList(reader, readPermission)),
-    revoked: named(() => readList(reader, readText)),
+    users: readMap(readUser),
+    roles: readMap(() => readList(reader, readPermission)),
+    revoked: readMap(() => readList(reader, readText)),
   };
 }
 

@@ -28,7 +28,7 @@ type Limit =
   | "certificates"
   | "revoked";
 
-const EXCESS: Readonly<Record<Limit, string>> = {
+const LIMIT_MESSAGES: Readonly<Record<Limit, string>> = {
   users: "users: delete some",
   roles: "roles: delete some",
   grants: "grants of roles to users: revoke some",
@@ -38,7 +38,7 @@ const EXCESS: Readonly<Record<Limit, string>> = {
   revoked: "revoked certificates of your own CA: list further ones in the tls-crl file",
 };
 
-export function refuseSize({ users, roles, revoked }: AccessRecords): StoreRefusal | null {
+export function checkAccessLimits({ users, roles, revoked }: AccessRecords): StoreRefusal | null {
   const permissions = [...roles.values()].flat();
   const sizes: Record<Limit, number> = {
     users: users.size,
@@ -51,7 +51,7 @@ export function refuseSize({ users, roles, revoked }: AccessRecords): StoreRefus
   };
   const limit = (Object.keys(sizes) as Limit[]).find((one) => sizes[one] > ACCESS_LIMITS[one]);
   if (limit === undefined) return null;
-  const message = `a cluster can have at most ${ACCESS_LIMITS[limit]} ${EXCESS[limit]}`;
+  const message = `a cluster can have at most ${ACCESS_LIMITS[limit]} ${LIMIT_MESSAGES[limit]}`;
   return { code: "tooLarge", message };
 }
 

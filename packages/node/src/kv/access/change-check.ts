@@ -8,7 +8,7 @@ const SERIAL = /^(?:0|[1-9a-f][\da-f]{0,63})$/u;
 const ISSUER = /^[!-~]{1,64}$/u;
 
 /** Validates a list of changes independently of the state, and of its passwords. */
-export function refuseChanges(changes: readonly AccessChange[]): StoreRefusal | null {
+export function checkChanges(changes: readonly AccessChange[]): StoreRefusal | null {
   if (changes.length > LIMITS.accessChanges.value) {
     const message = `one request can make at most ${LIMITS.accessChanges.value} changes: split the request`;
     return { code: "tooLarge", message };

@@ -18,7 +18,7 @@ export class KeyChecks {
   }
 
   /** Whether remembering is worth its memory. */
-  static suits(keys: ReadonlySet<number>): boolean {
+  static isWorthwhile(keys: ReadonlySet<number>): boolean {
     return keys.size > FEW_KEYS;
   }
 

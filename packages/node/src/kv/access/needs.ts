@@ -10,8 +10,11 @@ export type Action =
   | { readonly kind: "leaseTimeToLive"; readonly leaseId: LeaseId; readonly keys: boolean }
   | { readonly kind: "leases" };
 
-/** A right that an action needs. What a lease needs depends on its owner and keys: see judge.ts. */
-export type Need =
+/**
+ * A permission that an action requires. For a lease, that depends on its owner and keys: see
+ * `checkAction`.
+ */
+export type RequiredPermission =
   | { readonly kind: "read" | "write"; readonly range: KeyRange }
   | { readonly kind: "writeLease" | "renewLease" | "readLease"; readonly leaseId: LeaseId }
   | { readonly kind: "readAllLeases" }
@@ -20,10 +23,10 @@ export type Need =
 const ONE_KEY = new Uint8Array(0);
 
 /**
- * Everything that `action` needs beyond a valid user. For a transaction, that is the needs of every
- * compare and of both branches at every depth, whichever would run.
+ * Everything that `action` requires beyond a valid user. For a transaction, that covers every
+ * compare and both branches at every depth, whichever would run.
  */
-export function needsOf(action: Action): Need[] {
+export function requiredPermissions(action: Action): RequiredPermission[] {
   switch (action.kind) {
     case "get":
       return [{ kind: "read", range: { key: action.key, rangeEnd: ONE_KEY } }];
@@ -33,9 +36,9 @@ export function needsOf(action: Action): Need[] {
     case "put":
     case "delete":
     case "deleteRange":
-      return needsOfWrite(action);
+      return writePermissions(action);
     case "txn":
-      return addNeeds([], "transaction" in action ? action.transaction : action);
+      return addTxnPermissions([], "transaction" in action ? action.transaction : action);
     case "leaseRevoke":
       return [{ kind: "writeLease", leaseId: action.leaseId }];
     case "leaseKeepAlive":
@@ -58,23 +61,28 @@ export function needsOf(action: Action): Need[] {
   }
 }
 
-function addNeeds(needs: Need[], { compare, success, failure }: Transaction): Need[] {
-  for (const range of compare) needs.push({ kind: "read", range });
+function addTxnPermissions(
+  required: RequiredPermission[],
+  { compare, success, failure }: Transaction,
+): RequiredPermission[] {
+  for (const range of compare) required.push({ kind: "read", range });
   for (const step of [...success, ...failure]) {
-    if (step.kind === "txn") addNeeds(needs, step);
-    else needs.push(...needsOf(step));
+    if (step.kind === "txn") addTxnPermissions(required, step);
+    else required.push(...requiredPermissions(step));
   }
-  return needs;
+  return required;
 }
 
 /** A condition reveals the key's revision, as a compare does. */
-function needsOfWrite(write: Extract<Action, { kind: "put" | "delete" | "deleteRange" }>): Need[] {
+function writePermissions(
+  write: Extract<Action, { kind: "put" | "delete" | "deleteRange" }>,
+): RequiredPermission[] {
   const range = write.kind === "deleteRange" ? write : { key: write.key, rangeEnd: ONE_KEY };
-  const needs: Need[] = [{ kind: "write", range }];
+  const required: RequiredPermission[] = [{ kind: "write", range }];
   const reads = "prevKv" in write ? write.prevKv : (write.ifRevision ?? null) !== null;
-  if (reads) needs.push({ kind: "read", range });
+  if (reads) required.push({ kind: "read", range });
   if ("lease" in write && write.lease !== null) {
-    needs.push({ kind: "writeLease", leaseId: write.lease });
+    required.push({ kind: "writeLease", leaseId: write.lease });
   }
-  return needs;
+  return required;
 }

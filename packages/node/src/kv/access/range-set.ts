@@ -28,21 +28,21 @@ export class RangeSet {
         last.end = end;
       }
     }
-    this.coversAll = this.#intervalOf(FIRST_KEY)?.end === null;
+    this.coversAll = this.#findInterval(FIRST_KEY)?.end === null;
   }
 
   has(key: Uint8Array): boolean {
-    return this.coversAll || this.#intervalOf(key) !== null;
+    return this.coversAll || this.#findInterval(key) !== null;
   }
 
   /** Whether the set has every key of `range`. A reversed range counts as its first key. */
   covers(range: KeyRange): boolean {
     if (this.coversAll) return true;
-    const interval = this.#intervalOf(range.key.length === 0 ? FIRST_KEY : range.key);
+    const interval = this.#findInterval(range.key.length === 0 ? FIRST_KEY : range.key);
     return interval !== null && (isOneKey(range) || reaches(interval.end, endOf(range)));
   }
 
-  #intervalOf(key: Uint8Array): Interval | null {
+  #findInterval(key: Uint8Array): Interval | null {
     let [low, high] = [0, this.#intervals.length];
     while (low < high) {
       const middle = (low + high) >>> 1;

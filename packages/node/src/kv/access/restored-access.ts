@@ -33,12 +33,12 @@ export function withIssueTime(principal: Principal | null, issuedAtMs?: number):
  */
 export function withIssuePeriod(records: AccessRecords, period: IssuePeriod): AccessRecords {
   if (period.untilMs <= period.fromMs) return records;
-  let room = ACCESS_LIMITS.certificates;
-  for (const { certificates } of records.users.values()) room -= certificates.length;
+  let freeRecords = ACCESS_LIMITS.certificates;
+  for (const { certificates } of records.users.values()) freeRecords -= certificates.length;
   const users = new Map<string, UserRecord>();
   for (const [name, user] of records.users) {
-    const fits = room > 0 && user.certificates.length < LIMITS.userCertificates.value;
-    if (fits) room -= 1;
+    const fits = freeRecords > 0 && user.certificates.length < LIMITS.userCertificates.value;
+    if (fits) freeRecords -= 1;
     const certificates = [...user.certificates, recordOfPeriod(period)];
     users.set(name, fits ? { ...user, certificates } : user);
   }

@@ -10,7 +10,7 @@ import {
   writeHeader,
   writeSession,
 } from "./command-parts.ts";
-import { integerIn, setSafeInteger, wordIn } from "../encoding/integers.ts";
+import { readUint64, setSafeInteger, readUint32 } from "../encoding/integers.ts";
 import type {
   ChangeList,
   CommandEnvelope,
@@ -132,9 +132,9 @@ export function decodeChange(
   if (flags > (FLAG_CONDITION | FLAG_SESSION)) return invalid(`flags ${flags} are invalid`);
   const prefixBytes = prefixBytesOf(flags);
   if (end - from < prefixBytes) return invalid(`${end - from} bytes are too few for a command`);
-  const clusterTimeMs = integerIn(data, from + 3);
+  const clusterTimeMs = readUint64(data, from + 3);
   if (!Number.isSafeInteger(clusterTimeMs)) return invalid("the cluster time is too large");
-  const ifRevision = (flags & FLAG_CONDITION) === 0 ? null : integerIn(data, from + HEADER_BYTES);
+  const ifRevision = (flags & FLAG_CONDITION) === 0 ? null : readUint64(data, from + HEADER_BYTES);
   if (ifRevision !== null && !Number.isSafeInteger(ifRevision)) {
     return invalid("the revision is too large");
   }
@@ -150,14 +150,14 @@ export function decodeChange(
 
 /** Decodes a list of changes. If any is invalid, the whole list is. */
 export function decodeChanges(data: Uint8Array): DecodedCommand {
-  const clusterTimeMs = data.length < HEADER_BYTES ? Number.NaN : integerIn(data, 3);
+  const clusterTimeMs = data.length < HEADER_BYTES ? Number.NaN : readUint64(data, 3);
   if (data[1] !== 1 || data[2] !== 0 || !Number.isSafeInteger(clusterTimeMs)) {
     return invalid("the header of the change list is invalid");
   }
   const changes: ListedChange[] = [];
   for (let at = HEADER_BYTES; at < data.length;) {
     const from = at + LENGTH_BYTES;
-    at = from + wordIn(data, from - LENGTH_BYTES);
+    at = from + readUint32(data, from - LENGTH_BYTES);
     const change = at <= data.length ? decodeListed(data, from, at) : null;
     if (change?.kind !== "put" && change?.kind !== "delete" && change?.kind !== "txn") {
       return invalid(`change ${changes.length + 1} in the list is invalid`);

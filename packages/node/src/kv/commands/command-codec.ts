@@ -14,7 +14,7 @@ import {
   invalid,
   writeHeader,
 } from "./command-parts.ts";
-import { integerIn, setSafeInteger, wordIn } from "../encoding/integers.ts";
+import { readUint64, setSafeInteger, readUint32 } from "../encoding/integers.ts";
 import type {
   CommandEnvelope,
   DecodedCommand,
@@ -23,7 +23,12 @@ import type {
   SessionCommand,
 } from "./kv-command.ts";
 import { isSessionTtl } from "./kv-command.ts";
-import { commandOffset, decodeNamed, NAMED_VERSION, withPrincipals } from "./principal-codec.ts";
+import {
+  commandOffset,
+  decodeWithPrincipals,
+  PRINCIPALS_VERSION,
+  withPrincipals,
+} from "./principal-codec.ts";
 import { isRandomId } from "../primitives/random-id.ts";
 import { decodeVersion3, encodeVersion3, STORE_KINDS } from "./store-command-codec.ts";
 import { decodeTimed, TIMED_VERSION, withTime } from "./time-codec.ts";
@@ -67,11 +72,11 @@ export function encodeCommand(
 ): Uint8Array {
   const { proposedAtMs } = envelope;
   return proposedAtMs === undefined
-    ? encodeNamed(command, envelope, unclearedBytes)
-    : withTime(proposedAtMs, (allocate) => encodeNamed(command, envelope, allocate));
+    ? encodeWithPrincipals(command, envelope, unclearedBytes)
+    : withTime(proposedAtMs, (allocate) => encodeWithPrincipals(command, envelope, allocate));
 }
 
-function encodeNamed(
+function encodeWithPrincipals(
   command: KvCommand,
   envelope: EnvelopeToEncode,
   allocate: Allocate,
@@ -156,7 +161,7 @@ export function countGuardedWrites(data: Uint8Array): number {
   const start = commandOffset(data);
   if (data[start] !== 4) return countAt(start);
   let count = 0;
-  for (let at = start + HEADER_BYTES; at < data.length; at += LENGTH_BYTES + wordIn(data, at)) {
+  for (let at = start + HEADER_BYTES; at < data.length; at += LENGTH_BYTES + readUint32(data, at)) {
     count += countAt(at + LENGTH_BYTES);
   }
   return count;
@@ -175,7 +180,9 @@ export function decodeCommand(data: Uint8Array): DecodedCommand {
 }
 
 function decodeUntimed(data: Uint8Array): DecodedCommand {
-  return data[0] === NAMED_VERSION ? decodeNamed(data, decodeAnonymous) : decodeAnonymous(data);
+  return data[0] === PRINCIPALS_VERSION
+    ? decodeWithPrincipals(data, decodeAnonymous)
+    : decodeAnonymous(data);
 }
 
 function decodeAnonymous(data: Uint8Array): DecodedCommand {
@@ -217,14 +224,14 @@ function decodeSessionCommand(
   if (!hasRandomId && data.length !== HEADER_BYTES + 8) {
     return invalid(`${kind} cannot have ${data.length} bytes`);
   }
-  const clusterTimeMs = integerIn(data, 3);
+  const clusterTimeMs = readUint64(data, 3);
   if (!Number.isSafeInteger(clusterTimeMs)) return invalid("the cluster time is too large");
-  const number = integerIn(data, HEADER_BYTES);
+  const number = readUint64(data, HEADER_BYTES);
   const envelope = { clusterTimeMs, session: null };
   if (kind === "openSession") {
     if (!isSessionTtl(number)) return invalid(`session TTL ${number} ms is out of range`);
     if (!hasRandomId) return { kind, ttlMs: number, ...envelope };
-    const sessionId = integerIn(data, HEADER_BYTES + 8);
+    const sessionId = readUint64(data, HEADER_BYTES + 8);
     return isRandomId(sessionId)
       ? { kind, ttlMs: number, sessionId, ...envelope }
       : invalid("the session id is out of range");

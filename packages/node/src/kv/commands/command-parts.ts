@@ -1,5 +1,5 @@
 import type { SessionOperation } from "@quorate/wire";
-import { integerIn, setSafeInteger } from "../encoding/integers.ts";
+import { readUint64, setSafeInteger } from "../encoding/integers.ts";
 import type { DecodedCommand } from "./kv-command.ts";
 import { isSessionOperation } from "./kv-command.ts";
 
@@ -38,9 +38,9 @@ export function writeSession(view: DataView, at: number, session: SessionOperati
 }
 
 export function readSession(data: Uint8Array, at: number): SessionOperation | "bad" {
-  const sessionId = integerIn(data, at);
-  const serial = integerIn(data, at + 8);
-  const ackedBelow = integerIn(data, at + 16);
+  const sessionId = readUint64(data, at);
+  const serial = readUint64(data, at + 8);
+  const ackedBelow = readUint64(data, at + 16);
   const operation = { sessionId, serial, ackedBelow };
   const isSafe = Number.isSafeInteger(sessionId) && Number.isSafeInteger(serial);
   return isSafe && isSessionOperation(operation) ? operation : "bad";

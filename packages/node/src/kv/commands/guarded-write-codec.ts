@@ -1,5 +1,5 @@
 import { expandGuardedWrite, type GuardedWrite, type Transaction } from "@quorate/wire";
-import { integerIn, setSafeInteger, wordIn } from "../encoding/integers.ts";
+import { readUint64, setSafeInteger, readUint32 } from "../encoding/integers.ts";
 import { leaseIdOf, leaseWords } from "../primitives/lease-id.ts";
 
 /*
@@ -31,13 +31,13 @@ export function writeGuardedBody(
 
 /** Reads from `at` to the end of `data`. Returns null if the body is malformed. */
 export function readGuardedBody(data: Uint8Array, at: number): Transaction | null {
-  const head = wordIn(data, at);
+  const head = readUint32(data, at);
   const valueAt = at + FIXED_BYTES + (head & 0xffff);
   if (valueAt > data.length) return null;
   return expandGuardedWrite({
     flags: head >>> 16,
-    operand: integerIn(data, at + 4),
-    lease: leaseIdOf({ leaseHigh: wordIn(data, at + 12), leaseLow: wordIn(data, at + 16) }),
+    operand: readUint64(data, at + 4),
+    lease: leaseIdOf({ leaseHigh: readUint32(data, at + 12), leaseLow: readUint32(data, at + 16) }),
     key: data.subarray(at + FIXED_BYTES, valueAt),
     value: data.subarray(valueAt),
   });

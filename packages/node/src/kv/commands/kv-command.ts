@@ -94,7 +94,7 @@ export interface AccessCommand {
   readonly wallClockMs?: number;
 }
 
-/** Renews leases for their full TTL. All of them are judged for the envelope's principal. */
+/** Renews leases for their full TTL. All of them are authorized against the envelope's principal. */
 interface LeaseKeepAlive {
   readonly kind: "leaseKeepAlive";
   readonly leaseIds: readonly LeaseId[];

@@ -1,7 +1,7 @@
 import type { Principal } from "@quorate/wire";
 import { DecodeError, decodePrincipals, encodePrincipals } from "@quorate/wire";
 import { type Allocate, invalid } from "./command-parts.ts";
-import { wordIn } from "../encoding/integers.ts";
+import { readUint32 } from "../encoding/integers.ts";
 import type { DecodedCommand } from "./kv-command.ts";
 import { TIME_BYTES, TIMED_VERSION } from "./time-codec.ts";
 
@@ -11,11 +11,11 @@ import { TIME_BYTES, TIMED_VERSION } from "./time-codec.ts";
  *   u8 5 | u8 1 | u32 length | MessagePack of the distinct principals | u32 count
  *   | for the command, or for each of its changes: u16 number of its principal (0: none) | the command
  */
-export const NAMED_VERSION = 5;
+export const PRINCIPALS_VERSION = 5;
 const HEAD_BYTES = 6;
 
-/** A connection keeps its principal, so each is turned into text once. */
-const TEXTS = new WeakMap<Principal, string>();
+/** A connection keeps its principal, so the map key of each is computed once. */
+const PRINCIPAL_KEYS = new WeakMap<Principal, string>();
 
 /** Prefixes `command` with its senders. If there are none, returns it unchanged. */
 export function withPrincipals(
@@ -28,7 +28,7 @@ export function withPrincipals(
   const numberOf = new Map<string, number>();
   const numbers = senders.map(({ principal = null }) => {
     if (principal === null) return 0;
-    const text = textOf(principal);
+    const text = principalKey(principal);
     if (!numberOf.has(text)) numberOf.set(text, distinct.push(principal));
     return numberOf.get(text) ?? 0;
   });
@@ -37,7 +37,7 @@ export function withPrincipals(
   const commandAt = numbersAt + 2 * numbers.length;
   const data = allocate(commandAt + command.length);
   const view = new DataView(data.buffer, data.byteOffset, data.length);
-  view.setUint8(0, NAMED_VERSION);
+  view.setUint8(0, PRINCIPALS_VERSION);
   view.setUint8(1, 1);
   view.setUint32(2, table.length);
   data.set(table, HEAD_BYTES);
@@ -47,22 +47,22 @@ export function withPrincipals(
   return data;
 }
 
-function textOf(principal: Principal): string {
-  let text = TEXTS.get(principal);
+function principalKey(principal: Principal): string {
+  let text = PRINCIPAL_KEYS.get(principal);
   if (text === undefined) {
     text = Buffer.from(encodePrincipals([principal])).toString("latin1");
-    TEXTS.set(principal, text);
+    PRINCIPAL_KEYS.set(principal, text);
   }
   return text;
 }
 
 /** Changes with the same principal share one object. `decodeInner` must return a new command. */
-export function decodeNamed(
+export function decodeWithPrincipals(
   data: Uint8Array,
   decodeInner: (data: Uint8Array) => DecodedCommand,
 ): DecodedCommand {
-  const numbersAt = HEAD_BYTES + wordIn(data, 2) + 4;
-  const count = wordIn(data, numbersAt - 4);
+  const numbersAt = HEAD_BYTES + readUint32(data, 2) + 4;
+  const count = readUint32(data, numbersAt - 4);
   const commandAt = numbersAt + 2 * count;
   const isWhole = data[1] === 1 && commandAt < data.length;
   const principals = isWhole ? readPrincipals(data.subarray(HEAD_BYTES, numbersAt - 4)) : null;
@@ -86,9 +86,9 @@ export function decodeNamed(
 /** Where the command starts, after its time and its senders if it has any. */
 export function commandOffset(data: Uint8Array): number {
   const at = data[0] === TIMED_VERSION ? TIME_BYTES : 0;
-  if (data[at] !== NAMED_VERSION) return at;
-  const countAt = at + HEAD_BYTES + wordIn(data, at + 2);
-  return countAt + 4 + 2 * wordIn(data, countAt);
+  if (data[at] !== PRINCIPALS_VERSION) return at;
+  const countAt = at + HEAD_BYTES + readUint32(data, at + 2);
+  return countAt + 4 + 2 * readUint32(data, countAt);
 }
 
 const MALFORMED = invalid("the principals of the command are malformed");

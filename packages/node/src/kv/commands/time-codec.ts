@@ -1,7 +1,7 @@
 import { ENTRY_DATA_MAX_BYTES, unclearedBytes } from "@quorate/wire";
 import { STAMP_TIME_MAX_MS } from "../primitives/stamp.ts";
 import { type Allocate, invalid } from "./command-parts.ts";
-import { wordIn } from "../encoding/integers.ts";
+import { readUint32 } from "../encoding/integers.ts";
 import type { DecodedCommand } from "./kv-command.ts";
 
 /*
@@ -37,7 +37,7 @@ export function withTime(timeMs: number, encode: (allocate: Allocate) => Uint8Ar
 /** The leader's wall-clock time in an entry's command, in ms since 1970, or null. It decodes nothing else. */
 export function wallClockOf(data: Uint8Array): number | null {
   if (data[0] !== TIMED_VERSION || data[1] !== 1 || data.length <= TIME_BYTES) return null;
-  const timeMs = (wordIn(data, 0) & 0xffff) * 2 ** 32 + wordIn(data, 4);
+  const timeMs = (readUint32(data, 0) & 0xffff) * 2 ** 32 + readUint32(data, 4);
   return timeMs >= 1 && timeMs <= STAMP_TIME_MAX_MS ? timeMs : null;
 }
 

@@ -10,12 +10,12 @@ export function setSafeInteger(view: DataView, at: number, value: number): void 
  * Like {@link getInteger}, but without a DataView, which takes longer to create than the read
  * takes.
  */
-export function integerIn(bytes: Uint8Array, at: number): number {
-  return wordIn(bytes, at) * TWO_32 + wordIn(bytes, at + 4);
+export function readUint64(bytes: Uint8Array, at: number): number {
+  return readUint32(bytes, at) * TWO_32 + readUint32(bytes, at + 4);
 }
 
 /** Reads 4 big-endian bytes. */
-export function wordIn(bytes: Uint8Array, at: number): number {
+export function readUint32(bytes: Uint8Array, at: number): number {
   const high = ((bytes[at] ?? 0) << 24) | ((bytes[at + 1] ?? 0) << 16);
   return (high | ((bytes[at + 2] ?? 0) << 8) | (bytes[at + 3] ?? 0)) >>> 0;
 }

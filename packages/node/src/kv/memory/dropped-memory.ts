@@ -73,11 +73,11 @@ function collectInSteps(done: () => void): void {
     clearTimeout(timer);
     done();
   };
-  const askedMs = performance.now();
+  const requestedMs = performance.now();
   let hasBegun = false;
   const observer = new PerformanceObserver((list) => {
     for (const entry of list.getEntries()) {
-      const kind = entry.startTime < askedMs ? null : kindOf(entry);
+      const kind = entry.startTime < requestedMs ? null : kindOf(entry);
       if (kind === FULL_COLLECTION && hasBegun) return end();
       // If a collection was in progress, the next one counts.
       if (kind === MARKING_BEGINS || kind === FULL_COLLECTION) hasBegun = true;

@@ -51,7 +51,7 @@ interface Slab {
   end: number;
   /** Size of the live pairs, including their headers. */
   liveBytes: number;
-  isDrained: boolean;
+  isQueuedForCompaction: boolean;
   /**
    * The slab's only pair, in the memory of its log entry. `bytes` then holds only the header and
    * the key.
@@ -95,7 +95,7 @@ export class ValueSlabs {
 
   /**
    * Size of the live pairs that share memory with log entries and were stored since
-   * {@link forgetLenders}.
+   * {@link resetBorrowed}.
    */
   get borrowedBytes(): number {
     return this.#borrowedBytes;
@@ -325,7 +325,7 @@ export class ValueSlabs {
       isShared,
       end: 0,
       liveBytes: 0,
-      isDrained: false,
+      isQueuedForCompaction: false,
       borrowed: null,
     };
     this.#slabs[number] = slab;
@@ -335,11 +335,11 @@ export class ValueSlabs {
 
   /** Releases a closed slab if it is empty, or queues it for compaction if it is mostly dead. */
   #reclaim(slab: Slab): void {
-    if (slab.isDrained || slab.liveBytes > slab.end / 2) return;
+    if (slab.isQueuedForCompaction || slab.liveBytes > slab.end / 2) return;
     if (slab.liveBytes === 0) {
       this.#release(slab);
     } else {
-      slab.isDrained = true;
+      slab.isQueuedForCompaction = true;
       this.#sparse.push(slab);
     }
   }

@@ -2,7 +2,7 @@ import type { HistoryCursor, HistoryRequest } from "@quorate/wire";
 import { TURN_WORK, workOfBytes } from "../../ports/work.ts";
 import { compareBytes } from "../primitives/compare-bytes.ts";
 import { isInRange, isOneKey, visitUntil } from "./key-range.ts";
-import type { Moment, VersionStore } from "./version-store.ts";
+import type { RevisionPoint, VersionStore } from "./version-store.ts";
 import { NONE } from "./version-table.ts";
 
 /** Limits on one part. It may exceed the bytes by one change. */
@@ -46,7 +46,7 @@ export class ChangeLister {
     const start =
       cursor !== null && isBefore(cursor, end) ? cursor : { ...end, key: cursor?.key ?? null };
     if (start.key !== null) return this.#listOlder(start, start.key);
-    const rest = this.#take(this.#before(start), 1);
+    const rest = this.#take(this.#changesBefore(start), 1);
     if (rest !== null) return rest;
     const listedFrom = { revision: this.#first, sub: 0 };
     return this.#listOlder(isBefore(start, listedFrom) ? start : listedFrom, this.#selection.key);
@@ -57,7 +57,7 @@ export class ChangeLister {
     const first = { revision: this.#first, sub: 0, key: this.#selection.key };
     const start = this.#selection.cursor ?? first;
     const rest = start.key === null ? null : this.#listOlder(start, start.key);
-    return rest ?? this.#take(this.#from(isBefore(start, first) ? first : start), 0);
+    return rest ?? this.#take(this.#changesFrom(isBefore(start, first) ? first : start), 0);
   }
 
   get #isFull(): boolean {
@@ -90,12 +90,12 @@ export class ChangeLister {
   }
 
   /** The changes before `end`, newest first: those of the one key, or else all. */
-  *#before(end: Moment): Generator<number> {
+  *#changesBefore(end: RevisionPoint): Generator<number> {
     const store = this.#store;
     if (end.revision < this.#first) return;
     if (!isOneKey(this.#selection)) {
       const first = store.changes.placeOf(this.#first);
-      for (let at = this.#placeOf(end) - 1; at >= first; at--) yield store.changes.versionAt(at);
+      for (let at = this.#positionOf(end) - 1; at >= first; at--) yield store.changes.versionAt(at);
       return;
     }
     const slot = store.slotOf(this.#selection.key);
@@ -104,11 +104,11 @@ export class ChangeLister {
   }
 
   /** The changes from `start` on, oldest first: those of the one key, or else all. */
-  *#from(start: Moment): Generator<number> {
+  *#changesFrom(start: RevisionPoint): Generator<number> {
     const store = this.#store;
     if (!isOneKey(this.#selection)) {
       const end = store.changes.placeOf(this.#last + 1);
-      for (let at = this.#placeOf(start); at < end; at++) yield store.changes.versionAt(at);
+      for (let at = this.#positionOf(start); at < end; at++) yield store.changes.versionAt(at);
       return;
     }
     const slot = store.slotOf(this.#selection.key);
@@ -126,13 +126,13 @@ export class ChangeLister {
     }
   }
 
-  #placeOf({ revision, sub }: Moment): number {
+  #positionOf({ revision, sub }: RevisionPoint): number {
     const { changes } = this.#store;
     return Math.min(changes.placeOf(revision) + sub, changes.placeOf(revision + 1));
   }
 
   /** Lists the values that were current at the compacted revision and written before `end`, from `key` on. */
-  #listOlder(end: Moment, key: Uint8Array): HistoryCursor | null {
+  #listOlder(end: RevisionPoint, key: Uint8Array): HistoryCursor | null {
     const store = this.#store;
     const { fromRevision, rangeEnd, key: firstKey } = this.#selection;
     if (Math.max(fromRevision, 1) >= store.compactRevision) return null;
@@ -154,6 +154,6 @@ export class ChangeLister {
   }
 }
 
-function isBefore(a: Moment, b: Moment): boolean {
+function isBefore(a: RevisionPoint, b: RevisionPoint): boolean {
   return a.revision < b.revision || (a.revision === b.revision && a.sub < b.sub);
 }

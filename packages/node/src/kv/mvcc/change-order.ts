@@ -14,7 +14,7 @@ export function pushInOrder(
   changed: Uint32Array,
   [first, last]: readonly [first: number, last: number],
 ): boolean {
-  const positions = positionsOf(versions, changed, [first, last]);
+  const positions = startPositions(versions, changed, [first, last]);
   if (positions === null) return false;
   const inOrder = new Uint32Array(changed.length).fill(NO_VERSION);
   for (const slot of changed) {
@@ -37,7 +37,7 @@ export function pushInOrder(
  * The start position of each revision's changes, followed by their total. Null if the changes do
  * not fit the range of revisions.
  */
-function positionsOf(
+function startPositions(
   versions: VersionTable,
   changed: Uint32Array,
   [first, last]: readonly [first: number, last: number],

@@ -65,7 +65,7 @@ export class CompactedDeletes {
     else if (revision > span.revision || (revision === span.revision && sub !== span.sub)) {
       spans[at] = { ...span, revision, sub: null };
     }
-    if (spans.length > SPANS_MAX) this.#spans = merged(spans);
+    if (spans.length > SPANS_MAX) this.#spans = mergeSpans(spans);
   }
 
   /** The spans that may contain a key from `key` up to `end` (null: all). */
@@ -112,7 +112,7 @@ function keepOpen(gaps: readonly Gap[], count: number, closed: Set<number>): voi
 }
 
 /** Closes half of the gaps between the spans. */
-function merged(spans: readonly DeletedSpan[]): DeletedSpan[] {
+function mergeSpans(spans: readonly DeletedSpan[]): DeletedSpan[] {
   const gaps = spans.slice(1).map(({ first }, at) => {
     const previous = spans[at]?.last ?? "";
     let shared = 0;

@@ -101,7 +101,7 @@ export class IdleRange {
     for (const { first, revision, sub } of spans) {
       if (revision < start) continue;
       if (revision > start || sub === null) return null;
-      if (!request.noDelete) changes.push({ sub, event: deletionOf(first, revision) });
+      if (!request.noDelete) changes.push({ sub, event: deleteEvent(first, revision) });
     }
     const events = changes.toSorted((one, other) => one.sub - other.sub).map(({ event }) => event);
     // Previous values are gone. Only a put that may be the client's own, from before its watch, does without.
@@ -154,7 +154,7 @@ export class IdleRange {
   }
 }
 
-function deletionOf(text: string, modRevision: number): WatchEvent {
+function deleteEvent(text: string, modRevision: number): WatchEvent {
   const [key, value] = [Uint8Array.from(Buffer.from(text, "latin1")), new Uint8Array(0)];
   const kv = { key, value, createRevision: 0, modRevision, version: 0, lease: null };
   return { type: "delete", kv, prevKv: null };

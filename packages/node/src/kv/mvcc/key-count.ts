@@ -1,7 +1,7 @@
 import type { KeyRange } from "@quorate/wire";
 import { endOf } from "./key-range.ts";
-import { tallyOf } from "./leaf-tally.ts";
-import type { Moment, VersionStore } from "./version-store.ts";
+import { tallyLeaf } from "./leaf-tally.ts";
+import type { RevisionPoint, VersionStore } from "./version-store.ts";
 import { NONE } from "./version-table.ts";
 
 /** The number of keys in the first part of a range. */
@@ -32,7 +32,7 @@ export function countPart(
       return false;
     }
     if (leaf?.tally === null) {
-      leaf.tally = tallyOf(store, slots);
+      leaf.tally = tallyLeaf(store, slots);
       examined += slots.length;
     }
     const tally = leaf?.tally ?? null;
@@ -45,7 +45,7 @@ export function countPart(
   return { count, rest };
 }
 
-function countAt(store: VersionStore, slots: Uint32Array, moment: Moment): number {
+function countAt(store: VersionStore, slots: Uint32Array, moment: RevisionPoint): number {
   let count = 0;
   for (const slot of slots) if (store.versionAt(slot, moment) !== NONE) count += 1;
   return count;

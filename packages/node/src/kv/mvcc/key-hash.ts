@@ -20,7 +20,7 @@ export function keyHash(
   let v2 = 0x6c796765 ^ k0;
   let v3 = 0x74656462 ^ k1;
   const words = length >>> 2;
-  const last = endOf(bytes, start, length);
+  const last = finalWord(bytes, start, length);
   // One round per word of the key, the last of which includes the length, then three finalization
   // rounds.
   for (let round = 0; round < words + 4; round++) {
@@ -55,7 +55,7 @@ function wordAt(bytes: Uint8Array, at: number): number {
 }
 
 /** The final word: the bytes after the last whole word, and the length. */
-function endOf(bytes: Uint8Array, start: number, length: number): number {
+function finalWord(bytes: Uint8Array, start: number, length: number): number {
   const at = start + (length & ~3);
   let word = (length & 0xff) << 24;
   if ((length & 3) > 0) word |= bytes[at] ?? 0;

@@ -65,9 +65,7 @@ export class KeyIndex {
     insert(shard, slot + 1, hash);
   }
 
-  /**
-   * Like {@link add}, for bulk loading. The key may not be found until {@link settle} is called.
-   */
+  /** Like {@link add}, for bulk loading. The key may not be found until {@link flush} is called. */
   addSoon(slot: number, hash: number): void {
     const batches = (this.#batches ??= new Int32Array(SHARDS * BATCH_MAX * 2));
     const shard = hash & (SHARDS - 1);
@@ -76,18 +74,18 @@ export class KeyIndex {
     batches[at] = slot;
     batches[at + 1] = hash;
     this.#batchCounts[shard] = count + 1;
-    if (count + 1 === BATCH_MAX) this.#settleShard(shard, batches);
+    if (count + 1 === BATCH_MAX) this.#flushShard(shard, batches);
   }
 
   /** Inserts all batched keys. */
   settle(): void {
     const batches = this.#batches;
     if (batches === null) return;
-    for (let shard = 0; shard < SHARDS; shard++) this.#settleShard(shard, batches);
+    for (let shard = 0; shard < SHARDS; shard++) this.#flushShard(shard, batches);
     this.#batches = null;
   }
 
-  #settleShard(shard: number, batches: Int32Array): void {
+  #flushShard(shard: number, batches: Int32Array): void {
     const first = shard * BATCH_MAX * 2;
     const end = first + (this.#batchCounts[shard] ?? 0) * 2;
     const into = this.#shardOf(shard);

@@ -25,11 +25,11 @@ export interface Tally {
 }
 
 /** A reader may store a tally here. It is reset to null when it no longer holds. */
-export interface Tallied {
+export interface TallyHolder {
   tally: Tally | null;
 }
 
-interface Leaf extends Tallied {
+interface Leaf extends TallyHolder {
   /** Lower bound of this leaf's keys, and upper bound of the previous leaf's. */
   readonly from: Uint8Array;
   readonly slots: Uint32Array;
@@ -50,7 +50,7 @@ export interface SlotKeys {
 export type KeyVisitor = (slot: number) => boolean;
 
 /** Called with consecutive slots until it returns false. `leaf` is null unless they fill one. */
-export type RunVisitor = (slots: Uint32Array, leaf: Tallied | null) => boolean;
+export type RunVisitor = (slots: Uint32Array, leaf: TallyHolder | null) => boolean;
 
 /**
  * Key slots sorted by key, outside the JavaScript heap: an array of leaves with a few hundred slots
@@ -100,7 +100,7 @@ export class KeyOrder {
     this.#leafAt(this.#leafOf(key)).tally = null;
   }
 
-  /** Removes the slot of a key that was deleted, which leaves the tally true. */
+  /** Removes the slot of a key that was deleted, so the leaf's tally stays valid. */
   remove(slot: number, key: Uint8Array): void {
     const at = this.#leafOf(key);
     const leaf = this.#leafAt(at);

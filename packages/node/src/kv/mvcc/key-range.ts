@@ -1,8 +1,8 @@
 import type { KeyRange } from "@quorate/wire";
 import { KEY_MAX_BYTES } from "@quorate/wire";
 import { compareBytes } from "../primitives/compare-bytes.ts";
-import { tallyOf } from "./leaf-tally.ts";
-import type { Moment, VersionStore } from "./version-store.ts";
+import { tallyLeaf } from "./leaf-tally.ts";
+import type { RevisionPoint, VersionStore } from "./version-store.ts";
 import { NONE } from "./version-table.ts";
 
 /** The work of entering a leaf of the key order. */
@@ -43,20 +43,20 @@ export function keyAfter(key: Uint8Array): Uint8Array {
 export function visitRange(
   store: VersionStore,
   range: KeyRange,
-  moment: Moment,
+  moment: RevisionPoint,
   visit: VersionVisitor,
 ): void {
   visitUntil(store, { range, moment, endWork: Infinity }, visit);
 }
 
 /**
- * Like {@link visitRange}, but it stops once the store's work has reached `endWork`, and then returns
- * the rest of the range. Deleted keys count against no limit, so a leaf that has mostly those
- * remembers the others for the next scan.
+ * Like {@link visitRange}, but it stops once the store's work has reached `endWork`, and then
+ * returns the rest of the range. Deleted keys count against no limit, so a leaf with mostly deleted
+ * keys caches its live slots for the next scan.
  */
 export function visitUntil(
   store: VersionStore,
-  { range, moment, endWork }: { range: KeyRange; moment: Moment; endWork: number },
+  { range, moment, endWork }: { range: KeyRange; moment: RevisionPoint; endWork: number },
   visit: VersionVisitor,
 ): KeyRange | null {
   if (isOneKey(range)) {
@@ -68,8 +68,8 @@ export function visitUntil(
   let rest: KeyRange | null = null;
   store.visitRuns(range.key, endOf(range), (slots, leaf) => {
     const tally = leaf?.tally ?? null;
-    const few = tally !== null && tally.since <= completeRevision ? tally.few : null;
-    const candidates = few ?? slots;
+    const sparseSlots = tally !== null && tally.since <= completeRevision ? tally.few : null;
+    const candidates = sparseSlots ?? slots;
     let missing = 0;
     store.work += LEAF_WORK;
     for (let at = 0; at < candidates.length; at++) {
@@ -81,7 +81,7 @@ export function visitUntil(
       rest = { key: keyAfter(store.keyOf(store.newestOf(slot))), rangeEnd: range.rangeEnd };
       return false;
     }
-    if (leaf?.tally === null && 2 * missing > slots.length) leaf.tally = tallyOf(store, slots);
+    if (leaf?.tally === null && 2 * missing > slots.length) leaf.tally = tallyLeaf(store, slots);
     return true;
   });
   return rest;

@@ -2,7 +2,7 @@ import type { Tally } from "./key-order.ts";
 import type { VersionStore } from "./version-store.ts";
 
 /** Examines the slots of a whole leaf of the key order. */
-export function tallyOf(store: VersionStore, slots: Uint32Array): Tally {
+export function tallyLeaf(store: VersionStore, slots: Uint32Array): Tally {
   const existing: number[] = [];
   let since = 0;
   for (const slot of slots) {
@@ -11,6 +11,6 @@ export function tallyOf(store: VersionStore, slots: Uint32Array): Tally {
     since = Math.max(since, version > 0 ? createRevision : modRevision);
   }
   store.work += slots.length;
-  const few = 2 * existing.length < slots.length ? Uint32Array.from(existing) : null;
-  return { existing: existing.length, since, few };
+  const sparseSlots = 2 * existing.length < slots.length ? Uint32Array.from(existing) : null;
+  return { existing: existing.length, since, few: sparseSlots };
 }

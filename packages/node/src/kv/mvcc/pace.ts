@@ -1,13 +1,13 @@
 import type { KeyRange } from "@quorate/wire";
 import type { Steps } from "../../ports/work.ts";
 import { type VersionVisitor, visitUntil } from "./key-range.ts";
-import type { Moment, VersionStore } from "./version-store.ts";
+import type { RevisionPoint, VersionStore } from "./version-store.ts";
 
 /**
  * Tells a computation on the store when to yield. While it is suspended, compacted history may be
  * freed and values may move. It may keep readable versions across a yield, but no slot and no view.
  */
-export class Pace {
+export class Pacer {
   readonly #store: VersionStore;
   #endWork = Infinity;
 
@@ -26,7 +26,7 @@ export class Pace {
   }
 
   /** Visits the version that each key in a range had at `moment`, in key order. */
-  *visit(range: KeyRange, moment: Moment, visitor: VersionVisitor): Steps<void> {
+  *visit(range: KeyRange, moment: RevisionPoint, visitor: VersionVisitor): Steps<void> {
     for (let rest: KeyRange | null = range; ; yield) {
       rest = visitUntil(this.#store, { range: rest, moment, endWork: this.#endWork }, visitor);
       if (rest === null) return;

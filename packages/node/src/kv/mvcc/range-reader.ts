@@ -10,10 +10,10 @@ import type { Steps } from "../../ports/work.ts";
 import { leaseIdOf } from "../primitives/lease-id.ts";
 import { type CountedPart, countPart } from "./key-count.ts";
 import { endOf, isOneKey, keyAfter, type VersionVisitor } from "./key-range.ts";
-import type { Pace } from "./pace.ts";
+import type { Pacer } from "./pace.ts";
 import type { RangeSource, SizedSource } from "./sort-versions.ts";
 import { firstSorted, firstSortedInSteps } from "./sort-versions.ts";
-import type { Moment, VersionStore } from "./version-store.ts";
+import type { RevisionPoint, VersionStore } from "./version-store.ts";
 import { NONE } from "./version-table.ts";
 
 /** Limits on what is scanned in one event loop iteration. */
@@ -51,16 +51,16 @@ export function* selectAll(
   store: SizedSource,
   selection: RangeSelection,
   visitKeys: (visitor: VersionVisitor) => Steps<void>,
-  pace: Pick<Pace, "isDue">,
+  pace: Pick<Pacer, "isDue">,
 ): Steps<Selected> {
   const { limit, sortOrder, sortTarget, countOnly } = selection;
   const filtered = hasFilter(selection);
-  const isCutFirst = limit > 0 && sortOrder === "none" && !filtered;
+  const limitsBeforeSort = limit > 0 && sortOrder === "none" && !filtered;
   const found: number[] = [];
   let count = 0;
   yield* visitKeys((version) => {
     count += 1;
-    const isWanted = !countOnly && (!isCutFirst || found.length <= limit);
+    const isWanted = !countOnly && (!limitsBeforeSort || found.length <= limit);
     if (isWanted && isSelected(store, selection, version)) found.push(version);
     return true;
   });
@@ -90,11 +90,11 @@ export function selectPart(
   }
   const moment = { revision, sub: Infinity };
   const isByKey = sortTarget === "key" || sortOrder === "none";
-  const part = new Part(store, selection, isByKey ? limit : 0);
-  const isDown = isByKey && sortOrder === "descend";
-  const rest = isDown
-    ? visitDown(store, selection, moment, part)
-    : visitUp(store, selection, moment, part);
+  const part = new PartCollector(store, selection, isByKey ? limit : 0);
+  const isDescending = isByKey && sortOrder === "descend";
+  const rest = isDescending
+    ? visitDescending(store, selection, moment, part)
+    : visitAscending(store, selection, moment, part);
   const found = isByKey ? part.found : firstSorted(store, selection, part.found);
   store.work += SORT_WORK * part.found.length;
   const further =
@@ -108,7 +108,7 @@ export function selectPart(
 }
 
 /** Collects the records of one part, and tracks whether the part is full. */
-class Part {
+class PartCollector {
   readonly found: number[] = [];
   count = 0;
   scanned = 0;
@@ -145,11 +145,11 @@ class Part {
 }
 
 /** Adds keys to `part` until it is full. Returns the rest of the range, or null. */
-export function visitUp(
+export function visitAscending(
   store: VersionStore,
   range: KeyRange,
-  moment: Moment,
-  part: Pick<Part, "isFull" | "add">,
+  moment: RevisionPoint,
+  part: Pick<PartCollector, "isFull" | "add">,
 ): KeyRange | null {
   if (isOneKey(range)) {
     part.add(store.findAt(range.key, moment));
@@ -169,13 +169,13 @@ export function visitUp(
   return rest;
 }
 
-export function visitDown(
+export function visitDescending(
   store: VersionStore,
   range: KeyRange,
-  moment: Moment,
-  part: Pick<Part, "isFull" | "add">,
+  moment: RevisionPoint,
+  part: Pick<PartCollector, "isFull" | "add">,
 ): KeyRange | null {
-  if (isOneKey(range)) return visitUp(store, range, moment, part);
+  if (isOneKey(range)) return visitAscending(store, range, moment, part);
   let rest: KeyRange | null = null;
   store.visitBelow(endOf(range), (slot) => {
     if (store.isBelow(slot, range.key)) return false;

@@ -3,8 +3,14 @@ import type { Steps } from "../../ports/work.ts";
 import { satisfies } from "./transaction-compare.ts";
 import { countPart } from "./key-count.ts";
 import { isOneKey } from "./key-range.ts";
-import { comparisonBy, hasFilter, isSelected, visitDown, visitUp } from "./range-reader.ts";
-import type { Moment, VersionStore } from "./version-store.ts";
+import {
+  comparisonBy,
+  hasFilter,
+  isSelected,
+  visitDescending,
+  visitAscending,
+} from "./range-reader.ts";
+import type { RevisionPoint, VersionStore } from "./version-store.ts";
 import { NONE } from "./version-table.ts";
 
 /** A step scans or compares this many keys: one or two milliseconds. */
@@ -17,7 +23,7 @@ const COMPARED_BYTES = 2048;
 const NO_VERSIONS = new Uint32Array(0);
 
 /** Measures work, in scanned keys, to divide it into steps. */
-export class Effort {
+export class WorkCounter {
   total = 0;
   #stepEnd = STEP_WORK;
 
@@ -39,7 +45,7 @@ export function* scanCompare(
   store: VersionStore,
   compare: Compare,
   revision: number,
-  effort: Effort,
+  effort: WorkCounter,
 ): Steps<boolean> {
   const moment = { revision, sub: Infinity };
   const keyWork = 1 + (compare.target === "value" ? compare.operand.length / COMPARED_BYTES : 0);
@@ -58,7 +64,7 @@ export function* scanCompare(
   };
   for (let rest: KeyRange | null = compare; rest !== null && part.holds;) {
     part.isFull = false;
-    rest = visitUp(store, rest, moment, part);
+    rest = visitAscending(store, rest, moment, part);
     if (effort.add(SEEK_WORK)) yield;
   }
   return part.isEmpty ? satisfies(compare, store, NONE) : part.holds;
@@ -74,12 +80,17 @@ export class RangeScan {
   /** In the order of the reply. */
   versions: Uint32Array = NO_VERSIONS;
   readonly #store: VersionStore;
-  readonly #moment: Moment;
-  readonly #effort: Effort;
+  readonly #moment: RevisionPoint;
+  readonly #effort: WorkCounter;
   /** One more than the limit, to learn whether there are more. */
   readonly #max: number;
 
-  constructor(store: VersionStore, selection: RangeSelection, revision: number, effort: Effort) {
+  constructor(
+    store: VersionStore,
+    selection: RangeSelection,
+    revision: number,
+    effort: WorkCounter,
+  ) {
     this.selection = selection;
     this.#store = store;
     this.#moment = { revision, sub: Infinity };
@@ -139,10 +150,10 @@ export class RangeScan {
         this.isFull = length === found.length || effort.isStepOver;
       },
     };
-    const isDown = selection.sortTarget === "key" && selection.sortOrder === "descend";
+    const isDescending = selection.sortTarget === "key" && selection.sortOrder === "descend";
     for (let rest: KeyRange | null = selection; rest !== null && length < found.length;) {
       part.isFull = false;
-      rest = (isDown ? visitDown : visitUp)(store, rest, this.#moment, part);
+      rest = (isDescending ? visitDescending : visitAscending)(store, rest, this.#moment, part);
       if (effort.add(SEEK_WORK)) yield;
     }
     return found.subarray(0, length);

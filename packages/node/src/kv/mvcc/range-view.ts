@@ -2,18 +2,18 @@ import type { Compare, RangeSelection } from "@quorate/wire";
 import type { Steps } from "../../ports/work.ts";
 import type { StoreRefusal } from "../commands/kv-result.ts";
 import { selectPart, type SelectedPart } from "./range-reader.ts";
-import { Effort, RangeScan, scanCompare } from "./range-scan.ts";
-import { refuseRevision } from "./revision-check.ts";
+import { WorkCounter, RangeScan, scanCompare } from "./range-scan.ts";
+import { checkRevision } from "./revision-check.ts";
 import { type PinHolder, VERSION_BYTES } from "./version-pins.ts";
 import type { VersionStore } from "./version-store.ts";
 
 /** Freeing a version may move others, so it counts as this many scanned keys. */
 const FREE_WORK = 8;
 const UNPIN_WORK = 1 / 8;
-/** Of the quota that keys and values leave free. */
+/** The fraction of the free quota, after keys and values, that a view's history may take. */
 const HISTORY_MAX_SHARE = 3 / 4;
 /** More than the largest write, which a full store would refuse without ever exceeding its quota. */
-const WRITE_ROOM_BYTES = 8 * 1024 * 1024;
+const WRITE_HEADROOM_BYTES = 8 * 1024 * 1024;
 
 /** Reads the versions that a view has selected. */
 export type ViewRecords = Pick<
@@ -38,7 +38,7 @@ export class RangeView implements PinHolder {
   readonly revision: number;
   oldestRevision: number;
   ranges: readonly RangeScan[] = [];
-  readonly effort: Effort = new Effort();
+  readonly effort: WorkCounter = new WorkCounter();
   pinnedBytes = 0;
   storeMaxBytes = 0;
   isWaiting = false;
@@ -73,7 +73,7 @@ export class RangeView implements PinHolder {
   /** From now on it delays the sweep only while any write still fits in the quota. */
   yieldToWrites(quotaBytes: number): void {
     this.isWaiting = true;
-    this.storeMaxBytes = Math.min(this.storeMaxBytes, quotaBytes - WRITE_ROOM_BYTES);
+    this.storeMaxBytes = Math.min(this.storeMaxBytes, quotaBytes - WRITE_HEADROOM_BYTES);
   }
 
   /** In the store as it is now. */
@@ -95,7 +95,7 @@ export class RangeView implements PinHolder {
     const heldFrom = earlier?.loss === null ? earlier.oldestRevision : Infinity;
     for (const { revision } of selections) {
       if (revision >= heldFrom && revision <= this.revision) continue;
-      const refusal = refuseRevision(state, revision);
+      const refusal = checkRevision(state, revision);
       if (refusal !== null) return refusal;
     }
     this.ranges = selections.map((selection) => {

@@ -2,7 +2,7 @@ import type { StoreRefusal } from "../commands/kv-result.ts";
 import type { VersionStore } from "./version-store.ts";
 
 /** Why the store cannot be read at `revision` (0 for the current one), or null if it can. */
-export function refuseRevision(
+export function checkRevision(
   { revision: newest, versions }: { readonly revision: number; readonly versions: VersionStore },
   revision: number,
 ): StoreRefusal | null {
@@ -12,10 +12,13 @@ export function refuseRevision(
   }
   return revision === 0 || revision >= versions.compactRevision
     ? null
-    : compacted(versions, revision);
+    : revisionCompactedRefusal(versions, revision);
 }
 
-export function compacted({ compactRevision }: VersionStore, revision: number): StoreRefusal {
+export function revisionCompactedRefusal(
+  { compactRevision }: VersionStore,
+  revision: number,
+): StoreRefusal {
   const message = `revision ${revision} is compacted: the oldest that can be read is ${compactRevision}`;
   return { code: "compacted", message, compactRevision };
 }

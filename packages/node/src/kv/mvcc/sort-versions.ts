@@ -1,7 +1,7 @@
 import type { KeyRecord, RangeSelection } from "@quorate/wire";
 import type { Steps } from "../../ports/work.ts";
 import { compareBytes } from "../primitives/compare-bytes.ts";
-import type { Pace } from "./pace.ts";
+import type { Pacer } from "./pace.ts";
 import type { VersionStore } from "./version-store.ts";
 
 export type RecordRevisions = Pick<KeyRecord, "createRevision" | "modRevision" | "version">;
@@ -54,7 +54,7 @@ export function* firstSortedInSteps(
   store: SizedSource,
   selection: Order,
   versions: readonly number[],
-  pace: Pick<Pace, "isDue">,
+  pace: Pick<Pacer, "isDue">,
 ): Steps<number[]> {
   const { sortTarget, sortOrder, limit } = selection;
   if (pace.isDue) yield;
@@ -83,7 +83,7 @@ export function* firstSortedInSteps(
 export function sortedByKey(
   store: VersionStore,
   versions: readonly number[],
-  pace: Pick<Pace, "isDue">,
+  pace: Pick<Pacer, "isDue">,
 ): Steps<number[]> {
   const keyOf = (version: number): Uint8Array => {
     store.work += 4 + (store.keyBytesOf(version) >>> 8);

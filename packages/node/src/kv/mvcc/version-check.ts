@@ -5,8 +5,8 @@ import type { PairRun } from "../memory/value-slabs.ts";
 import { PAIR_HEADER_BYTES, sizeOf } from "../memory/value-slabs.ts";
 import { damaged } from "../encoding/snapshot-error.ts";
 import type { StateHash } from "../primitives/state-hash.ts";
-import { ChangeCensus } from "./change-census.ts";
-import { VersionMember } from "./version-member.ts";
+import { ChangeNumberCheck } from "./change-number-check.ts";
+import { VersionHashInput } from "./version-hash-input.ts";
 import { VERSION_BYTES } from "./version-pins.ts";
 import type { Rows, VersionFields } from "./version-table.ts";
 
@@ -16,7 +16,7 @@ export interface VersionRun extends PairRun, Rows {
 }
 
 /** A key of a level 1 store, which has one version of each. */
-export interface OnlyVersion extends Omit<VersionFields, "keySlot"> {
+export interface SingleVersion extends Omit<VersionFields, "keySlot"> {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
 }
@@ -35,7 +35,7 @@ export interface VersionTotals {
   readonly oldVersionBytes: number;
   readonly deletionBytes: number;
   readonly putBytes: number;
-  /** See {@link ChangeCensus.hasGapsAtCompaction}. */
+  /** See {@link ChangeNumberCheck.hasGapsAtCompaction}. */
   readonly hasGapsAtCompaction: boolean;
 }
 
@@ -48,8 +48,8 @@ const OUT_OF_ORDER = "the keys and their versions are out of order";
 export class VersionCheck {
   readonly #hash: StateHash;
   readonly #compactRevision: number;
-  readonly #census: ChangeCensus;
-  readonly #member = new VersionMember();
+  readonly #numberCheck: ChangeNumberCheck;
+  readonly #member = new VersionHashInput();
   readonly #lastKey = new Uint8Array(KEY_MAX_BYTES);
   #lastKeyBytes = 0;
   #lastPairBytes = 0;
@@ -68,7 +68,7 @@ export class VersionCheck {
   constructor(hash: StateHash, { compactRevision, firstRevision, revision }: RevisionSpan) {
     this.#hash = hash;
     this.#compactRevision = compactRevision;
-    this.#census = new ChangeCensus(firstRevision, revision, compactRevision);
+    this.#numberCheck = new ChangeNumberCheck(firstRevision, revision, compactRevision);
   }
 
   /**
@@ -102,7 +102,7 @@ export class VersionCheck {
   }
 
   /** Keys may come in any order. One that appears twice changes the state hash. */
-  addOnly(version: OnlyVersion): void {
+  addSingle(version: SingleVersion): void {
     const { key, value, modRevision } = version;
     this.#endKey();
     this.#lastMember = version.version === 0 ? null : this.#member.ofFields(version, key.length);
@@ -112,14 +112,14 @@ export class VersionCheck {
   /** Call after the last version. */
   finish(): VersionTotals {
     this.#endKey();
-    if (!this.#census.isComplete) throw damaged("changes are missing");
+    if (!this.#numberCheck.isComplete) throw damaged("changes are missing");
     return {
       keyCount: this.#keyCount,
       payloadBytes: this.#payloadBytes,
       oldVersionBytes: this.#totalBytes - this.#payloadBytes,
       deletionBytes: this.#deletionBytes,
       putBytes: this.#putBytes,
-      hasGapsAtCompaction: this.#census.hasGapsAtCompaction,
+      hasGapsAtCompaction: this.#numberCheck.hasGapsAtCompaction,
     };
   }
 
@@ -151,7 +151,7 @@ export class VersionCheck {
   }
 
   #count(revision: number, sub: number, pairBytes: number): void {
-    if (revision >= this.#compactRevision && !this.#census.add(revision, sub)) {
+    if (revision >= this.#compactRevision && !this.#numberCheck.add(revision, sub)) {
       throw damaged(`it has a change of revision ${revision}, which it does not cover`);
     }
     this.#lastRevision = revision;

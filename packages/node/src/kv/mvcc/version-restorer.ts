@@ -8,12 +8,12 @@ import type { KeyTable } from "./key-table.ts";
 import { damaged } from "../encoding/snapshot-error.ts";
 import type { ValueSlabs } from "../memory/value-slabs.ts";
 import { PAIR_HEADER_BYTES, sizeOf } from "../memory/value-slabs.ts";
-import type { OnlyVersion, RevisionSpan, VersionRun, VersionTotals } from "./version-check.ts";
+import type { SingleVersion, RevisionSpan, VersionRun, VersionTotals } from "./version-check.ts";
 import type { VersionTable } from "./version-table.ts";
 import { NONE } from "./version-table.ts";
 
 /** The components of a version store. All must be empty before a snapshot is restored. */
-export interface VersionParts {
+export interface VersionStoreTables {
   readonly versions: VersionTable;
   readonly values: ValueSlabs;
   readonly keys: KeyTable;
@@ -29,7 +29,7 @@ export interface VersionParts {
  * match them. Any other rule belongs in the check, which also runs without this class.
  */
 export class VersionRestorer {
-  readonly #parts: VersionParts;
+  readonly #tables: VersionStoreTables;
   readonly #span: RevisionSpan;
   /** Where the current run's pairs were stored. */
   #locations = new Float64Array(0);
@@ -40,16 +40,16 @@ export class VersionRestorer {
   #changedCount = 0;
 
   /** `keys` is the approximate number of keys to expect. */
-  constructor(parts: VersionParts, span: RevisionSpan, keys: number) {
-    this.#parts = parts;
+  constructor(tables: VersionStoreTables, span: RevisionSpan, keys: number) {
+    this.#tables = tables;
     this.#span = span;
     this.#changed = new Uint32Array(keys);
-    parts.index.reserve(keys);
+    tables.index.reserve(keys);
   }
 
   /** `startsKey` is 1 for each version that is its key's first. */
   add(run: VersionRun, startsKey: Uint8Array): void {
-    const { versions, values, keys, index, order, seed } = this.#parts;
+    const { versions, values, keys, index, order, seed } = this.#tables;
     const { bytes, view, count, rowsAt, rowBytes } = run;
     if (this.#locations.length < count) this.#locations = new Float64Array(count);
     const locations = this.#locations;
@@ -71,8 +71,8 @@ export class VersionRestorer {
   }
 
   /** Adds a key's only version. Keys may come in any order. */
-  addOnly({ key, value, ...fields }: OnlyVersion): void {
-    const { index, values, order, keys, seed, versions } = this.#parts;
+  addOnly({ key, value, ...fields }: SingleVersion): void {
+    const { index, values, order, keys, seed, versions } = this.#tables;
     const hash = keyHash(seed, key);
     if (index.find(key, hash) !== NONE) throw damaged("a key appears twice");
     const keySlot = keys.take();
@@ -84,7 +84,7 @@ export class VersionRestorer {
 
   /** Call once all versions are added. Rebuilds the change log. */
   finish({ hasGapsAtCompaction }: VersionTotals): void {
-    const { versions, changes, index } = this.#parts;
+    const { versions, changes, index } = this.#tables;
     const { firstRevision, revision } = this.#span;
     index.settle();
     const changed = this.#changed.subarray(0, this.#changedCount);
@@ -96,7 +96,7 @@ export class VersionRestorer {
 
   /** Renumbers the changes at the compaction point, so that every release loads the next snapshot. */
   #closeGaps(changed: Uint32Array): void {
-    const { versions } = this.#parts;
+    const { versions } = this.#tables;
     const inOrder = changed
       .filter((version) => versions.modRevisionOf(version) === this.#span.compactRevision)
       .sort((a, b) => versions.subOf(a) - versions.subOf(b));
@@ -104,7 +104,7 @@ export class VersionRestorer {
   }
 
   #register(version: number, keySlot: number, location: number): void {
-    const { versions, keys } = this.#parts;
+    const { versions, keys } = this.#tables;
     versions.setLocation(version, location);
     keys.setNewest(keySlot, version);
     if (versions.modRevisionOf(version) >= this.#span.compactRevision) this.#noteChange(version);

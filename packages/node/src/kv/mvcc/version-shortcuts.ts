@@ -30,9 +30,9 @@ export class VersionShortcuts {
   after(slot: number, from: number, revision: number): number {
     const versions = this.#versions;
     const known = this.#byKey.get(slot) ?? [];
-    const place = countWhile(known, (shortcut) => shortcut.revision <= revision);
+    const position = countWhile(known, (shortcut) => shortcut.revision <= revision);
     const added: Shortcut[] = [];
-    let at = known[place]?.version ?? from;
+    let at = known[position]?.version ?? from;
     for (let steps = 1; ; steps++) {
       const previous = versions.previousOf(at);
       if (previous === NONE || versions.modRevisionOf(previous) <= revision) break;
@@ -42,7 +42,10 @@ export class VersionShortcuts {
       added.push({ revision: versions.modRevisionOf(at), version: at });
     }
     if (added.length > 0) {
-      this.#byKey.set(slot, known.slice(0, place).concat(added.reverse(), known.slice(place)));
+      this.#byKey.set(
+        slot,
+        known.slice(0, position).concat(added.reverse(), known.slice(position)),
+      );
     }
     return at;
   }

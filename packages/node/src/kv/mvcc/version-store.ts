@@ -15,7 +15,7 @@ import { NO_STAMP, type Stamp } from "../primitives/stamp.ts";
 import { leaseIdOf, leaseWords } from "../primitives/lease-id.ts";
 import type { StateHash } from "../primitives/state-hash.ts";
 import { ValueSlabs } from "../memory/value-slabs.ts";
-import { VersionMember } from "./version-member.ts";
+import { VersionHashInput } from "./version-hash-input.ts";
 import { VERSION_BYTES, VersionPins } from "./version-pins.ts";
 import type { RevisionSpan, VersionTotals } from "./version-check.ts";
 import { VersionRestorer } from "./version-restorer.ts";
@@ -29,13 +29,13 @@ const NO_BYTES: Uint8Array = new Uint8Array(0);
  * A point in the store's history: after the first `sub` changes of `revision`, or all of them if
  * Infinity.
  */
-export interface Moment {
+export interface RevisionPoint {
   readonly revision: number;
   readonly sub: number;
 }
 
 /** Change number `sub` of its revision, counting from 0. */
-export interface Change extends Moment {
+export interface Change extends RevisionPoint {
   readonly lease: LeaseId | null;
 }
 
@@ -101,7 +101,7 @@ export class VersionStore {
   /** Affects only the layout of the index, so it is not part of the replicated state. */
   readonly #seed: HashSeed = newSeed();
   readonly #hash: StateHash;
-  readonly #member = new VersionMember();
+  readonly #member = new VersionHashInput();
   #keyCount = 0;
   #payloadBytes = 0;
   #oldVersionBytes = 0;
@@ -113,7 +113,7 @@ export class VersionStore {
   /** Number of active readers of old versions. Nothing is freed while there are any. */
   #readers = 0;
   /** The totals as of {@link hideWrites}. */
-  #shown: Totals | null = null;
+  #visibleTotals: Totals | null = null;
 
   /** @param hash Updated whenever a key's newest version changes. */
   constructor(hash: StateHash) {
@@ -122,34 +122,35 @@ export class VersionStore {
 
   /** Number of existing keys. */
   get keyCount(): number {
-    return this.#shown?.keyCount ?? this.#keyCount;
+    return this.#visibleTotals?.keyCount ?? this.#keyCount;
   }
 
   /** Total size of the existing keys and their values. */
   get payloadBytes(): number {
-    return this.#shown?.payloadBytes ?? this.#payloadBytes;
+    return this.#visibleTotals?.payloadBytes ?? this.#payloadBytes;
   }
 
   /** Total size of the old versions that have not been freed. */
   get oldVersionBytes(): number {
-    return this.#shown?.oldVersionBytes ?? this.#oldVersionBytes;
+    return this.#visibleTotals?.oldVersionBytes ?? this.#oldVersionBytes;
   }
 
   /** Number of old versions and deletions that have not been freed. */
   get oldVersionCount(): number {
     return (
-      this.#shown?.oldVersionCount ?? this.#versions.count - this.#keyCount - this.pins.droppedCount
+      this.#visibleTotals?.oldVersionCount ??
+      this.#versions.count - this.#keyCount - this.pins.droppedCount
     );
   }
 
   /** The part of {@link oldVersionBytes} that is the keys of deletions. */
   get deletionBytes(): number {
-    return this.#shown?.deletionBytes ?? this.#deletionBytes;
+    return this.#visibleTotals?.deletionBytes ?? this.#deletionBytes;
   }
 
   /** The sum of {@link putBytesOf} over the {@link changes}. */
   get putBytes(): number {
-    return this.#shown?.putBytes ?? this.#putBytes;
+    return this.#visibleTotals?.putBytes ?? this.#putBytes;
   }
 
   /** Cumulative size of all old versions, including freed ones. */
@@ -205,19 +206,19 @@ export class VersionStore {
   }
 
   /** The version of `key` at `moment`, or {@link NONE}. */
-  findAt(key: Uint8Array, moment: Moment): number {
+  findAt(key: Uint8Array, moment: RevisionPoint): number {
     const slot = this.slotOf(key);
     return slot === NONE ? NONE : this.versionAt(slot, moment);
   }
 
   /** The version that the key in `slot` had at `moment`, or {@link NONE} if it did not exist. */
-  versionAt(slot: number, moment: Moment): number {
+  versionAt(slot: number, moment: RevisionPoint): number {
     const version = this.changeAt(slot, moment);
     return version === NONE || this.#versions.isDeletion(version) ? NONE : version;
   }
 
   /** Like {@link versionAt}, but the version may be a deletion that has not been freed. */
-  changeAt(slot: number, { revision, sub }: Moment): number {
+  changeAt(slot: number, { revision, sub }: RevisionPoint): number {
     const versions = this.#versions;
     let steps = 0;
     for (let at = this.#keys.newestOf(slot); at !== NONE; at = versions.previousOf(at)) {
@@ -407,7 +408,7 @@ export class VersionStore {
   }
 
   /** Deletes an existing key, given its newest version. */
-  delete(version: number, { revision, sub }: Moment): void {
+  delete(version: number, { revision, sub }: RevisionPoint): void {
     const key = this.keyOf(version);
     this.#order.resetTally(key);
     this.#add({ key, value: NO_BYTES }, version, {
@@ -466,7 +467,7 @@ export class VersionStore {
   hideWrites(): void {
     const { keyCount, payloadBytes, oldVersionBytes, oldVersionCount } = this;
     const { deletionBytes, putBytes } = this;
-    this.#shown = {
+    this.#visibleTotals = {
       keyCount,
       payloadBytes,
       oldVersionBytes,
@@ -479,7 +480,7 @@ export class VersionStore {
   }
 
   showWrites(): void {
-    this.#shown = null;
+    this.#visibleTotals = null;
     this.#changes.hiddenFrom = Infinity;
     this.endReading();
   }

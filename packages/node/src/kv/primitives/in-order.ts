@@ -6,7 +6,7 @@ export function* inOrder<Item>(
   items: Item[],
   compare: (a: Item, b: Item) => number,
 ): Generator<Item, void> {
-  const sink = (item: Item, from: number): void => {
+  const siftDown = (item: Item, from: number): void => {
     let at = from;
     for (let child = 2 * at + 1; child < items.length; child = 2 * at + 1) {
       const isRight =
@@ -18,11 +18,11 @@ export function* inOrder<Item>(
     }
     items[at] = item;
   };
-  for (let at = (items.length >>> 1) - 1; at >= 0; at--) sink(items[at] as Item, at);
+  for (let at = (items.length >>> 1) - 1; at >= 0; at--) siftDown(items[at] as Item, at);
   while (items.length > 0) {
     const first = items[0] as Item;
     const last = items.pop() as Item;
-    if (items.length > 0) sink(last, 0);
+    if (items.length > 0) siftDown(last, 0);
     yield first;
   }
 }

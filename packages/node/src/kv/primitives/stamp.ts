@@ -14,7 +14,7 @@ export const AUTHOR_MAX: number = 2 ** AUTHOR_BITS - 1;
 export const NO_STAMP: Stamp = { stampHigh: 0, stampLow: 0 };
 
 /** For both arguments, 0 means unknown. */
-export function stampOf(timeMs: number, author: number): Stamp {
+export function packStamp(timeMs: number, author: number): Stamp {
   return {
     stampHigh: Math.floor(timeMs / LOW_TIME_MS),
     stampLow: (timeMs % LOW_TIME_MS) * 2 ** AUTHOR_BITS + author,

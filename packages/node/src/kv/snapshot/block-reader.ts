@@ -15,12 +15,12 @@ export interface BlockHandlers {
   onRecords(reader: RecordReader): void;
 }
 
-type Stage = "preamble" | "blockHead" | "body";
+type ReadState = "preamble" | "blockHead" | "body";
 
 /** Splits a snapshot's chunks into blocks, and verifies their checksums. */
 export class BlockReader {
   readonly #handlers: BlockHandlers;
-  #stage: Stage = "preamble";
+  #state: ReadState = "preamble";
   /** Grows to the size of the largest block. */
   #buffer: Uint8Array<ArrayBuffer> = new Uint8Array(4 * 1024);
   #view = new DataView(this.#buffer.buffer);
@@ -34,7 +34,7 @@ export class BlockReader {
   }
 
   get isBetweenBlocks(): boolean {
-    return this.#stage === "blockHead" && this.#partBytes === 0;
+    return this.#state === "blockHead" && this.#partBytes === 0;
   }
 
   /** @throws {KvSnapshotError} */
@@ -50,7 +50,7 @@ export class BlockReader {
 
   #readPart(): void {
     const view = this.#view;
-    switch (this.#stage) {
+    switch (this.#state) {
       case "preamble":
         this.#handlers.onPreamble(view);
         break;
@@ -73,8 +73,8 @@ export class BlockReader {
     this.#expect("blockHead", BLOCK_HEAD_BYTES);
   }
 
-  #expect(stage: Stage, sizeBytes: number): void {
-    this.#stage = stage;
+  #expect(state: ReadState, sizeBytes: number): void {
+    this.#state = state;
     this.#partBytes = 0;
     if (sizeBytes > this.#buffer.length) {
       this.#buffer = new Uint8Array(Math.max(sizeBytes, this.#buffer.length * 2));

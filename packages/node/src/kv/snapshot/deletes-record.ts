@@ -30,13 +30,13 @@ export function readDeletes(reader: RecordReader, compactRevision: number): Comp
   if (since >= compactRevision || count > SPANS_MAX) throw damaged(malformed);
   const spans: DeletedSpan[] = [];
   while (spans.length < count) {
-    const [revision, place] = [reader.safeInteger(), reader.u32()];
+    const [revision, subPlusOne] = [reader.safeInteger(), reader.u32()];
     const [firstBytes, lastBytes] = [reader.u8(), reader.u8()];
     const [first, last] = [reader.text(firstBytes), reader.text(lastBytes)];
     const isSorted = (spans.at(-1)?.last ?? "") < first && first <= last;
     const isShort = Math.max(firstBytes, lastBytes) <= SPAN_KEY_BYTES;
     if (!isSorted || !isShort || revision >= compactRevision) throw damaged(malformed);
-    spans.push({ first, last, revision, sub: place === 0 ? null : place - 1 });
+    spans.push({ first, last, revision, sub: subPlusOne === 0 ? null : subPlusOne - 1 });
   }
   return new CompactedDeletes(since, spans);
 }

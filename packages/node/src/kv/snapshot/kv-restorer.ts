@@ -17,7 +17,7 @@ import { readAuthors } from "./authors-record.ts";
 import { BlockReader } from "./block-reader.ts";
 import { readDeletes } from "./deletes-record.ts";
 import type { RecordReader } from "../encoding/record-reader.ts";
-import { responseOf } from "../state/session-table.ts";
+import { decodeResponse } from "../state/session-table.ts";
 import { damaged, KvSnapshotError } from "../encoding/snapshot-error.ts";
 import {
   MAGIC,
@@ -39,7 +39,7 @@ import {
 } from "../encoding/snapshot-format.ts";
 import { digestOf } from "../mvcc/key-hash.ts";
 import { NO_STAMP } from "../primitives/stamp.ts";
-import type { OnlyVersion } from "../mvcc/version-check.ts";
+import type { SingleVersion } from "../mvcc/version-check.ts";
 import { VersionCheck } from "../mvcc/version-check.ts";
 import type { VersionRestorer } from "../mvcc/version-restorer.ts";
 
@@ -57,7 +57,7 @@ interface ApplicationTarget {
 }
 
 /** Describes a valid snapshot. */
-export interface SnapshotFacts {
+export interface SnapshotSummary {
   readonly stateHash: string;
   /** It lacks superseded changes at its compaction point, as 0.2.0 could write it. */
   readonly hasGapsAtCompaction: boolean;
@@ -73,9 +73,9 @@ export class KvRestorer implements StateRestorer {
   readonly #application: ApplicationTarget;
   #hasApplication = false;
   readonly #blocks = new BlockReader({
-    onPreamble: (view) => (this.#state.level = levelOf(view)),
+    onPreamble: (view) => (this.#state.level = readLevel(view)),
     onBlockHead: () => {
-      if (this.#facts !== null) throw damaged("bytes follow the trailer");
+      if (this.#summary !== null) throw damaged("bytes follow the trailer");
     },
     onRecords: (reader) => this.#readRecords(reader),
   });
@@ -84,7 +84,7 @@ export class KvRestorer implements StateRestorer {
   /** Null if the versions are only checked. */
   #versions: VersionRestorer | null = null;
   /** Null before the trailer. */
-  #facts: SnapshotFacts | null = null;
+  #summary: SnapshotSummary | null = null;
   #fault: KvSnapshotError | null = null;
 
   /**
@@ -129,24 +129,24 @@ export class KvRestorer implements StateRestorer {
   }
 
   /** @throws {KvSnapshotError} if the chunks are not one complete, valid snapshot. */
-  finish(): SnapshotFacts {
-    const facts = this.#verify();
+  finish(): SnapshotSummary {
+    const summary = this.#verify();
     this.#application.reader?.endChunk();
     this.#onLoaded?.(this.#state, this.#hasApplication);
-    return facts;
+    return summary;
   }
 
-  #verify(): SnapshotFacts {
+  #verify(): SnapshotSummary {
     if (this.#fault !== null) throw this.#fault;
-    if (this.#facts === null || !this.#blocks.isBetweenBlocks) {
+    if (this.#summary === null || !this.#blocks.isBetweenBlocks) {
       throw new KvSnapshotError("truncated", "the snapshot ends before its trailer");
     }
-    return this.#facts;
+    return this.#summary;
   }
 
   #readRecords(reader: RecordReader): void {
     while (!reader.isAtEnd) {
-      if (this.#facts !== null) throw damaged("records follow the trailer");
+      if (this.#summary !== null) throw damaged("records follow the trailer");
       const tag = reader.u8();
       const check = this.#check;
       if ((tag === TAG_HEADER) !== (check === null)) throw damaged("the header is not first");
@@ -223,8 +223,8 @@ export class KvRestorer implements StateRestorer {
 
   #readKey(reader: RecordReader, check: VersionCheck): void {
     if (hasFeature(this.#state, "mvcc")) throw damaged("a key has the layout of an older format");
-    const version = readOnlyVersion(reader);
-    check.addOnly(version);
+    const version = readSingleVersion(reader);
+    check.addSingle(version);
     this.#versions?.addOnly(version);
   }
 
@@ -299,7 +299,7 @@ export class KvRestorer implements StateRestorer {
     for (let left = reader.u8(); left > 0; left--) {
       const serial = reader.safeInteger();
       const kind = reader.u8();
-      const response = responseOf({
+      const response = decodeResponse({
         kind,
         revision: reader.safeInteger(),
         detail: reader.safeInteger(),
@@ -336,11 +336,11 @@ export class KvRestorer implements StateRestorer {
     sessions.finishRestore();
     this.#versions?.finish(totals);
     this.#state.finishRestore(totals);
-    this.#facts = { stateHash: digest, hasGapsAtCompaction: totals.hasGapsAtCompaction };
+    this.#summary = { stateHash: digest, hasGapsAtCompaction: totals.hasGapsAtCompaction };
   }
 }
 
-function readOnlyVersion(reader: RecordReader): OnlyVersion {
+function readSingleVersion(reader: RecordReader): SingleVersion {
   const [keyBytes, valueBytes] = [reader.u16(), reader.u32()];
   if (!isKeySize(keyBytes) || !isValueSize(valueBytes)) {
     throw damaged("a key or value has an invalid size");
@@ -355,7 +355,7 @@ function readOnlyVersion(reader: RecordReader): OnlyVersion {
   return { key, value, ...numbers, ...hashes, ...NO_STAMP, leaseHigh: 0, leaseLow: 0, sub: 0 };
 }
 
-function levelOf(view: DataView): StoreLevel {
+function readLevel(view: DataView): StoreLevel {
   if (view.getUint32(0) !== MAGIC) {
     throw new KvSnapshotError("foreign", "the data is not a snapshot of a key-value store");
   }

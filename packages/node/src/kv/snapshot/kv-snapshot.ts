@@ -12,7 +12,7 @@ import { setSafeInteger } from "../encoding/integers.ts";
 import { writeDeletes } from "./deletes-record.ts";
 import { CompactedDeletes } from "../mvcc/compacted-deletes.ts";
 import { keyAfter } from "../mvcc/key-range.ts";
-import type { Content, KvState } from "../state/kv-state.ts";
+import type { SnapshotContent, KvState } from "../state/kv-state.ts";
 import { leaseWords } from "../primitives/lease-id.ts";
 import type { Lease, OwnedLease } from "../state/lease-table.ts";
 import type { Session } from "../state/session-table.ts";
@@ -45,7 +45,7 @@ import {
   VERSIONS_RECORD_BYTES,
 } from "../encoding/snapshot-format.ts";
 import { PAIR_HEADER_BYTES, sizeOf } from "../memory/value-slabs.ts";
-import type { Moment } from "../mvcc/version-store.ts";
+import type { RevisionPoint } from "../mvcc/version-store.ts";
 import type { VersionFields } from "../mvcc/version-table.ts";
 import { NONE } from "../mvcc/version-table.ts";
 
@@ -63,7 +63,7 @@ const FIRST_KEY: Uint8Array = new Uint8Array(1);
  */
 export class KvSnapshot implements StateSnapshot {
   readonly #state: KvState;
-  readonly #moment: Moment;
+  readonly #moment: RevisionPoint;
   readonly #compactRevision: number;
   readonly #isLevel1: boolean;
   readonly #format: number;
@@ -91,7 +91,7 @@ export class KvSnapshot implements StateSnapshot {
   /** The sessions already written among those last active at exactly that index. */
   readonly #written = new Set<number>();
   /** The unwritten versions of the current key, newest first. */
-  readonly #found: number[] = [];
+  readonly #keyVersions: number[] = [];
   /** The versions for the current block. */
   readonly #run: number[] = [];
   #versionsWritten = 0;
@@ -105,7 +105,7 @@ export class KvSnapshot implements StateSnapshot {
   readonly #preimages: Uint8Array[] = [];
   #nextPreimage = 0;
   readonly #onEnd: () => void;
-  readonly #beforeChange = (session: Session): void => this.#keepSession(session);
+  readonly #beforeChange = (session: Session): void => this.#savePreimage(session);
 
   /**
    * @param application the state of the embedding application, or null.
@@ -115,7 +115,7 @@ export class KvSnapshot implements StateSnapshot {
     state: KvState,
     application: SavedChunks | null,
     onEnd: () => void,
-    content: Content = "whole",
+    content: SnapshotContent = "whole",
   ) {
     const { revision, clusterTimeMs, appliedIndex, versions, sessions, leases, level } = state;
     const compactRevision = state.compactRevisionOf(content);
@@ -264,14 +264,14 @@ export class KvSnapshot implements StateSnapshot {
     this.#collectVersions(target - block.bodyBytes);
     if (this.#isLevel1) for (const version of run) this.#writeKey(block, version);
     else if (run.length > 0) this.#writeVersions(block, run);
-    const isEnd = this.#nextKey === null && this.#found.length === 0;
+    const isEnd = this.#nextKey === null && this.#keyVersions.length === 0;
     if (isEnd && this.#preimages.length === 0) this.#stage = "application";
   }
 
   /** Collects about `bytes` of the next versions. */
   #collectVersions(bytes: number): void {
     const { versions } = this.#state;
-    let left = this.#takeFound(bytes);
+    let left = this.#takeKeyVersions(bytes);
     const from = this.#nextKey;
     if (from === null) return;
     this.#nextKey = null;
@@ -285,7 +285,7 @@ export class KvSnapshot implements StateSnapshot {
       scanned += 1;
       last = versions.newestOf(slot);
       this.#findVersions(slot);
-      left = this.#takeFound(left);
+      left = this.#takeKeyVersions(left);
       return true;
     });
   }
@@ -294,10 +294,10 @@ export class KvSnapshot implements StateSnapshot {
    * Moves versions of the current key into the block, up to a budget of `bytes`. Returns the
    * remaining budget.
    */
-  #takeFound(bytes: number): number {
+  #takeKeyVersions(bytes: number): number {
     let left = bytes;
     while (left > 0) {
-      const version = this.#found.pop();
+      const version = this.#keyVersions.pop();
       if (version === undefined) break;
       this.#run.push(version);
       left -= this.#rowBytes + sizeOf(this.#state.versions.bytesOf(version));
@@ -315,7 +315,7 @@ export class KvSnapshot implements StateSnapshot {
   #findVersions(slot: number): void {
     const { versions } = this.#state;
     const { revision } = this.#moment;
-    const found = this.#found;
+    const found = this.#keyVersions;
     found.length = 0;
     if (this.#isLevel1) {
       const version = versions.versionAt(slot, this.#moment);
@@ -382,7 +382,7 @@ export class KvSnapshot implements StateSnapshot {
     }
   }
 
-  #keepSession(session: Session): void {
+  #savePreimage(session: Session): void {
     const { id, lastActiveIndex, responses } = session;
     const isWritten = lastActiveIndex < this.#sessionsDoneBelow || this.#written.has(id);
     if (isWritten || lastActiveIndex > this.#appliedIndex) return;

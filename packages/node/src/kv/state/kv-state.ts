@@ -8,13 +8,13 @@ import type { StoreLevel } from "../primitives/features.ts";
 import { hasFeature } from "../primitives/features.ts";
 import { leaseIdOf } from "../primitives/lease-id.ts";
 import { LeaseTable } from "./lease-table.ts";
-import { Pace } from "../mvcc/pace.ts";
+import { Pacer } from "../mvcc/pace.ts";
 import { sortedByKey } from "../mvcc/sort-versions.ts";
-import { authorOf, stampOf, timeOf } from "../primitives/stamp.ts";
+import { authorOf, packStamp, timeOf } from "../primitives/stamp.ts";
 import { SessionTable } from "./session-table.ts";
 import { StateHash } from "../primitives/state-hash.ts";
 import type { VersionTotals } from "../mvcc/version-check.ts";
-import type { Change, Moment } from "../mvcc/version-store.ts";
+import type { Change, RevisionPoint } from "../mvcc/version-store.ts";
 import { VersionStore } from "../mvcc/version-store.ts";
 import { NONE } from "../mvcc/version-table.ts";
 
@@ -28,7 +28,7 @@ export interface TimedRevision {
 }
 
 /** What a snapshot holds. `current` leaves out the history, as if the store had just been compacted. */
-export type Content = "whole" | "current";
+export type SnapshotContent = "whole" | "current";
 
 /** Everything that applying an entry depends on. */
 export class KvState {
@@ -36,7 +36,7 @@ export class KvState {
   readonly versions: VersionStore = new VersionStore(this.hash);
   readonly sessions: SessionTable = new SessionTable(this.hash);
   readonly leases: LeaseTable = new LeaseTable(this.hash);
-  readonly pace: Pace = new Pace(this.versions);
+  readonly pace: Pacer = new Pacer(this.versions);
   level: StoreLevel = 1;
   /** The number of commands that have changed a key, plus one if revision 0 was skipped. */
   revision = 0;
@@ -55,8 +55,10 @@ export class KvState {
   readonly authors: Authors = new Authors();
   /** Where the times of this lineage begin: at its first command that has one. */
   firstTimed: TimedRevision | null = null;
-  #staged: { readonly writes: Steps; readonly digestsBefore: Record<Content, string> } | null =
-    null;
+  #staged: {
+    readonly writes: Steps;
+    readonly digestsBefore: Record<SnapshotContent, string>;
+  } | null = null;
 
   get isStaging(): boolean {
     return this.#staged !== null;
@@ -64,7 +66,7 @@ export class KvState {
 
   /** Call before the writes of an entry. They have no user until {@link stampUser}. */
   stampTime(timeMs = 0): void {
-    if (hasFeature(this, "stamps")) this.versions.stamp = stampOf(timeMs, NO_AUTHOR);
+    if (hasFeature(this, "stamps")) this.versions.stamp = packStamp(timeMs, NO_AUTHOR);
   }
 
   /** Call before the writes of a client's change. */
@@ -73,7 +75,7 @@ export class KvState {
     const { versions } = this;
     const author = rights === null ? NO_AUTHOR : this.authors.numberOf(rights, this.access);
     if (author !== authorOf(versions.stamp)) {
-      versions.stamp = stampOf(timeOf(versions.stamp) ?? 0, author);
+      versions.stamp = packStamp(timeOf(versions.stamp) ?? 0, author);
     }
   }
 
@@ -102,13 +104,13 @@ export class KvState {
     this.leases.shownKeys = null;
   }
 
-  compactRevisionOf(content: Content): number {
+  compactRevisionOf(content: SnapshotContent): number {
     return content === "current" && this.revision > 0
       ? this.revision
       : this.versions.compactRevision;
   }
 
-  digest(content: Content = "whole"): string {
+  digest(content: SnapshotContent = "whole"): string {
     if (this.#staged !== null) return this.#staged.digestsBefore[content];
     const { revision, clusterTimeMs, level } = this;
     this.sessions.updateHash();
@@ -143,14 +145,14 @@ export class KvState {
     const created = this.versions.put(key, value, change);
     if (change.lease !== null) {
       const slot = this.versions.fieldsOf(this.versions.find(key)).keySlot;
-      this.#keepShownKeys(change.lease);
+      this.#saveVisibleKeys(change.lease);
       this.leases.attach(change.lease, slot);
     }
     return created;
   }
 
   /** Deletes an existing key, given its newest version. */
-  delete(version: number, moment: Moment): void {
+  delete(version: number, moment: RevisionPoint): void {
     this.#detach(version);
     this.versions.delete(version, moment);
   }
@@ -194,15 +196,15 @@ export class KvState {
     const fields = this.versions.fieldsOf(version);
     const lease = leaseIdOf(fields);
     if (lease === null) return;
-    this.#keepShownKeys(lease);
+    this.#saveVisibleKeys(lease);
     this.leases.detach(lease, fields.keySlot);
   }
 
-  #keepShownKeys(id: LeaseId): void {
-    const { shownKeys } = this.leases;
-    if (shownKeys === null || shownKeys.has(id)) return;
+  #saveVisibleKeys(id: LeaseId): void {
+    const { shownKeys: visibleKeys } = this.leases;
+    if (visibleKeys === null || visibleKeys.has(id)) return;
     const keys = this.leases.keysOf(id);
     this.versions.work += keys.size;
-    shownKeys.set(id, new Set(keys));
+    visibleKeys.set(id, new Set(keys));
   }
 }

@@ -91,7 +91,7 @@ export class LeaseTable {
    */
   everyKey(id: LeaseId, test: object, passes: (slot: number) => boolean): boolean {
     const keys = this.keysOf(id);
-    if (!KeyChecks.suits(keys)) return [...keys].every(passes);
+    if (!KeyChecks.isWorthwhile(keys)) return [...keys].every(passes);
     const checks = this.#checks.get(keys) ?? new KeyChecks(keys);
     this.#checks.set(keys, checks);
     return checks.every(test, passes);
@@ -165,7 +165,7 @@ export class LeaseTable {
     }
     // The caller removes the expired leases.
     this.#noneEndsBeforeMs = first;
-    return inOrder(due, endsBefore);
+    return inOrder(due, compareByExpiry);
   }
 
   /** Attaches the key in `slot` to an existing lease. */
@@ -187,7 +187,7 @@ export class LeaseTable {
 }
 
 /** Ties are broken by id, so that the order is the same on every node. */
-function endsBefore(a: Lease, b: Lease): number {
+function compareByExpiry(a: Lease, b: Lease): number {
   if (a.endsAtMs !== b.endsAtMs) return a.endsAtMs - b.endsAtMs;
   if (a.id.length !== b.id.length) return a.id.length - b.id.length;
   return a.id < b.id ? -1 : 1;

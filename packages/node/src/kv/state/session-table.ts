@@ -61,7 +61,7 @@ interface LiveSession extends Session {
 }
 
 /** A command's log index and cluster time, by which session activity is measured. */
-export interface Moment {
+export interface CommandTime {
   readonly index: number;
   readonly clusterTimeMs: number;
 }
@@ -157,7 +157,7 @@ export class SessionTable {
     return isNew && serial >= session.ackedBelow && kept.length < LIMITS.sessionWrites.value;
   }
 
-  open(id: number, ttlMs: number, { index, clusterTimeMs }: Moment, owner: OwnerId): void {
+  open(id: number, ttlMs: number, { index, clusterTimeMs }: CommandTime, owner: OwnerId): void {
     if (this.#sessions.size >= LIMITS.sessions.value) this.#removeIdlest();
     this.#add({
       id,
@@ -173,14 +173,14 @@ export class SessionTable {
   }
 
   /** Marks a session as active, and drops the responses that its client has acknowledged. */
-  touch(id: number, ackedBelow: number, moment: Moment): Session | null {
+  touch(id: number, ackedBelow: number, now: CommandTime): Session | null {
     const session = this.#find(id);
     if (session === undefined) return null;
-    for (const keep of this.beforeChange) keep(session);
+    for (const listener of this.beforeChange) listener(session);
     if (session.sums !== null) this.#unhashed.add(session);
     this.#unhash(session);
-    session.lastActiveIndex = moment.index;
-    session.lastActiveMs = moment.clusterTimeMs;
+    session.lastActiveIndex = now.index;
+    session.lastActiveMs = now.clusterTimeMs;
     this.#dropAcknowledged(session, ackedBelow);
     if (session !== this.#latest) {
       this.#sessions.delete(id);
@@ -273,7 +273,7 @@ export class SessionTable {
   }
 
   #remove(session: LiveSession): void {
-    for (const keep of this.beforeChange) keep(session);
+    for (const listener of this.beforeChange) listener(session);
     this.#sessions.delete(session.id);
     for (const [, response] of session.responses.entries()) this.#dropReply(response);
     this.#extraReplies -= extraRepliesOf(session);
@@ -368,7 +368,7 @@ export function responseFields(response: ChangeResult): ResponseFields {
 }
 
 /** Decodes a response. Returns null if the fields are invalid. */
-export function responseOf(fields: ResponseFields): ChangeResult | null {
+export function decodeResponse(fields: ResponseFields): ChangeResult | null {
   const { kind, revision, detail, index, term } = fields;
   const at = { index, term };
   if (detail > 1 && [1, 2, 4, 5, 7, 9].includes(kind)) return null;

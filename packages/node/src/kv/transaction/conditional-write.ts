@@ -10,7 +10,7 @@ import { isSelected } from "../mvcc/range-reader.ts";
 import { satisfies } from "../mvcc/transaction-compare.ts";
 import { NONE } from "../mvcc/version-table.ts";
 import type { KvState } from "../state/kv-state.ts";
-import { refuseTransaction } from "./transaction-check.ts";
+import { checkTransaction } from "./transaction-check.ts";
 import { commitPut } from "./transaction-draft.ts";
 import type { TransactionOutcome } from "./transaction-run.ts";
 
@@ -47,7 +47,7 @@ export function applyConditionalWrite(
   state: KvState,
   transaction: Transaction,
 ): TransactionOutcome | null {
-  if (!isConditionalWrite(transaction) || refuseTransaction(transaction) !== null) return null;
+  if (!isConditionalWrite(transaction) || checkTransaction(transaction) !== null) return null;
   const { versions } = state;
   const compare = transaction.compare[0];
   const succeeded =

@@ -5,9 +5,9 @@ import { compareBytes } from "../primitives/compare-bytes.ts";
 import { isInRange, type VersionVisitor } from "../mvcc/key-range.ts";
 import type { KvState } from "../state/kv-state.ts";
 import { leaseIdOf } from "../primitives/lease-id.ts";
-import type { Pace } from "../mvcc/pace.ts";
+import type { Pacer } from "../mvcc/pace.ts";
 import type { RecordRevisions, SizedSource } from "../mvcc/sort-versions.ts";
-import type { Moment, VersionStore } from "../mvcc/version-store.ts";
+import type { RevisionPoint, VersionStore } from "../mvcc/version-store.ts";
 import { NONE } from "../mvcc/version-table.ts";
 import { RecordSet } from "./record-set.ts";
 
@@ -34,8 +34,8 @@ export class TransactionDraft implements SizedSource {
   scannedKeys = 0;
   readonly #state: KvState;
   readonly #store: VersionStore;
-  readonly #base: Moment;
-  readonly #pace: Pace;
+  readonly #base: RevisionPoint;
+  readonly #pace: Pacer;
   readonly #puts: DraftPut[] = [];
   /** In operation order. A range is a delete, whose keys are found again when it is committed. */
   readonly #writes: (DraftPut | KeyRange)[] = [];
@@ -226,7 +226,11 @@ export class TransactionDraft implements SizedSource {
 }
 
 /** Writes a put to the store, with the value or lease that it keeps. */
-export function commitPut(state: KvState, put: PutOperation, { revision, sub }: Moment): void {
+export function commitPut(
+  state: KvState,
+  put: PutOperation,
+  { revision, sub }: RevisionPoint,
+): void {
   const store = state.versions;
   const { key, ignoreValue, ignoreLease } = put;
   const before = ignoreValue || ignoreLease ? store.find(key) : NONE;

@@ -6,17 +6,17 @@
  */
 import type { Operation } from "@quorate/wire";
 import type { Steps } from "../../ports/work.ts";
-import type { Pace } from "../mvcc/pace.ts";
+import type { Pacer } from "../mvcc/pace.ts";
 import type { StoreRefusal } from "../commands/kv-result.ts";
-import { EARLIER_LIMITS, noCost, refuseCost } from "./transaction-limits.ts";
+import { LEGACY_LIMITS, noCost, checkCost } from "./transaction-limits.ts";
 import type { VersionStore } from "../mvcc/version-store.ts";
 
 /** @param start The store's revision, and the number of keys that the conditions have scanned. */
-export function* refuseByEstimate(
+export function* checkEstimatedCost(
   store: VersionStore,
   steps: readonly Exclude<Operation, { kind: "txn" }>[],
   start: { readonly revision: number; readonly keys: number },
-  pace: Pace,
+  pace: Pacer,
 ): Steps<StoreRefusal | null> {
   const cost = { ...noCost(), keys: start.keys };
   let writtenBytes = 0;
@@ -39,9 +39,9 @@ export function* refuseByEstimate(
         if (hasValues) cost.recordBytes += store.bytesOf(version);
       }
       if (!isRead) cost.deleted += 1;
-      return refuseCost(cost, EARLIER_LIMITS) === null;
+      return checkCost(cost, LEGACY_LIMITS) === null;
     });
     if (isRead && hasValues) cost.recordBytes += writtenBytes;
   }
-  return refuseCost(cost, EARLIER_LIMITS);
+  return checkCost(cost, LEGACY_LIMITS);
 }

@@ -20,7 +20,7 @@ export interface CostLimits {
 export const FREE_SCANS = 3;
 
 /** Below store level 7. */
-export const EARLIER_LIMITS: CostLimits = {
+export const LEGACY_LIMITS: CostLimits = {
   operations: LIMITS.transactionOperations.value,
   countsEveryScan: true,
   deleted: 20_000,
@@ -28,11 +28,14 @@ export const EARLIER_LIMITS: CostLimits = {
   values: BODY_VALUES_MAX,
 };
 const USUAL_LIMITS: CostLimits = {
-  ...EARLIER_LIMITS,
+  ...LEGACY_LIMITS,
   countsEveryScan: false,
   deleted: Infinity,
 };
-/** Released clients cannot decode such a reply, so a transaction that they could always send gets none. */
+/**
+ * Only for transactions that need a raised `max-txn-ops`, because released clients cannot decode
+ * such long replies.
+ */
 const LONG_LIMITS: CostLimits = {
   ...USUAL_LIMITS,
   operations: LIMITS.longTransactionOperations.value,
@@ -44,7 +47,7 @@ export function limitsOf(
   store: { readonly level: StoreLevel },
   transaction: Transaction,
 ): CostLimits {
-  if (!hasFeature(store, "largeRevisions")) return EARLIER_LIMITS;
+  if (!hasFeature(store, "largeRevisions")) return LEGACY_LIMITS;
   return isLong(transaction) ? LONG_LIMITS : USUAL_LIMITS;
 }
 
@@ -76,7 +79,7 @@ export function noCost(): TransactionCost {
 }
 
 /** Returns a refusal if `cost` exceeds a limit, and otherwise null. */
-export function refuseCost(cost: TransactionCost, limits: CostLimits): StoreRefusal | null {
+export function checkCost(cost: TransactionCost, limits: CostLimits): StoreRefusal | null {
   const { keys, deleted, records, recordBytes, stepValues } = cost;
   if (deleted > limits.deleted) {
     return tooLarge(

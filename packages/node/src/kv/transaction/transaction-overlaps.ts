@@ -27,7 +27,7 @@ interface Branch {
 /** Whether a branch puts a key twice, or puts and deletes it. */
 export function hasOverlap(operations: readonly Operation[]): boolean {
   const keys: string[] = [];
-  const branch = branchOf(operations, keys);
+  const branch = collectWrites(operations, keys);
   if (keys.length === 0 || branch.size === 1) return false;
   keys.sort();
   const countBelow = (bound: string): number => countWhile(keys, (key) => key < bound);
@@ -39,19 +39,24 @@ export function hasOverlap(operations: readonly Operation[]): boolean {
 }
 
 /** Adds the keys of all puts to `keys`. */
-function branchOf(operations: readonly Operation[], keys: string[]): Branch {
+function collectWrites(operations: readonly Operation[], keys: string[]): Branch {
   const branch: Branch = { deletes: [], nested: [], puts: [], size: 0 };
   for (const operation of operations) {
     if (operation.kind === "txn") {
-      const [a, b] = [branchOf(operation.success, keys), branchOf(operation.failure, keys)];
+      const [a, b] = [
+        collectWrites(operation.success, keys),
+        collectWrites(operation.failure, keys),
+      ];
       branch.nested.push(a.size < b.size ? [a, b] : [b, a]);
       branch.size += a.size + b.size;
     } else if (operation.kind === "put") {
-      const put = writeOf(operation.key, null);
+      const put = createWrite(operation.key, null);
       branch.puts.push(put);
       keys.push(put.start);
     } else if (operation.kind === "deleteRange" && isBounded(operation)) {
-      branch.deletes.push(writeOf(operation.key, isOneKey(operation) ? null : operation.rangeEnd));
+      branch.deletes.push(
+        createWrite(operation.key, isOneKey(operation) ? null : operation.rangeEnd),
+      );
     }
   }
   branch.size += branch.deletes.length + branch.puts.length;
@@ -63,7 +68,7 @@ function isBounded(range: KeyRange): boolean {
   return isOneKey(range) || endOf(range) !== null;
 }
 
-function writeOf(key: Uint8Array, end: Uint8Array | null): Write {
+function createWrite(key: Uint8Array, end: Uint8Array | null): Write {
   const start = keyText(key);
   return { start, end: end === null ? `${start}\0` : keyText(end), from: 0, to: 0 };
 }

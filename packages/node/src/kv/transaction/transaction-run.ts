@@ -14,14 +14,14 @@ import { hasFeature } from "../primitives/features.ts";
 import { isOneKey, type VersionVisitor } from "../mvcc/key-range.ts";
 import type { StoreRefusal } from "../commands/kv-result.ts";
 import type { KvState } from "../state/kv-state.ts";
-import type { Pace } from "../mvcc/pace.ts";
+import type { Pacer } from "../mvcc/pace.ts";
 import { selectAll, SORT_WORK } from "../mvcc/range-reader.ts";
-import { refuseRevision } from "../mvcc/revision-check.ts";
+import { checkRevision } from "../mvcc/revision-check.ts";
 import { satisfies } from "../mvcc/transaction-compare.ts";
-import { refuseTransaction } from "./transaction-check.ts";
+import { checkTransaction } from "./transaction-check.ts";
 import { TransactionDraft } from "./transaction-draft.ts";
-import { refuseByEstimate } from "./transaction-estimate.ts";
-import { type CostLimits, exceedsFrame, noCost, refuseCost } from "./transaction-limits.ts";
+import { checkEstimatedCost } from "./transaction-estimate.ts";
+import { type CostLimits, exceedsFrame, noCost, checkCost } from "./transaction-limits.ts";
 import { FREE_SCANS, limitsOf, STEP_VALUES } from "./transaction-limits.ts";
 import type { VersionStore } from "../mvcc/version-store.ts";
 import { NONE } from "../mvcc/version-table.ts";
@@ -74,7 +74,7 @@ export class TransactionRun {
   readonly start: RunStart;
   readonly #state: KvState;
   readonly #store: VersionStore;
-  readonly #pace: Pace;
+  readonly #pace: Pacer;
   readonly #draft: TransactionDraft;
   readonly #cost = noCost();
   /**
@@ -93,7 +93,7 @@ export class TransactionRun {
     this.#draft = new TransactionDraft(state, start.revision);
     this.#hasExactLimits = hasFeature(state, "exactTransactionLimits");
     this.#limits = limitsOf(state, transaction);
-    this.#cost.rescanned = -FREE_SCANS * mostKeysAt(state, start.revision);
+    this.#cost.rescanned = -FREE_SCANS * maxKeyCountAt(state, start.revision);
     this.#steps = this.#run(transaction);
   }
 
@@ -125,30 +125,30 @@ export class TransactionRun {
 
   *#run(transaction: Transaction): Steps<TransactionAnswer | StoreRefusal> {
     const { isRepeat, revision } = this.start;
-    const invalid = isRepeat ? null : refuseTransaction(transaction, this.#limits.operations);
+    const invalid = isRepeat ? null : checkTransaction(transaction, this.#limits.operations);
     if (invalid !== null) return invalid;
     const plan = yield* this.#plan(transaction);
     // The conditions were cut short, so the plan may have the wrong branches.
-    const unplanned = this.#hasRescannedTooMuch ? refuseCost(this.#cost, this.#limits) : null;
-    if (unplanned !== null) return unplanned;
-    const steps = stepsOf(plan);
-    if (isRepeat) return this.#refuseReads(steps) ?? (yield* this.#evaluate(plan));
+    const scanRefusal = this.#hasRescannedTooMuch ? checkCost(this.#cost, this.#limits) : null;
+    if (scanRefusal !== null) return scanRefusal;
+    const steps = flattenPlan(plan);
+    if (isRepeat) return this.#checkReads(steps) ?? (yield* this.#evaluate(plan));
     // Puts are checked first, because etcd reports their errors first.
-    const early = this.#refusePuts(steps) ?? this.#refuseReads(steps);
-    if (early !== null) return early;
+    const stepRefusal = this.#checkPuts(steps) ?? this.#checkReads(steps);
+    if (stepRefusal !== null) return stepRefusal;
     if (!this.#hasExactLimits) {
       const start = { revision, keys: this.#cost.keys };
-      const refusal = yield* refuseByEstimate(this.#store, steps, start, this.#pace);
+      const refusal = yield* checkEstimatedCost(this.#store, steps, start, this.#pace);
       return refusal ?? (yield* this.#evaluate(plan));
     }
     const answer = yield* this.#evaluate(plan);
-    return refuseCost(this.#cost, this.#limits) ?? (yield* this.#refuseLeases(steps)) ?? answer;
+    return checkCost(this.#cost, this.#limits) ?? (yield* this.#checkLeases(steps)) ?? answer;
   }
 
   /** Once this is true, no more records are built, since they would only waste memory. */
   get #isOverLimit(): boolean {
     return this.#hasExactLimits
-      ? refuseCost(this.#cost, this.#limits) !== null
+      ? checkCost(this.#cost, this.#limits) !== null
       : exceedsFrame(this.#cost);
   }
 
@@ -202,7 +202,7 @@ export class TransactionRun {
     return isEmpty ? satisfies(compare, this.#store, NONE) : holds;
   }
 
-  #refusePuts(steps: readonly Step[]): StoreRefusal | null {
+  #checkPuts(steps: readonly Step[]): StoreRefusal | null {
     const { leases } = this.#state;
     const { clusterTimeMs } = this.start;
     for (const step of steps) {
@@ -218,19 +218,21 @@ export class TransactionRun {
     return null;
   }
 
-  #refuseReads(steps: readonly Step[]): StoreRefusal | null {
+  #checkReads(steps: readonly Step[]): StoreRefusal | null {
     for (const step of steps) {
-      const refusal = step.kind === "range" ? refuseRevision(this.#state, step.revision) : null;
+      const refusal = step.kind === "range" ? checkRevision(this.#state, step.revision) : null;
       if (refusal !== null) return refusal;
     }
     return null;
   }
 
-  *#refuseLeases(steps: readonly Step[]): Steps<StoreRefusal | null> {
-    const named = new Set<LeaseId>();
-    for (const step of steps) if (step.kind === "put" && step.lease !== null) named.add(step.lease);
+  *#checkLeases(steps: readonly Step[]): Steps<StoreRefusal | null> {
+    const leaseIds = new Set<LeaseId>();
+    for (const step of steps) {
+      if (step.kind === "put" && step.lease !== null) leaseIds.add(step.lease);
+    }
     let added: ReadonlyMap<LeaseId | null, number> | undefined;
-    for (const lease of named) {
+    for (const lease of leaseIds) {
       const freeKeys = Math.max(0, LIMITS.leaseKeys.value - this.#state.leases.keysOf(lease).size);
       if (steps.length <= freeKeys) continue;
       added ??= yield* this.#draft.keysAddedToLeases();
@@ -259,7 +261,7 @@ export class TransactionRun {
 
   #put(step: Extract<Step, { kind: "put" }>): OperationAnswer {
     const before = step.prevKv ? this.#draft.findStored(step.key) : NONE;
-    const prevKv = before === NONE ? null : (this.#recordsOf([before], true)[0] ?? null);
+    const prevKv = before === NONE ? null : (this.#buildRecords([before], true)[0] ?? null);
     this.#draft.put(step);
     return { kind: "put", prevKv };
   }
@@ -270,7 +272,7 @@ export class TransactionRun {
       this.#visit(step, step.revision, visitor);
     const { found, count, more } = yield* selectAll(this.#draft, step, visit, this.#pace);
     if (step.sortTarget !== "key") this.#store.work += SORT_WORK * count;
-    return { kind: "range", kvs: this.#recordsOf(found, !step.keysOnly), count, more };
+    return { kind: "range", kvs: this.#buildRecords(found, !step.keysOnly), count, more };
   }
 
   *#deleteRange(step: Extract<Step, { kind: "deleteRange" }>): Steps<OperationAnswer> {
@@ -288,7 +290,7 @@ export class TransactionRun {
       });
     }
     this.#chargeScan(draft.scannedKeys - scannedBefore);
-    const prevKvs = step.prevKv ? this.#recordsOf(found, true) : [];
+    const prevKvs = step.prevKv ? this.#buildRecords(found, true) : [];
     return { kind: "deleteRange", deleted: cost.deleted - deletedBefore, prevKvs };
   }
 
@@ -304,7 +306,7 @@ export class TransactionRun {
     this.#cost.keys += draft.scannedKeys - before;
   }
 
-  #recordsOf(found: readonly number[], isValueWanted: boolean): KeyRecord[] {
+  #buildRecords(found: readonly number[], isValueWanted: boolean): KeyRecord[] {
     const draft = this.#draft;
     this.#cost.records += found.length;
     for (const record of found) {
@@ -319,16 +321,16 @@ export class TransactionRun {
  * The number of keys at the store's revision. At an earlier one, which only a repeat has, it is an upper
  * bound, so a repeat may scan what the original did. It does not depend on how much history is freed.
  */
-function mostKeysAt({ versions, revision: newest }: KvState, revision: number): number {
+function maxKeyCountAt({ versions, revision: newest }: KvState, revision: number): number {
   const { keyCount, changes } = versions;
   return revision < newest ? keyCount + changes.end - changes.placeOf(revision + 1) : keyCount;
 }
 
 /** Flattens a plan into its steps, in execution order. */
-function stepsOf({ steps }: Plan, taken: Step[] = []): Step[] {
+function flattenPlan({ steps }: Plan, taken: Step[] = []): Step[] {
   for (const step of steps) {
     if ("kind" in step) taken.push(step);
-    else stepsOf(step, taken);
+    else flattenPlan(step, taken);
   }
   return taken;
 }

@@ -2,7 +2,7 @@ import type { InstallSnapshot, Origin } from "@quorate/wire";
 import { decodeConfiguration, encodeConfiguration } from "@quorate/wire";
 import { blankBytes, type Cells, messageOf, type Row, rowsOf } from "@quorate/wire/trace";
 import type { RaftConfig, RaftCore } from "../../raft/index.ts";
-import { entriesOf, type SavedCheckpoint } from "../../trace/checkpoint.ts";
+import { decodeCheckpointLog, type SavedCheckpoint } from "../../trace/checkpoint.ts";
 import { TracedCore } from "../../trace/traced-core.ts";
 import { FLAWED_CORES } from "./flawed-core.ts";
 
@@ -22,7 +22,13 @@ export class CoreReplay {
     this.core = new Core(
       { cells: this.#cells, atRest: () => undefined, beforeTick: () => undefined },
       config,
-      { hardState: plain, snapshot, voteFloor, beforeFirst, entries: entriesOf(checkpoint) },
+      {
+        hardState: plain,
+        snapshot,
+        voteFloor,
+        beforeFirst,
+        entries: decodeCheckpointLog(checkpoint),
+      },
       { below: () => this.#randomValues.shift() ?? 0 },
       { encode: encodeConfiguration, decode: decodeConfiguration },
     );
@@ -36,14 +42,14 @@ export class CoreReplay {
   step(input: Row, recorded: readonly Row[]): Row[] {
     this.#randomValues = recorded
       .filter(([kind]) => kind === "dice")
-      .map(([, rolled]) => Number(rolled));
+      .map(([, value]) => Number(value));
     this.#cells.length = 0;
-    give(this.core, input);
+    applyInput(this.core, input);
     return rowsOf(this.#cells).slice(1);
   }
 }
 
-function give(core: RaftCore, [kind, first, ...rest]: Row): unknown {
+function applyInput(core: RaftCore, [kind, first, ...rest]: Row): unknown {
   const from = String(first);
   switch (kind) {
     case "tick":

@@ -4,7 +4,7 @@ import { basename, resolve } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
 import { readTraces } from "./trace-file.ts";
-import { type ReplayVerdict, TraceReplay } from "./trace-replay.ts";
+import { type ReplayResult, TraceReplay } from "./trace-replay.ts";
 
 /**
  * Writes a test that replays the traces in `recording` to `testPath`, and the traces to
@@ -14,13 +14,13 @@ export async function exportTest(
   recording: string,
   testPath: string,
   tracePath: string,
-): Promise<ReplayVerdict> {
+): Promise<ReplayResult> {
   const replay = new TraceReplay();
   async function* lines(): AsyncGenerator<string> {
     for await (const line of readTraces(recording)) {
       // Serialize first, because the replay takes ownership of the checkpoint's objects.
       yield `${JSON.stringify(line)}\n`;
-      replay.take(line);
+      replay.replayPage(line);
     }
     if (replay.verdict.inputs === 0) throw new Error(`${recording} contains no trace`);
   }
@@ -38,7 +38,7 @@ export async function exportTest(
   }
   writeFileSync(
     testPath,
-    testText(replay.verdict, importSpecifierFor(testPath), basename(tracePath)),
+    generateTest(replay.verdict, importSpecifierFor(testPath), basename(tracePath)),
   );
   return replay.verdict;
 }
@@ -57,8 +57,8 @@ function importSpecifierFor(testPath: string): string {
 }
 
 /** The test requires identical outputs only if the replay matched and broke no rule. */
-function testText(
-  { broken, differs }: ReplayVerdict,
+function generateTest(
+  { broken, differs }: ReplayResult,
   specifier: string,
   traceName: string,
 ): string {

@@ -12,7 +12,7 @@ export async function assertReplay(
   { sameOutputs }: { readonly sameOutputs: boolean },
 ): Promise<void> {
   const replay = new TraceReplay();
-  for await (const line of readTraces(path)) replay.take(line);
+  for await (const line of readTraces(path)) replay.replayPage(line);
   const { inputs, broken, differs } = replay.verdict;
   if (inputs === 0) throw new Error(`${path} contains no trace`);
   if (broken !== null) throw new Error(`the core breaks a rule: ${broken}`);

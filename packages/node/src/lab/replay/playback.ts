@@ -1,4 +1,7 @@
-/** All that the command imports from this package: the core, for slow motion. It does no I/O. */
+/**
+ * Everything that the CLI imports from this package: the Raft core, for slow-motion playback. It
+ * does no I/O.
+ */
 export type { DeferredEnvelope, RaftCore, Refusal, Transition } from "../../raft/index.ts";
 export { addWaiting, allVoters, hasQuorum, isVoter, majorityOf } from "../../raft/index.ts";
 export type { SavedCheckpoint } from "../../trace/checkpoint.ts";

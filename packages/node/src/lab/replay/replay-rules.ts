@@ -1,13 +1,13 @@
 import type { NodeId, RaftMessage, Term } from "@quorate/wire";
 import { messageOf, type Row } from "@quorate/wire/trace";
 import { checkState, checkTransition, hasQuorum, isAsUpToDate } from "../../raft/index.ts";
-import { checkPersistedStep } from "../../sim/checkers/steps/commit-rules.ts";
+import { checkPersistedStep } from "../../model/checkers/steps/commit-rules.ts";
 import {
   checkAppendEntriesStep,
   checkReplyStep,
-} from "../../sim/checkers/steps/replication-rules.ts";
-import { requireRule, type Step, type TermAt } from "../../sim/checkers/steps/step.ts";
-import { checkPreVoteStep } from "../../sim/checkers/steps/vote-rules.ts";
+} from "../../model/checkers/steps/replication-rules.ts";
+import { requireRule, type Step, type TermAt } from "../../model/checkers/steps/step.ts";
+import { checkPreVoteStep } from "../../model/checkers/steps/vote-rules.ts";
 import type { CoreReplay } from "./core-replay.ts";
 
 /** The simulator's invariants that can be checked without knowing what preceded the trace. */
@@ -20,7 +20,7 @@ export class ReplayRules {
     const termAt: TermAt = (index) => core.termAt(index);
     const before = core.view();
     const message = input[0] === "receive" ? messageOf(input.slice(2)) : null;
-    const termNamed = message?.type === "AppendEntries" ? termAt(message.prevLogIndex) : null;
+    const referencedTerm = message?.type === "AppendEntries" ? termAt(message.prevLogIndex) : null;
     const effects = replay.step(input, recorded);
     const after = core.view();
     const step: Step = {
@@ -29,7 +29,7 @@ export class ReplayRules {
       input: { kind: "other" },
       before,
       after,
-      termNamed,
+      referencedTerm,
     };
     checkState(core, after);
     checkTransition(before, after);
@@ -38,11 +38,11 @@ export class ReplayRules {
     if (message !== null && input[1] !== step.node) {
       checkMessage(step, String(input[1]), message, termAt);
     }
-    if (after.role === "leader") this.#leads(step.node, after.currentTerm);
+    if (after.role === "leader") this.#checkElectionSafety(step.node, after.currentTerm);
     return effects;
   }
 
-  #leads(id: NodeId, term: Term): void {
+  #checkElectionSafety(id: NodeId, term: Term): void {
     const known = this.#leaders.get(term) ?? id;
     requireRule(known === id, () => `${known} and ${id} both lead term ${term} (Raft §5.2)`);
     this.#leaders.set(term, id);
@@ -64,12 +64,12 @@ function checkCommit(
   ) {
     return;
   }
-  const holds = (id: NodeId): boolean =>
+  const hasEntry = (id: NodeId): boolean =>
     (id === node && after.durableIndex >= index) ||
     (id === from && message?.type === "AppendEntriesReply" && message.matchIndex >= index) ||
     before.peers.some((peer) => peer.id === id && peer.matchIndex >= index);
   requireRule(
-    hasQuorum(before.configuration, holds),
+    hasQuorum(before.configuration, hasEntry),
     () => `${node} committed entry ${index} without a majority (Raft §5.3)`,
   );
   requireRule(

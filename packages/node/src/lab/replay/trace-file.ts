@@ -14,13 +14,15 @@ export async function* readTraces(path: string): AsyncGenerator<TraceLine> {
   // An error in either stream surfaces when the last one is read.
   const bytes = path.endsWith(".gz") ? pipeline(file, createGunzip(), () => undefined) : file;
   let number = 0;
-  let isCut = false;
+  let isTruncated = false;
   for await (const text of decodeLines(bytes, LINE_MAX_UNITS)) {
     if (text.trim() === "") continue;
-    if (isCut) throw new Error(`line ${number} of ${path} is not a valid line of a recording`);
+    if (isTruncated) {
+      throw new Error(`line ${number} of ${path} is not a valid line of a recording`);
+    }
     number += 1;
     const line = parse(text);
-    isCut = line === null;
+    isTruncated = line === null;
     if (line?.kind === "trace") yield line as TraceLine;
   }
 }

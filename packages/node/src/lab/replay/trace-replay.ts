@@ -5,7 +5,7 @@ import { CoreReplay } from "./core-replay.ts";
 import { ReplayRules } from "./replay-rules.ts";
 
 /** The result of replaying recorded traces against the current core. */
-export interface ReplayVerdict {
+export interface ReplayResult {
   inputs: number;
   /** The first rule violation or exception, or null. */
   broken: string | null;
@@ -17,12 +17,12 @@ const SHOWN_MAX_UNITS = 300;
 
 /** Replays the traces of any number of nodes, page by page. */
 export class TraceReplay {
-  readonly verdict: ReplayVerdict = { inputs: 0, broken: null, differs: null };
+  readonly verdict: ReplayResult = { inputs: 0, broken: null, differs: null };
   readonly #rules = new ReplayRules();
   readonly #cores = new Map<NodeId, CoreReplay>();
 
   /** @throws Error if the trace has an unsupported version. */
-  take({ version, nodeId, checkpoint, rows }: TraceLine): void {
+  replayPage({ version, nodeId, checkpoint, rows }: TraceLine): void {
     if (version !== TRACE_VERSION) {
       throw new Error(
         `the trace has version ${version}, but this Quorate replays version ${TRACE_VERSION}`,
@@ -42,19 +42,19 @@ export class TraceReplay {
 
   #step(replay: CoreReplay, input: Row, recorded: readonly Row[]): boolean {
     const { verdict } = this;
-    const place = (): string => `${replay.config.nodeId} at ${shown(input)}`;
+    const location = (): string => `${replay.config.nodeId} at ${formatRows(input)}`;
     verdict.inputs += 1;
     try {
       const replayed = this.#rules.step(replay, input, recorded);
       if (JSON.stringify(replayed) === JSON.stringify(recorded)) return true;
-      verdict.differs ??= `${place()}: recorded ${shown(recorded)}, replayed ${shown(replayed)}`;
+      verdict.differs ??= `${location()}: recorded ${formatRows(recorded)}, replayed ${formatRows(replayed)}`;
     } catch (error) {
-      verdict.broken ??= `${place()}: ${error instanceof Error ? error.message : String(error)}`;
+      verdict.broken ??= `${location()}: ${error instanceof Error ? error.message : String(error)}`;
     }
     return false;
   }
 }
 
-function shown(rows: unknown): string {
+function formatRows(rows: unknown): string {
   return JSON.stringify(rows).slice(0, SHOWN_MAX_UNITS);
 }

@@ -10,7 +10,7 @@ import { pacedMs } from "@quorate/wire";
 import type { Account } from "../../budget/account.ts";
 import type { AccessState } from "../../kv/access/access-state.ts";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
-import type { MemberParts } from "../member-parts.ts";
+import type { ServiceDependencies } from "../member-parts.ts";
 import type { Refusal } from "../refusal.ts";
 import { describeRefusal } from "../refusal.ts";
 import type { Caller } from "../request-context.ts";
@@ -18,29 +18,32 @@ import { Audit } from "./audit.ts";
 import { certificateCaller } from "./certificate-caller.ts";
 import { Passwords } from "./passwords.ts";
 import { Policy } from "./policy.ts";
-import { ownerOf } from "./owner-of.ts";
+import { budgetOwner } from "./budget-owner.ts";
 
 /** The longest that a refusal or a login waits for this node to catch up. */
 const CATCH_UP_MAX_MS = 1000;
 
-/** What a front end needs to admit callers: identities, logins, refusals, and news of revocations. */
+/**
+ * What a front end needs to admit callers: identities, logins, refusals, and notification of
+ * revoked rights.
+ */
 export class AccessControl {
   readonly policy: Policy;
   readonly passwords: Passwords;
   readonly audit: Audit;
-  readonly #node: MemberParts;
+  readonly #node: ServiceDependencies;
   readonly #listeners = new Set<() => void>();
-  #announced: AccessState;
+  #lastNotified: AccessState;
   #configuration: Configuration | null = null;
   /** The catch-ups of this event loop iteration, which share one read index. */
   #batch: ((isCaughtUp: boolean) => void)[] = [];
 
-  constructor(node: MemberParts) {
+  constructor(node: ServiceDependencies) {
     this.#node = node;
     this.policy = new Policy(node);
     this.passwords = new Passwords(node.store, node.clock);
     this.audit = new Audit(node.clock, node.telemetry);
-    this.#announced = node.store.access;
+    this.#lastNotified = node.store.access;
   }
 
   /** The caller of a new connection. `identity` is that of its verified certificate. */
@@ -78,7 +81,7 @@ export class AccessControl {
         if ("code" in result) {
           const isKnown = store.access.passwordOf(request.user) !== null;
           this.audit.loginFailed(isKnown ? request.user : null, anonymous, result);
-          done(isCaughtUp || result.code !== "unauthenticated" ? result : unconfirmed(result));
+          done(isCaughtUp || result.code !== "unauthenticated" ? result : toRetryable(result));
           return;
         }
         const caller = { ...anonymous, principal: result };
@@ -125,7 +128,7 @@ export class AccessControl {
   ): Refusal {
     this.audit.refused(type, caller, refusal);
     const mayBeNew = isUnconfirmed && caller.principal?.kind === "user";
-    return mayBeNew && refusal.code !== "behind" ? unconfirmed(refusal) : refusal;
+    return mayBeNew && refusal.code !== "behind" ? toRetryable(refusal) : refusal;
   }
 
   /** Calls `listener` whenever rights may have been lost, before the next entry is applied. */
@@ -139,7 +142,7 @@ export class AccessControl {
 
   /** Opens an account of the memory budget for the caller's user. */
   openAccount(caller: Caller, onEvicted: (reason: string) => void): Account {
-    return this.#node.budget.open(ownerOf(caller, this.policy), onEvicted);
+    return this.#node.budget.open(budgetOwner(caller, this.policy), onEvicted);
   }
 
   /** Reports the entry's changes of access, unless it was already applied before a restart. */
@@ -152,8 +155,8 @@ export class AccessControl {
   /** Call after each entry, and after a snapshot was installed. */
   applied(): void {
     const { access } = this.#node.store;
-    if (access === this.#announced) return;
-    this.#announced = access;
+    if (access === this.#lastNotified) return;
+    this.#lastNotified = access;
     for (const listener of this.#listeners) listener();
   }
 
@@ -165,7 +168,7 @@ export class AccessControl {
   }
 }
 
-/** For all but a user's certificate from the cluster key. */
+/** Handles every identity except a user certificate that the cluster key issued. */
 function principalOf(identity: Identity | null): Principal | null {
   if (identity === null || identity.kind === "node") return null;
   if (identity.kind === "admin") return { kind: "admin" };
@@ -173,8 +176,11 @@ function principalOf(identity: Identity | null): Principal | null {
   return { kind: "user", name, credential: { kind: "externalCertificate", serial } };
 }
 
-/** Clients treat a refusal of access as final. This one they retry, at a node that may know better. */
-function unconfirmed({ code, message = describeRefusal(code, null) }: Refusal): Refusal {
+/**
+ * Clients treat an access refusal as final. They retry this error instead, at a node that may be
+ * more up to date.
+ */
+function toRetryable({ code, message = describeRefusal(code, null) }: Refusal): Refusal {
   return {
     code: "behind",
     message: `${message} (as far as this node knows: it cannot reach a leader)`,

@@ -7,16 +7,16 @@ import type {
   RequestId,
 } from "@quorate/wire";
 import type { ProposalOutcome } from "../../driver/driver-outcomes.ts";
-import { refuseChanges } from "../../kv/access/change-check.ts";
+import { checkChanges } from "../../kv/access/change-check.ts";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
 import { hasFeature } from "../../kv/primitives/features.ts";
-import type { MemberParts } from "../member-parts.ts";
+import type { ServiceDependencies } from "../member-parts.ts";
 import type { Refusal } from "../refusal.ts";
 import type { Caller, RequestContext } from "../request-context.ts";
 import type { WriteRequests } from "../writes/write-requests.ts";
 import type { AccessControl } from "./access-control.ts";
 
-interface Parts extends MemberParts {
+interface Dependencies extends ServiceDependencies {
   readonly access: AccessControl;
 }
 
@@ -24,16 +24,16 @@ type Done = (result: ClientReply | Refusal) => void;
 
 /** Serves ChangeAccess and ReadAccess. */
 export class AccessRequests {
-  readonly #node: Parts;
+  readonly #node: Dependencies;
   readonly #writes: WriteRequests;
 
-  constructor(node: Parts, writes: WriteRequests) {
+  constructor(node: Dependencies, writes: WriteRequests) {
     this.#node = node;
     this.#writes = writes;
   }
 
   change({ requestId, changes }: ChangeAccessRequest, done: Done, context: RequestContext): void {
-    const refusal = refuseChanges(changes) ?? this.#refuse(changes);
+    const refusal = checkChanges(changes) ?? this.#checkCanChange(changes);
     if (refusal !== null) {
       done(refusal);
       return;
@@ -45,7 +45,7 @@ export class AccessRequests {
       const failure =
         "code" in hashed
           ? hashed
-          : (this.#refuse(hashed) ?? this.#propose(requestId, hashed, principal, done));
+          : (this.#checkCanChange(hashed) ?? this.#propose(requestId, hashed, principal, done));
       if (failure !== null) done(failure);
       release();
     });
@@ -62,13 +62,13 @@ export class AccessRequests {
 
   #propose(
     requestId: RequestId,
-    asked: readonly AccessChange[],
+    requested: readonly AccessChange[],
     principal: Principal | null,
     done: Done,
   ): Refusal | null {
     const { proposer, store, wallMs } = this.#node;
     // The first revocation removes the record, and the second lists the serial as revoked.
-    const changes = asked.flatMap((one): AccessChange[] =>
+    const changes = requested.flatMap((one): AccessChange[] =>
       one.kind === "revokeCertificate" && store.access.mayNeedNoRecord(one.user, one.serial)
         ? [one, one]
         : [one],
@@ -83,16 +83,16 @@ export class AccessRequests {
     );
   }
 
-  #refuse(changes: readonly AccessChange[]): Refusal | null {
+  #checkCanChange(changes: readonly AccessChange[]): Refusal | null {
     const { driver, store, hold, disk } = this.#node;
     const { role, leaderId } = driver.view();
     if (role !== "leader") return { code: leaderId === null ? "noLeader" : "notLeader", leaderId };
-    if (hasFeature(store, "access")) return this.#refuseSettings(changes) ?? disk.refuseWrites();
+    if (hasFeature(store, "access")) return this.#checkSettings(changes) ?? disk.refuseWrites();
     if (!hasFeature({ level: hold.expectedLevel }, "access")) return { code: "notUpgraded" };
     return { code: "notReady", message: "the cluster is still enabling users; retry shortly" };
   }
 
-  #refuseSettings(changes: readonly AccessChange[]): Refusal | null {
+  #checkSettings(changes: readonly AccessChange[]): Refusal | null {
     const { store, security, roster } = this.#node;
     const has = (kind: AccessChange["kind"]): boolean => changes.some((one) => one.kind === kind);
     if (security.isSecure && has("disableAuth")) {

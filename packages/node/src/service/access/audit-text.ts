@@ -1,8 +1,8 @@
-/* The words of audit events. They never include a password, a hash, or a key from the store. */
+/* Formats the text of audit events. It never includes a password, a hash, or a key from the store. */
 import type { AccessChange, ChangeMembersRequest, KeyRange, Principal } from "@quorate/wire";
 import { visibleText } from "@quorate/wire/text";
-import { refuseChanges } from "../../kv/access/change-check.ts";
-import { quotedKey } from "../../kv/state/judge.ts";
+import { checkChanges } from "../../kv/access/change-check.ts";
+import { quotedKey } from "../../kv/state/authorize.ts";
 import { endOf, isOneKey } from "../../kv/mvcc/key-range.ts";
 
 const LISTED_MAX = 4;
@@ -55,7 +55,7 @@ export function membersChangeText({ change, dryRun, force }: ChangeMembersReques
 
 export function changesText(changes: readonly AccessChange[]): string {
   // An invalid name may be a password that was typed in the wrong place.
-  if (refuseChanges(changes) !== null) return "invalid";
+  if (checkChanges(changes) !== null) return "invalid";
   const listed = changes.slice(0, LISTED_MAX).map(changeText).join(", ");
   return changes.length > LISTED_MAX ? `${listed} and ${changes.length - LISTED_MAX} more` : listed;
 }

@@ -4,7 +4,7 @@ import { parseAddress } from "@quorate/wire/net";
 import { decodeCommand } from "../../kv/commands/command-codec.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { EventDraft } from "../../reports/event-text.ts";
-import { FoldedEvents } from "../../reports/folded-events.ts";
+import { EventCoalescer } from "../../reports/event-coalescer.ts";
 import type { Telemetry } from "../../reports/telemetry.ts";
 import type { Refusal } from "../refusal.ts";
 import type { Caller } from "../request-context.ts";
@@ -19,24 +19,28 @@ const ADMINISTRATIVE: ReadonlySet<Permission> = new Set(["operate", "faults", "r
  */
 export class Audit {
   readonly #telemetry: Telemetry;
-  readonly #folded: Readonly<
-    Record<"login" | "loginFailed" | "accessDenied" | "adminRequest", FoldedEvents>
+  readonly #coalescers: Readonly<
+    Record<"login" | "loginFailed" | "accessDenied" | "adminRequest", EventCoalescer>
   >;
 
   constructor(clock: Clock, telemetry: Telemetry) {
-    const folded = (kind: EventDraft["kind"], isWarning: boolean, text: string): FoldedEvents =>
-      new FoldedEvents(clock, (draft) => telemetry.emit(draft), {
+    const coalescer = (
+      kind: EventDraft["kind"],
+      isWarning: boolean,
+      text: string,
+    ): EventCoalescer =>
+      new EventCoalescer(clock, (draft) => telemetry.emit(draft), {
         kind,
         severity: isWarning ? "warning" : "info",
         text,
         details: {},
       });
     this.#telemetry = telemetry;
-    this.#folded = {
-      login: folded("login", false, "accepted other logins"),
-      loginFailed: folded("loginFailed", true, "refused other logins"),
-      accessDenied: folded("accessDenied", true, "refused other requests"),
-      adminRequest: folded("adminRequest", false, "accepted other administrative requests"),
+    this.#coalescers = {
+      login: coalescer("login", false, "accepted other logins"),
+      loginFailed: coalescer("loginFailed", true, "refused other logins"),
+      accessDenied: coalescer("accessDenied", true, "refused other requests"),
+      adminRequest: coalescer("adminRequest", false, "accepted other administrative requests"),
     };
   }
 
@@ -74,14 +78,14 @@ export class Audit {
       text: `accepted ${request.type}${detail === null ? "" : ` (${detail})`} from ${callerText(caller)}`,
       details: { ...detailsOf(caller), request: request.type },
     };
-    if (audit === "folded") this.#folded.adminRequest.add(draft);
+    if (audit === "folded") this.#coalescers.adminRequest.add(draft);
     else this.#telemetry.emit(draft);
   }
 
   /** Reports only refusals for lack of rights. Their messages may name keys, and are left out. */
   refused(type: ClientRequest["type"], caller: Caller, { code }: Pick<Refusal, "code">): void {
     if (code !== "unauthenticated" && code !== "permissionDenied") return;
-    this.#folded.accessDenied.add({
+    this.#coalescers.accessDenied.add({
       kind: "accessDenied",
       severity: "warning",
       text: `refused ${type} from ${callerText(caller)}: ${code}`,
@@ -95,7 +99,7 @@ export class Audit {
     const credential = principal?.kind === "user" ? principal.credential : null;
     const serial = credential !== null && "serial" in credential ? credential.serial : null;
     const method = credential?.kind === "password" ? "password" : "certificate";
-    this.#folded.login.add({
+    this.#coalescers.login.add({
       kind: "login",
       severity: "info",
       text: `accepted the ${method} of ${callerText(caller)}`,
@@ -106,7 +110,7 @@ export class Audit {
   /** `user` is null unless it exists: an unknown name may be a password typed in the wrong place. */
   loginFailed(user: string | null, { address }: Caller, { code }: Refusal): void {
     const whom = user === null ? "an unknown user" : `user ${user}`;
-    this.#folded.loginFailed.add({
+    this.#coalescers.loginFailed.add({
       kind: "loginFailed",
       severity: "warning",
       text: `refused a login as ${whom} from ${hostOf(address)}: ${code}`,
@@ -116,7 +120,7 @@ export class Audit {
 
   /** Emits the counts that are pending. */
   stop(): void {
-    for (const events of Object.values(this.#folded)) events.stop();
+    for (const events of Object.values(this.#coalescers)) events.stop();
   }
 }
 

@@ -5,8 +5,9 @@ import type { UnrecordedCredential } from "../../kv/access/restored-access.ts";
 import type { Caller } from "../request-context.ts";
 
 /**
- * The caller with a user's certificate from the cluster key. Whether it needs a record depends on
- * the user, which a node that has just joined learns only after the client has connected.
+ * Creates the caller for a user certificate that the cluster key issued. Whether the certificate
+ * must be registered in the store depends on the user, which a node that has just joined may learn
+ * only after the client has connected. So the principal is resolved lazily.
  */
 export function certificateCaller(
   connection: Omit<Caller, "principal">,

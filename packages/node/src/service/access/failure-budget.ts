@@ -16,9 +16,9 @@ export class FailureBudget {
     this.#clock = clock;
   }
 
-  isSpent(source: string): boolean {
-    const owedMs = (this.#restoredAtMs.get(source) ?? -Infinity) - this.#clock.nowMs();
-    return owedMs > (FAILURES_BURST - 1) * FAILURE_INTERVAL_MS;
+  isExhausted(source: string): boolean {
+    const refillMs = (this.#restoredAtMs.get(source) ?? -Infinity) - this.#clock.nowMs();
+    return refillMs > (FAILURES_BURST - 1) * FAILURE_INTERVAL_MS;
   }
 
   noteFailure(source: string): void {

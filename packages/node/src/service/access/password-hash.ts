@@ -19,7 +19,7 @@ const FORMAT = /^\$argon2id\$v=19\$m=(\d{2,6}),t=([1-9]),p=([1-9])\$([\w+/]{22})
 const DUMMY_HASH = format(COST, Buffer.alloc(SALT_BYTES), Buffer.alloc(TAG_BYTES));
 
 /** Why this process cannot hash passwords, or null if it can. */
-export function whyNoPasswords(): string | null {
+export function checkArgon2Support(): string | null {
   return "argon2" in crypto
     ? null
     : `passwords need Node.js 24.7 or later, and this node runs on ${process.version}: upgrade it, or use certificates`;

@@ -5,11 +5,14 @@ import type { Clock } from "../../ports/clock.ts";
 import type { Refusal } from "../refusal.ts";
 import { FailureBudget } from "./failure-budget.ts";
 import { HashQueue } from "./hash-queue.ts";
-import { hashPassword, verifyPassword, whyNoPasswords } from "./password-hash.ts";
-import { sourceOf } from "./source-of.ts";
+import { hashPassword, verifyPassword, checkArgon2Support } from "./password-hash.ts";
+import { sourceKey } from "./source-key.ts";
 
 /** The same for an unknown user, so that it does not show which users exist. */
-const WRONG: Refusal = { code: "unauthenticated", message: "the user name or password is wrong" };
+const BAD_CREDENTIALS: Refusal = {
+  code: "unauthenticated",
+  message: "the user name or password is wrong",
+};
 
 const BUSY: Refusal = {
   code: "overloaded",
@@ -42,15 +45,15 @@ export class Passwords {
     address: string,
     done: (result: Principal | Refusal) => void,
   ): void {
-    const source = sourceOf(address);
-    const refusal = refusePassword(password) ?? this.#refuseSource(source);
+    const source = sourceKey(address);
+    const refusal = validatePassword(password) ?? this.#checkFailureLimit(source);
     if (refusal !== null) {
       done(refusal);
       return;
     }
     const verify = async (): Promise<Principal | Refusal> => {
       // Logins that were queued together are all within the budget until the first have failed.
-      if (this.#failures.isSpent(source)) return TOO_MANY_FAILURES;
+      if (this.#failures.isExhausted(source)) return TOO_MANY_FAILURES;
       const stored = this.#store.access.passwordOf(user);
       const isRight = await verifyPassword(password, stored?.hash ?? null);
       // The password may have been changed while it was checked.
@@ -59,7 +62,7 @@ export class Passwords {
         return { kind: "user", name: user, credential: { kind: "password", version } };
       }
       this.#failures.noteFailure(source);
-      return WRONG;
+      return BAD_CREDENTIALS;
     };
     this.#enqueue<Principal | Refusal>(source, verify, done);
   }
@@ -70,21 +73,21 @@ export class Passwords {
     address: string,
     done: (result: AccessChange[] | Refusal) => void,
   ): void {
-    const left = changes.flatMap((change, at) =>
+    const pending = changes.flatMap((change, at) =>
       "password" in change && change.password !== null
         ? [{ at, change, password: change.password }]
         : [],
     );
-    const refusal = refusePasswords(left.map(({ password }) => password));
+    const refusal = validatePasswords(pending.map(({ password }) => password));
     const hashed = [...changes];
     const hashNext = (): void => {
-      const next = left.shift();
+      const next = pending.shift();
       if (next === undefined) {
         done(hashed);
         return;
       }
       const hash = (): Promise<string> => hashPassword(next.password);
-      this.#enqueue(sourceOf(address), hash, (result) => {
+      this.#enqueue(sourceKey(address), hash, (result) => {
         if (typeof result !== "string") {
           done(result);
           return;
@@ -97,8 +100,8 @@ export class Passwords {
     else done(refusal);
   }
 
-  #refuseSource(source: string): Refusal | null {
-    return this.#failures.isSpent(source) ? TOO_MANY_FAILURES : null;
+  #checkFailureLimit(source: string): Refusal | null {
+    return this.#failures.isExhausted(source) ? TOO_MANY_FAILURES : null;
   }
 
   #enqueue<Result>(
@@ -110,35 +113,36 @@ export class Passwords {
       reject: () => this.#clock.soon(() => done(BUSY)),
       run: (finished) => {
         const end = (result: Result | Refusal): void => {
-          // Through the clock, whose callbacks an embedded node guards.
+          // Scheduled through the clock, so that an embedded node's failure boundary catches any
+          // exception.
           this.#clock.soon(() => done(result));
           finished();
         };
-        work().then(end, () => end(FAILED));
+        work().then(end, () => end(HASH_FAILED));
       },
     });
   }
 }
 
 /** Without the library's message, which may quote its arguments. */
-const FAILED: Refusal = {
+const HASH_FAILED: Refusal = {
   code: "overloaded",
   message: "this node could not hash the password, probably for lack of memory; use another node",
 };
 
-function refusePasswords(passwords: readonly string[]): Refusal | null {
+function validatePasswords(passwords: readonly string[]): Refusal | null {
   if (passwords.length <= LIMITS.requestPasswords.value) {
-    return passwords.map(refusePassword).find((refusal) => refusal !== null) ?? null;
+    return passwords.map(validatePassword).find((refusal) => refusal !== null) ?? null;
   }
   const message = `one request can set at most ${LIMITS.requestPasswords.value} passwords: split the request`;
   return { code: "tooLarge", message };
 }
 
-function refusePassword(password: string): Refusal | null {
+function validatePassword(password: string): Refusal | null {
   if (password === "") return { code: "invalid", message: "a password must not be empty" };
   if (Buffer.byteLength(password) > PASSWORD_MAX_BYTES) {
     return { code: "tooLarge", message: `a password has at most ${PASSWORD_MAX_BYTES} bytes` };
   }
-  const message = whyNoPasswords();
+  const message = checkArgon2Support();
   return message === null ? null : { code: "invalid", message };
 }

@@ -4,9 +4,9 @@ import type { Caller } from "../request-context.ts";
 import type { AccessControl } from "./access-control.ts";
 
 /**
- * Checks a permission, and catches up before it refuses, so that one that was granted at another node
- * holds at once. It remembers no verdict: a request that has waited is judged by the rights of the moment
- * when it is served.
+ * Checks a permission. Before refusing, it waits for this node to catch up, so that a permission
+ * granted at another node takes effect at once. Results are not cached: a request that has waited
+ * is checked against the rights in force when it is served.
  */
 export class PermissionCheck {
   readonly #access: AccessControl;
@@ -29,12 +29,12 @@ export class PermissionCheck {
     return "wait";
   }
 
-  /** Reports a refusal by {@link judge}, and returns what to tell the caller. */
+  /** Audits a refusal by {@link authorize}, and returns the error for the caller. */
   deny(type: ClientRequest["type"], caller: Caller, refusal: Refusal): Refusal {
     return this.#access.deny(type, caller, refusal, this.#isCaughtUp === false);
   }
 
-  /** Call before judging a request that may have arrived after the last wait began. */
+  /** Call before authorizing a request that may have arrived after the last wait began. */
   reset(): void {
     this.#isCaughtUp = null;
   }
@@ -48,7 +48,10 @@ export class PermissionCheck {
   }
 }
 
-/** The whole check, for a request that holds up no others. Resolves to null if it is allowed. */
+/**
+ * Runs the check, including any wait, for a request that blocks no others. Resolves to null if it
+ * is allowed.
+ */
 export async function checkPermission(
   access: AccessControl,
   request: ClientRequest,
@@ -58,8 +61,8 @@ export async function checkPermission(
   const wait = Promise.withResolvers<void>();
   const check = new PermissionCheck(access, () => wait.resolve);
   for (;;) {
-    const verdict = check.judge(request, caller);
-    if (verdict !== "wait") return verdict === null ? null : check.deny(auditedAs, caller, verdict);
+    const result = check.judge(request, caller);
+    if (result !== "wait") return result === null ? null : check.deny(auditedAs, caller, result);
     await wait.promise;
   }
 }

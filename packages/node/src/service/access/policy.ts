@@ -10,7 +10,7 @@ import { CLIENT_REQUESTS, nameOfMember } from "@quorate/wire";
 import type { Rights } from "../../kv/access/rights.ts";
 import { issueTimeIn } from "../../kv/access/restored-access.ts";
 import { ADMIN_RIGHTS } from "../../kv/access/rights.ts";
-import type { MemberParts } from "../member-parts.ts";
+import type { ServiceDependencies } from "../member-parts.ts";
 import type { Refusal } from "../refusal.ts";
 import type { Caller } from "../request-context.ts";
 import { actionOf, carriesPassword } from "../request-traits.ts";
@@ -52,16 +52,16 @@ export const PASSWORD_NEEDS_TLS: Refusal = {
 };
 
 /**
- * Decides whether a caller may make a request, by the state that this node has applied. Commands are
- * judged again when they are applied, and reads when the store is read.
+ * Decides whether a caller may make a request, by the state that this node has applied. Commands
+ * are checked again when they are applied, and reads when the store is read.
  */
 export class Policy {
   /** What the node knew to be committed when it started. */
   readonly replayedUpTo: LogIndex;
-  readonly #node: MemberParts;
+  readonly #node: ServiceDependencies;
   #appliedTerm = 0;
 
-  constructor(node: MemberParts) {
+  constructor(node: ServiceDependencies) {
     this.#node = node;
     this.replayedUpTo = node.directory.recovered.hardState.commitIndex;
   }
@@ -81,12 +81,12 @@ export class Policy {
     if (request.type !== "ActAs" && caller.via === null && !this.isAuthEnabled) return null;
     const { permission } = CLIENT_REQUESTS[request.type];
     if (permission === "open") return null;
-    if (permission === "member") return this.#refuseStranger(caller);
+    if (permission === "member") return this.#checkMember(caller);
     if (caller.via !== null && !this.#isMember(caller.via)) return { code: "notMember" };
     if (!this.isAuthEnabled) return null;
     return caller.node === null
-      ? this.#refuseUser(request, permission, caller)
-      : refuseNode(request, permission, caller.node);
+      ? this.#checkUser(request, permission, caller)
+      : checkNode(request, permission, caller.node);
   }
 
   /** Null if the caller is no valid user. While authentication is disabled, everybody is root. */
@@ -99,15 +99,15 @@ export class Policy {
     return caller.node !== null || FULL_STATUS_ROLES.some((role) => rights?.hasRole(role) === true);
   }
 
-  #refuseUser(
+  #checkUser(
     request: ClientRequest,
     permission: Exclude<Permission, "open" | "member">,
     caller: Caller,
   ): Refusal | null {
     const { lastApplied, live } = this.#node.driver;
     if (caller.principal?.kind === "user" && lastApplied < this.replayedUpTo) return REPLAYING;
-    // A new leader may not have applied all that earlier leaders acknowledged, and a restore's period
-    // is not checked again when a command is applied.
+    // A new leader may not have applied all that earlier leaders acknowledged. And a certificate's
+    // issue time, which matters after a restore, is not checked again when a command is applied.
     const isNewLeader = live.role === "leader" && this.#appliedTerm < live.currentTerm;
     if (isNewLeader && issueTimeIn(caller.principal) !== undefined) return { code: "notReady" };
     const rights = this.rightsOf(caller);
@@ -121,7 +121,7 @@ export class Policy {
     return { ...denied(`user ${user} does not have the role ${roles[0]}`), user };
   }
 
-  #refuseStranger({ node, via }: Caller): Refusal | null {
+  #checkMember({ node, via }: Caller): Refusal | null {
     const name = node ?? via;
     if (name !== null && this.#isMember(name)) return null;
     return denied("only a current member of the cluster may forward requests");
@@ -138,7 +138,7 @@ const REPLAYING: Refusal = {
     "this node has just started, and has not loaded its users yet; retry, or use another node",
 };
 
-function refuseNode(request: ClientRequest, permission: Permission, name: string): Refusal | null {
+function checkNode(request: ClientRequest, permission: Permission, name: string): Refusal | null {
   if (permission === "status") return null;
   if (permission !== "node") {
     return denied(

@@ -98,7 +98,7 @@ function summarize(
   return {
     isLeader: driver.view().role === "leader",
     isRoutine: after?.revision === store.revision && entries.every(isRoutine),
-    stamps: entries.map(stampsOf).reduce(joinStamps, null),
+    stamps: entries.map(timestampRange).reduce(joinStamps, null),
   };
 }
 
@@ -109,7 +109,7 @@ function isRoutine({ kind, data }: LogEntry): boolean {
   return command === "maintain" || command === "leaseKeepAlive" || command === "keepSession";
 }
 
-function stampsOf({ kind, data }: LogEntry): StampRange | null {
+function timestampRange({ kind, data }: LogEntry): StampRange | null {
   if (kind !== "command") return null;
   const timeMs = wallClockOf(data);
   return timeMs === null ? ANY_STAMPS : { earliestMs: timeMs, latestMs: timeMs };
@@ -134,12 +134,12 @@ function isFork({ driver, store }: EntrySource, after: LineagePosition): boolean
     after.index > driver.lastApplied ||
     (driver.termAt(after.index) ?? after.term) !== after.term ||
     after.revision > store.revision ||
-    leavesEpochs(after, store.epochs)
+    divergesFromEpochs(after, store.epochs)
   );
 }
 
 /** Whether the position's epoch is not in this lineage, or went further than it did here. */
-function leavesEpochs(position: LineagePosition, epochs: readonly Epoch[]): boolean {
+function divergesFromEpochs(position: LineagePosition, epochs: readonly Epoch[]): boolean {
   const { epochNumber, epochId, revision } = position;
   const at = epochNumber - (epochs[0]?.number ?? 1);
   // The store has forgotten that epoch.

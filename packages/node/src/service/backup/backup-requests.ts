@@ -12,13 +12,16 @@ import { ApplicationError } from "../../kv/application-error.ts";
 import { NO_HISTORY_LIMIT } from "../../kv/state/store-limits.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { AccessControl } from "../access/access-control.ts";
-import type { MemberParts } from "../member-parts.ts";
+import type { ServiceDependencies } from "../member-parts.ts";
 import type { Refusal } from "../refusal.ts";
 import type { RequestContext } from "../request-context.ts";
 import { hasBacklog, readAppliedEntries } from "./applied-entries.ts";
 import { BackupStream, bytesToStream, VERSION_OVERHEAD_BYTES } from "./backup-stream.ts";
 
-/** Each holds a view of the application's state and a copy of the leases. */
+/**
+ * Maximum number of concurrent backups. Each holds a view of the application's state and a copy of
+ * the leases.
+ */
 const STREAMING_MAX = 2;
 /** A backup that is not read for this long is dropped. */
 const IDLE_MS = 60_000;
@@ -30,14 +33,14 @@ const RETAINED_MIN_BYTES = 1024 * 1024;
 /** Retained history is charged in steps of this size. */
 const CHARGE_STEP_BYTES = 64 * 1024;
 
-interface Parts extends MemberParts {
+interface Dependencies extends ServiceDependencies {
   readonly access: AccessControl;
 }
 
 /** Runs code that calls the application. Returns null if it threw, which stops the node. */
 type Guard = <Result>(run: () => Result) => Result | null;
 
-interface Streaming {
+interface StreamState {
   readonly stream: BackupStream;
   readonly account: Account;
   /** The store's sizes when the backup began. */
@@ -56,7 +59,7 @@ interface Backup {
   readonly timeMs: number;
   readonly isStale: boolean;
   /** Null once it is complete or has failed. */
-  streaming: Streaming | null;
+  streaming: StreamState | null;
   failure: Refusal | null;
 }
 
@@ -75,7 +78,7 @@ const NOT_OPEN: Refusal = {
  * reader has stopped, or is so slow that the retained history becomes a burden.
  */
 export class BackupRequests {
-  readonly #node: Parts;
+  readonly #node: Dependencies;
   readonly #guard: Guard;
   readonly #backups = new Map<number, Backup>();
   readonly #streaming = new Set<Backup>();
@@ -84,7 +87,7 @@ export class BackupRequests {
   #lastHandle = 0;
   #lastSavedAtMs: number | null = null;
 
-  constructor(node: Parts, guard: Guard) {
+  constructor(node: Dependencies, guard: Guard) {
     this.#node = node;
     this.#guard = guard;
   }
@@ -264,7 +267,7 @@ export class BackupRequests {
       timeMs: Math.round(wallMs()),
       isStale,
     };
-    // No store may be impossible to back up, however many leases it has.
+    // Capped, so that a store can be backed up however many leases it has.
     const bytes = Math.min(bytesToStream(store), account.largestBytes / 2);
     const shortfall = account.tryCharge("backups", bytes);
     const content = omitsHistory === true ? "current" : "whole";
@@ -287,7 +290,7 @@ export class BackupRequests {
     return error.message.slice(0, REASON_MAX_UNITS).toWellFormed();
   }
 
-  #dropIfIdle(backup: Backup, streaming: Streaming): void {
+  #dropIfIdle(backup: Backup, streaming: StreamState): void {
     const { clock } = this.#node;
     const leftMs = streaming.readAtMs + IDLE_MS - clock.nowMs();
     if (leftMs > 0) {
@@ -295,24 +298,25 @@ export class BackupRequests {
     } else this.#drop(backup, "overloaded", `it was not read for ${IDLE_MS / 1000} s`);
   }
 
-  #dropIfCostly(backup: Backup, began: Streaming): void {
+  #dropIfCostly(backup: Backup, streaming: StreamState): void {
     const { store, config } = this.#node;
     const supersededBytes =
       store.supersededBytes -
-      began.supersededBytes +
-      (store.changes.end - began.changesEnd) * VERSION_OVERHEAD_BYTES;
+      streaming.supersededBytes +
+      (store.changes.end - streaming.changesEnd) * VERSION_OVERHEAD_BYTES;
     const { historyBytes, maxBytes } = config.storeLimits;
     const allowedBytes = historyBytes < NO_HISTORY_LIMIT ? historyBytes : RETAINED_DEFAULT_BYTES;
-    // It also retains the earlier history, whose room new keys may need.
-    const overBytes = store.usedBytes - Math.max(maxBytes, store.payloadBytes, began.usedBytes);
+    // It also retains the earlier history, which uses quota that new keys may need.
+    const overBytes = store.usedBytes - Math.max(maxBytes, store.payloadBytes, streaming.usedBytes);
     const retainedBytes = Math.max(supersededBytes, overBytes);
     const isTooMuch =
-      retainedBytes > Math.max(RETAINED_MIN_BYTES, allowedBytes, began.stream.estimatedBytes / 2);
-    const { account } = began;
-    const owedBytes = retainedBytes - began.chargedBytes;
-    if (!isTooMuch && owedBytes < CHARGE_STEP_BYTES) return;
-    const shortfall = isTooMuch ? null : account.tryCharge("backups", owedBytes);
-    began.chargedBytes = retainedBytes;
+      retainedBytes >
+      Math.max(RETAINED_MIN_BYTES, allowedBytes, streaming.stream.estimatedBytes / 2);
+    const { account } = streaming;
+    const unchargedBytes = retainedBytes - streaming.chargedBytes;
+    if (!isTooMuch && unchargedBytes < CHARGE_STEP_BYTES) return;
+    const shortfall = isTooMuch ? null : account.tryCharge("backups", unchargedBytes);
+    streaming.chargedBytes = retainedBytes;
     if (!isTooMuch && shortfall === null) return;
     const written = formatBytes(retainedBytes, "binary");
     const limit = shortfall === null ? "" : ", for which the node's memory budget has no room";

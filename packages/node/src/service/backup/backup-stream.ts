@@ -1,7 +1,7 @@
 import type { BackupHeader } from "@quorate/wire/backup";
 import { BackupEncoder } from "@quorate/wire/backup";
 import { hasFeature } from "../../kv/primitives/features.ts";
-import type { Content } from "../../kv/state/kv-state.ts";
+import type { SnapshotContent } from "../../kv/state/kv-state.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import { finishBackupContent } from "../../kv/snapshot/backup-content.ts";
 import { KvRestorer } from "../../kv/snapshot/kv-restorer.ts";
@@ -52,7 +52,7 @@ export class BackupStream {
   #isEnded = false;
 
   /** @throws {ApplicationError} if the application cannot save its state. */
-  constructor(store: KvStateMachine, point: BackupPoint, content: Content = "whole") {
+  constructor(store: KvStateMachine, point: BackupPoint, content: SnapshotContent = "whole") {
     this.#snapshot = store.view(content);
     const preamble = this.#snapshot.read(CHUNK_BYTES);
     assert(preamble !== null, "a snapshot has no preamble");

@@ -1,6 +1,6 @@
 import type { LogEntry } from "@quorate/wire";
 import type { DriverObserver, SnapshotWork } from "../../driver/driver-outcomes.ts";
-import type { SnapshotRoom } from "../../driver/snapshot-room.ts";
+import type { SnapshotDiskSpace } from "../../driver/snapshot-room.ts";
 import type { Replica } from "../../membership/replica.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { SnapshotName } from "../../ports/snapshot-store.ts";
@@ -22,19 +22,19 @@ const ROW_BYTES = 32;
 
 const UNLIMITED: VolumeSpace = { totalBytes: Infinity, freeBytes: Infinity, transientBytes: 0 };
 
-interface DiskSpaceOwner {
+interface DiskSpaceCallbacks {
   /** Whether a follower could catch up only from a new snapshot of `bytes`. */
   readonly isSnapshotAwaited: (bytes: number) => boolean;
   readonly onMeasured: () => void;
 }
 
 /**
- * Keeps room for the next snapshot. Only a snapshot frees disk space, and it needs space first, so a
- * node that wrote until its disk was full could never free any (decision 51).
+ * Reserves disk space for the next snapshot. Only a snapshot frees disk space, and it needs space
+ * first, so a node that wrote until its disk was full could never free any (decision 51).
  */
-export class DiskSpace implements SnapshotRoom, DriverObserver<unknown> {
+export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
   readonly #node: Replica;
-  readonly #owner: DiskSpaceOwner;
+  readonly #callbacks: DiskSpaceCallbacks;
   readonly #size: SnapshotSize;
   #space = UNLIMITED;
   #timer: Timer | null = null;
@@ -48,17 +48,20 @@ export class DiskSpace implements SnapshotRoom, DriverObserver<unknown> {
   #retryAtMs: number | null = null;
   /** What a snapshot would replace. Infinity if that includes trailing entries. */
   #replaceableBytes = Infinity;
-  /** The entries stored since the last snapshot, and those of them that were stored while short. */
+  /** Bytes of entries stored since the last snapshot, in total and while disk space was low. */
   #logged = { bytes: 0, whileShortBytes: 0 };
   #pausedUntilMs = 0;
   /** When the free space last changed by more than a MiB, and to what. */
-  #level = { atMs: 0, freeBytes: 0 };
-  /** Whether a short follower needs the snapshot in progress, and will get it once the log is gone. */
+  #lastChange = { atMs: 0, freeBytes: 0 };
+  /**
+   * Whether a follower that is low on space needs the snapshot in progress, and will get it once
+   * the log is compacted.
+   */
   #isForFollower = false;
 
-  constructor(node: Replica, owner: DiskSpaceOwner) {
+  constructor(node: Replica, callbacks: DiskSpaceCallbacks) {
     this.#node = node;
-    this.#owner = owner;
+    this.#callbacks = callbacks;
     this.#size = new SnapshotSize(node.store);
   }
 
@@ -75,7 +78,7 @@ export class DiskSpace implements SnapshotRoom, DriverObserver<unknown> {
     this.#timer = null;
   }
 
-  /** Whether the disk lacks room for the next snapshot and the margin. */
+  /** Whether the disk lacks space for the next snapshot and the margin. */
   get isShort(): boolean {
     return this.#retryAtMs !== null || this.#spareBytes < this.#marginBytes;
   }
@@ -85,8 +88,9 @@ export class DiskSpace implements SnapshotRoom, DriverObserver<unknown> {
   }
 
   /**
-   * What a short follower tells its leader. It takes entries until they have used half of its free
-   * space. The other half is for the snapshot that ends the shortage once the store has shrunk.
+   * What a follower that is low on space reports to its leader. It accepts entries until they have
+   * used half of its free space. The other half is for the snapshot that ends the shortage once the
+   * store has shrunk.
    */
   report(): { freeBytes: number; windowBytes: number } {
     const { freeBytes, logFreeBytes = freeBytes } = this.#space;
@@ -110,14 +114,14 @@ export class DiskSpace implements SnapshotRoom, DriverObserver<unknown> {
   }
 
   get keepsTrailing(): boolean {
-    return !this.#isTight && !this.#isForFollower;
+    return !this.#isNearlyLow && !this.#isForFollower;
   }
 
   tryTake(): boolean {
     const snapshotBytes = this.#size.bytes;
     if (!this.#fits(snapshotBytes)) return false;
     this.#replaceableBytes = snapshotBytes;
-    this.#isForFollower = this.#owner.isSnapshotAwaited(snapshotBytes);
+    this.#isForFollower = this.#callbacks.isSnapshotAwaited(snapshotBytes);
     return true;
   }
 
@@ -166,8 +170,8 @@ export class DiskSpace implements SnapshotRoom, DriverObserver<unknown> {
     return Math.min(logFreeBytes, freeBytes - Math.max(0, nextBytes - transientBytes));
   }
 
-  /** Space is freed a margin before the disk is short, so that writes need not be refused. */
-  get #isTight(): boolean {
+  /** Freeing starts one margin before space is low, so that writes need not be refused. */
+  get #isNearlyLow(): boolean {
     return this.isShort || this.#spareBytes < 2 * this.#marginBytes;
   }
 
@@ -182,36 +186,41 @@ export class DiskSpace implements SnapshotRoom, DriverObserver<unknown> {
     if (volume === undefined || this.#isMeasuring || this.#timer === null) return;
     this.#isMeasuring = true;
     const measuredBytes = this.#unmeasuredBytes;
-    const conclude = (space: VolumeSpace | null): void => {
+    const finish = (space: VolumeSpace | null): void => {
       if (this.#timer === null) return;
-      if (this.#size.advance()) return clock.soon(() => conclude(space));
+      if (this.#size.advance()) return clock.soon(() => finish(space));
       this.#isMeasuring = false;
       this.#space = space ?? UNLIMITED;
       this.#unmeasuredBytes -= measuredBytes;
-      this.#makeRoom(volume);
-      this.#owner.onMeasured();
+      this.#freeSpace(volume);
+      this.#callbacks.onMeasured();
     };
     // Through the clock, which catches the exceptions of an embedded application's snapshot.
-    volume.measure((space) => clock.soon(() => conclude(space)));
+    volume.measure((space) => clock.soon(() => finish(space)));
   }
 
-  #makeRoom(volume: Volume): void {
+  #freeSpace(volume: Volume): void {
     const { clock, directory, driver } = this.#node;
     const nowMs = clock.nowMs();
     if (this.#spareBytes < this.#marginBytes) this.#retryAtMs = null;
     else if (directory.state() === "full") this.#retryAtMs ??= nowMs;
-    if (this.#isTight) volume.reclaim();
+    if (this.#isNearlyLow) volume.reclaim();
     this.#adjustReserve(volume, nowMs);
     if (!this.#wouldSnapshotHelp(nowMs)) return;
     if (!driver.takeSnapshot()) this.#retryAtMs = null;
   }
 
-  /** The reserve is for a disk that another program fills. A small node has nothing to free with it. */
+  /**
+   * The reserved space is released when another program fills the disk. A node with little data
+   * keeps none, because a snapshot would free nothing.
+   */
   #adjustReserve(volume: Volume, nowMs: number): void {
     const { freeBytes } = this.#space;
-    if (Math.abs(freeBytes - this.#level.freeBytes) > MIB) this.#level = { atMs: nowMs, freeBytes };
+    if (Math.abs(freeBytes - this.#lastChange.freeBytes) > MIB) {
+      this.#lastChange = { atMs: nowMs, freeBytes };
+    }
     // While that program is still writing, it would take the reserve too.
-    const isSettled = nowMs - this.#level.atMs >= MEASURE_MS / 2;
+    const isSettled = nowMs - this.#lastChange.atMs >= MEASURE_MS / 2;
     if (this.#retryAtMs !== null || (this.isShort && isSettled)) volume.setReserve(false);
     else if (
       this.#spareBytes > 2 * MARGIN_BYTES + RESERVE_BYTES &&
@@ -226,8 +235,8 @@ export class DiskSpace implements SnapshotRoom, DriverObserver<unknown> {
     if (this.#retryAtMs !== null) return nowMs >= this.#retryAtMs;
     const logBytes = this.#space.logFreeBytes === undefined ? 0 : this.#logged.bytes;
     const freedBytes = Math.max(logBytes, this.#replaceableBytes - this.#size.bytes);
-    if (this.#isTight && freedBytes >= this.#marginBytes / 4) return true;
-    return nowMs >= this.#pausedUntilMs && this.#owner.isSnapshotAwaited(this.#size.bytes);
+    if (this.#isNearlyLow && freedBytes >= this.#marginBytes / 4) return true;
+    return nowMs >= this.#pausedUntilMs && this.#callbacks.isSnapshotAwaited(this.#size.bytes);
   }
 }
 

@@ -6,11 +6,11 @@ import type { KvResult } from "../../kv/commands/kv-result.ts";
 import type { Replica } from "../../membership/replica.ts";
 import { DiskSpace } from "./disk-space.ts";
 import { LostFiles } from "./lost-files.ts";
-import { ShortFollowers } from "./short-followers.ts";
+import { LowSpaceFollowers } from "./low-space-followers.ts";
 import type { Refusal } from "../refusal.ts";
 import type { Shortage } from "../../storage/index.ts";
 
-interface Parts extends Replica {
+interface Dependencies extends Replica {
   readonly faults: AimedFaults | null;
 }
 
@@ -18,18 +18,18 @@ interface Parts extends Replica {
 export class Disk {
   readonly space: DiskSpace;
   readonly observers: readonly DriverObserver<KvResult>[];
-  readonly #node: Parts;
-  readonly #followers: ShortFollowers;
+  readonly #node: Dependencies;
+  readonly #followers: LowSpaceFollowers;
   readonly #lostFiles: LostFiles;
   #reportedShortage: string | null = null;
 
-  constructor(node: Parts) {
+  constructor(node: Dependencies) {
     this.#node = node;
     this.space = new DiskSpace(node, {
       isSnapshotAwaited: (bytes) => this.#followers.needSnapshotOf(bytes),
       onMeasured: () => this.#reportShortage(),
     });
-    this.#followers = new ShortFollowers(node, this.space);
+    this.#followers = new LowSpaceFollowers(node, this.space);
     this.#lostFiles = new LostFiles(node, () => this.space.stop());
     this.observers = [this.space, this.#followers, { onStep: () => this.#reportShortage() }];
   }
@@ -48,7 +48,7 @@ export class Disk {
   /** Whether a pending write may never complete. */
   readonly isStuck = (): boolean => this.loss !== null || this.#node.directory.state() === "full";
 
-  /** Whether the log accepts entries. It still does while the disk is only short. */
+  /** Whether the log accepts entries. It still does while space is low, but not exhausted. */
   logState(): StorageState {
     // Released programs know no other state.
     if (this.loss !== null) return "stalled";
@@ -67,7 +67,7 @@ export class Disk {
     const { directory, store } = this.#node;
     const waiting = this.#node.faults?.disk.shortage ?? directory.shortage();
     if (waiting !== null || !this.space.isShort) return waiting;
-    const remedy = `Free disk space, or ${shrinkRemedyOf(store)}`;
+    const remedy = `Free disk space, or ${shrinkRemedyFor(store)}`;
     return { what: NO_SNAPSHOT_ROOM, remedy, isOfRoom: true };
   }
 
@@ -85,14 +85,17 @@ export class Disk {
     return { code: "overloaded", message: `the leader${cause}; retry later` };
   }
 
-  /** Judges a write that adds about `bytes` to the store, on the leader. */
+  /**
+   * On the leader, accounts for a write that adds about `bytes` to the store. Returns the refusal
+   * if disk space is too low, or null.
+   */
   refuseGrowth(bytes: number): Refusal | null {
     const { identity, store } = this.#node;
     const { needed } = this.#followers;
-    const short = this.space.isShort ? [identity.nodeId, ...needed] : needed;
-    if (short.length > 0) {
-      const remedy = `free disk space, or ${shrinkRemedyOf(store)}`;
-      const message = `on ${short.toSorted().join(", ")} ${NO_SNAPSHOT_ROOM}: ${remedy}; reads and deletes still work`;
+    const lowOnSpace = this.space.isShort ? [identity.nodeId, ...needed] : needed;
+    if (lowOnSpace.length > 0) {
+      const remedy = `free disk space, or ${shrinkRemedyFor(store)}`;
+      const message = `on ${lowOnSpace.toSorted().join(", ")} ${NO_SNAPSHOT_ROOM}: ${remedy}; reads and deletes still work`;
       return { code: "storageFull", message };
     }
     if (this.space.admit(bytes)) return null;
@@ -122,6 +125,6 @@ export class Disk {
   }
 }
 
-function shrinkRemedyOf({ revision, compactRevision, oldVersions }: Replica["store"]): string {
+function shrinkRemedyFor({ revision, compactRevision, oldVersions }: Replica["store"]): string {
   return shrinkRemedy(revision, compactRevision < revision && oldVersions.oldVersionCount > 0);
 }

@@ -6,8 +6,8 @@ import type { Timer } from "../../ports/clock.ts";
 const RETRY_MS = 1000;
 
 /**
- * What a node does when its files are deleted or replaced. It writes a lost snapshot again from
- * memory. After any other loss it withdraws for good.
+ * Handles the deletion or replacement of a node's files. A lost snapshot is written again from
+ * memory. After any other loss the node permanently stops taking part in Raft.
  */
 export class LostFiles {
   readonly #node: Replica;

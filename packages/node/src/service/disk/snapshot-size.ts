@@ -68,7 +68,10 @@ export class SnapshotSize {
     return this.#next < end;
   }
 
-  /** Every step asks, and following a weak reference is slow. */
+  /**
+   * Checks for 0 first, because this runs on every step, and dereferencing a weak reference is
+   * slow.
+   */
   #ifCurrent(countedBytes: number): number {
     return countedBytes > 0 && this.#isCurrent ? countedBytes : 0;
   }

@@ -10,16 +10,16 @@ import type { Shortfall } from "../../budget/account.ts";
 import { connectionBytes } from "../../budget/socket-sizes.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { AccessControl } from "../access/access-control.ts";
-import type { MemberParts } from "../member-parts.ts";
+import type { ServiceDependencies } from "../member-parts.ts";
 import { isEssential } from "../request-traits.ts";
 import type { RequestContext } from "../request-context.ts";
-import { type Forwarded, MemberLink, type MemberRoute } from "./member-link.ts";
+import { type ForwardCallback, MemberLink, type MemberRoute } from "./member-link.ts";
 
 const CHECK_INTERVAL_MS = 100;
-/** A leader that steps down in order replies to its pending requests within this many checks. */
+/** A leader that steps down gracefully replies to its pending requests within this many checks. */
 const STALE_CHECKS_MAX = 3;
 
-interface Parts extends MemberParts {
+interface Dependencies extends ServiceDependencies {
   readonly access: AccessControl;
 }
 
@@ -38,23 +38,28 @@ interface Upstream {
  * charges each request until the reply.
  */
 export class Forwarder {
-  readonly #node: Parts;
+  readonly #node: Dependencies;
   readonly #upstreams = new Map<RequestContext, Set<Upstream>>();
   #check: Timer | null = null;
   #isStopped = false;
 
-  constructor(node: Parts) {
+  constructor(node: Dependencies) {
     this.#node = node;
   }
 
   /** Sends `request` to the member `id` at most once, and calls `done` once, now or later. */
-  forward(id: NodeId, request: ClientRequest, context: RequestContext, done: Forwarded): void {
+  forward(
+    id: NodeId,
+    request: ClientRequest,
+    context: RequestContext,
+    done: ForwardCallback,
+  ): void {
     const route = this.#isStopped ? null : this.#routeTo(id);
     if (route === null) {
       done({ code: "noLeader", message: `this node has no connection to ${id}` });
       return;
     }
-    const upstream = this.#upstreamOf(context, route, request);
+    const upstream = this.#getOrOpenUpstream(context, route, request);
     if ("code" in upstream) return done(upstream);
     const { link } = upstream;
     link.send(link.encode(request, context.caller), done);
@@ -71,7 +76,7 @@ export class Forwarder {
     for (const { link } of this.#all()) link.close("this node is stopping");
   }
 
-  #upstreamOf(
+  #getOrOpenUpstream(
     context: RequestContext,
     route: MemberRoute,
     request: ClientRequest,

@@ -44,14 +44,14 @@ export interface MemberLinkOptions {
 }
 
 /** Called exactly once. A reply has the id of the caller's request. */
-export type Forwarded = (reply: ClientReply | Refusal) => void;
+export type ForwardCallback = (reply: ClientReply | Refusal) => void;
 
 interface Pending {
   readonly type: ClientRequest["type"];
   readonly caller: Caller;
   readonly needsTls: boolean;
   readonly callerRequestId: RequestId;
-  readonly done: Forwarded;
+  readonly done: ForwardCallback;
   /** Null once it was sent: from then on the member may have the request. */
   frame: Uint8Array | null;
 }
@@ -80,7 +80,7 @@ export class MemberLink {
   /** The ids of the ActAs requests that have no reply yet. */
   readonly #unconfirmed = new Set<RequestId>();
   /** Whether the member has accepted an ActAs. */
-  #hasActed = false;
+  #isActAsAccepted = false;
   #isClosed = false;
 
   constructor(options: MemberLinkOptions) {
@@ -120,7 +120,7 @@ export class MemberLink {
     return { request, caller, linkRequestId, frame };
   }
 
-  send({ request, caller, linkRequestId, frame }: EncodedRequest, done: Forwarded): void {
+  send({ request, caller, linkRequestId, frame }: EncodedRequest, done: ForwardCallback): void {
     const { type, requestId: callerRequestId } = request;
     const needsTls = carriesPassword(request);
     const pending: Pending = { type, caller, needsTls, callerRequestId, done, frame };
@@ -214,8 +214,8 @@ export class MemberLink {
     } else if (message.type === "ErrorReply" && message.requestId === CONNECTION_REQUEST_ID) {
       this.close(message.message);
     } else if (this.#unconfirmed.delete(message.requestId)) {
-      if (message.type === "ErrorReply") this.#refused(message);
-      else this.#hasActed = true;
+      if (message.type === "ErrorReply") this.#onActAsRefused(message);
+      else this.#isActAsAccepted = true;
     } else {
       const pending = this.#pending.get(message.requestId);
       this.#pending.delete(message.requestId);
@@ -223,9 +223,13 @@ export class MemberLink {
     }
   }
 
-  /** A member that has no room for a link's first caller handles none of its requests. */
-  #refused({ code, message }: ErrorReply): void {
-    const unhandled = code === "overloaded" && !this.#hasActed ? [...this.#pending.values()] : [];
+  /**
+   * If the member refuses the link's first ActAs as overloaded, it has handled none of the link's
+   * requests.
+   */
+  #onActAsRefused({ code, message }: ErrorReply): void {
+    const unhandled =
+      code === "overloaded" && !this.#isActAsAccepted ? [...this.#pending.values()] : [];
     if (unhandled.length > 0) this.#pending.clear();
     this.close(message);
     for (const { done } of unhandled) done({ code, message });

@@ -2,7 +2,7 @@ import type { QueryReply, QueryRequest } from "@quorate/wire";
 import { pacedMs } from "@quorate/wire";
 import { UNKNOWN_AGE_MS } from "../../driver/read-freshness.ts";
 import type { AccessControl } from "../access/access-control.ts";
-import type { MemberParts } from "../member-parts.ts";
+import type { ServiceDependencies } from "../member-parts.ts";
 import type { Refusal } from "../refusal.ts";
 import type { Caller, RequestContext } from "../request-context.ts";
 import { describeMissingWrite } from "../writes/missing-writes.ts";
@@ -14,7 +14,7 @@ import { RevisionWaits } from "./revision-waits.ts";
 /** A client that wants to wait for longer asks again. */
 const WAIT_MAX_MS = 60_000;
 
-interface Parts extends MemberParts {
+interface Dependencies extends ServiceDependencies {
   readonly access: AccessControl;
 }
 
@@ -23,7 +23,7 @@ type Done = Parameters<ReadRequests["whenFresh"]>[0];
 interface PendingQuery {
   readonly request: QueryRequest;
   readonly context: RequestContext;
-  /** The context's when the request arrived. */
+  /** The context's caller at the time the request arrived. */
   readonly caller: Caller;
   readonly deadlineMs: number;
   readonly done: Done;
@@ -31,16 +31,16 @@ interface PendingQuery {
 
 /** Serves reads of the application's state. */
 export class QueryRequests {
-  readonly #node: Parts;
+  readonly #node: Dependencies;
   readonly #reads: ReadRequests;
   readonly #indexWaits: RevisionWaits;
   readonly #waiters: QueryWaiters;
   readonly #spent = { work: 0 };
-  /** Not the store's, so that no range waits behind slow queries. */
+  /** Separate from the store's pacer, so that no range read waits behind slow queries. */
   readonly #pacer: ReadPacer;
   #changeCount = 0;
 
-  constructor(node: Parts, reads: ReadRequests) {
+  constructor(node: Dependencies, reads: ReadRequests) {
     this.#node = node;
     this.#reads = reads;
     this.#indexWaits = new RevisionWaits(node.clock);

@@ -1,10 +1,13 @@
 import { pacedMs } from "@quorate/wire";
 import type { Timer } from "../../ports/clock.ts";
 import { TURN_WORK } from "../../ports/work.ts";
-import type { MemberParts } from "../member-parts.ts";
+import type { ServiceDependencies } from "../member-parts.ts";
 import { TurnQueue } from "../turn-queue.ts";
 
-/** An application's work cannot be counted, so it is timed: 4 ms fill a turn. */
+/**
+ * An application's work cannot be counted, so it is timed: 4 ms use up the budget of one event loop
+ * iteration.
+ */
 export const QUERY_WORK_PER_MS: number = TURN_WORK / 4;
 
 const PROBE_INTERVAL_MS = 1000;
@@ -19,14 +22,17 @@ interface Waiter {
 
 /** The queries that have no answer yet. */
 export class QueryWaiters {
-  readonly #node: MemberParts;
+  readonly #node: ServiceDependencies;
   readonly #turns: TurnQueue;
   readonly #timeouts = new Map<Waiter, Timer>();
-  /** Those that have seen the current state. The others are queued, once however many commands follow. */
+  /**
+   * The waiters that were checked against the current state. The others are queued for a check,
+   * only once however many commands follow.
+   */
   readonly #idle = new Set<Waiter>();
   #probe: Timer | null = null;
 
-  constructor(node: MemberParts) {
+  constructor(node: ServiceDependencies) {
     this.#node = node;
     this.#turns = new TurnQueue(node.clock);
   }

@@ -20,22 +20,25 @@ export class ReadPacer {
     this.#turns = new TurnQueue(clock);
   }
 
-  /** Like the connection's `whenWritable`, but a scan also waits for an iteration with room. */
+  /**
+   * Like the connection's `whenWritable`, but a scan also waits for an event loop iteration with
+   * work budget left.
+   */
   whenReadable(request: ClientRequest, connection: Connection, read: () => void): void {
-    if (isScan(request)) this.#offer(request, connection, read, false);
+    if (isScan(request)) this.#tryScan(request, connection, read, false);
     else connection.whenWritable(request, read);
   }
 
   /** A scan that has waited asks the connection again, because that may be congested by now. */
-  #offer(
+  #tryScan(
     request: ClientRequest,
     connection: Connection,
     read: () => void,
     hasWaited: boolean,
   ): void {
     connection.whenWritable(request, () => {
-      if (!this.#turns.hasRoom(hasWaited)) {
-        this.#turns.add(connection, () => this.#offer(request, connection, read, true));
+      if (!this.#turns.hasBudget(hasWaited)) {
+        this.#turns.add(connection, () => this.#tryScan(request, connection, read, true));
         return;
       }
       const { work } = this.#store;

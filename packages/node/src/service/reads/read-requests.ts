@@ -10,7 +10,7 @@ import { hasFeature } from "../../kv/primitives/features.ts";
 import { isKeySize } from "../../kv/commands/kv-command.ts";
 import type { ReadOutcome } from "../../driver/driver-outcomes.ts";
 import { UNKNOWN_AGE_MS } from "../../driver/read-freshness.ts";
-import type { MemberParts } from "../member-parts.ts";
+import type { ServiceDependencies } from "../member-parts.ts";
 import type { Refusal } from "../refusal.ts";
 import { keySizeRefusal } from "../refusal.ts";
 import { describeMissingWrite } from "../writes/missing-writes.ts";
@@ -30,12 +30,12 @@ export const REVISION_TIMEOUT_MS = 1000;
 
 /** Serves linearizable and stale reads. */
 export class ReadRequests {
-  readonly #node: MemberParts;
+  readonly #node: ServiceDependencies;
   readonly #waits: RevisionWaits;
   /** The linearizable reads of this event loop iteration. */
   #batch: ((outcome: ReadOutcome) => void)[] = [];
 
-  constructor(node: MemberParts) {
+  constructor(node: ServiceDependencies) {
     this.#node = node;
     this.#waits = new RevisionWaits(node.clock);
   }
@@ -146,7 +146,7 @@ export class ReadRequests {
     const { maxStalenessMs } = request;
     if (maxStalenessMs === null || ageMs <= maxStalenessMs) {
       const reply = this.#read(request, ageMs);
-      const missing = ageMs === UNKNOWN_AGE_MS ? this.#missingFrom(reply, request) : null;
+      const missing = ageMs === UNKNOWN_AGE_MS ? this.#findMissingWrite(reply, request) : null;
       if (missing === null) return reply;
       return {
         code: "behind",
@@ -156,7 +156,7 @@ export class ReadRequests {
     return tooStale(ageMs, maxStalenessMs);
   }
 
-  #missingFrom(reply: ClientReply | Refusal, { key }: ReadRequest): string | null {
+  #findMissingWrite(reply: ClientReply | Refusal, { key }: ReadRequest): string | null {
     const { driver } = this.#node;
     if (!("type" in reply)) return null;
     return reply.type === "GetReply"

@@ -61,7 +61,7 @@ export class EventBatch {
 
   #collect(pending: readonly number[]): number {
     let count = 0;
-    for (; count < pending.length && this.#takes(pending[count] ?? 0); count++) {
+    for (; count < pending.length && this.#canAdd(pending[count] ?? 0); count++) {
       this.#add(pending[count] ?? 0);
     }
     return count;
@@ -73,14 +73,17 @@ export class EventBatch {
     const start = changes.placeOf(revision) + sub;
     const stop = Math.min(changes.end, start + SCAN_MAX);
     let position = start;
-    for (; position < stop && this.#takes(position); position++) {
+    for (; position < stop && this.#canAdd(position); position++) {
       if (isInRange(range, this.#store.changedKeyAt(position))) this.#add(position);
     }
     return position - start;
   }
 
-  /** The last part of a revision begins no other, so whoever joins parts holds only one revision. */
-  #takes(position: number): boolean {
+  /**
+   * A message that completes a split revision includes no later one, so a receiver that joins the
+   * parts buffers only one revision.
+   */
+  #canAdd(position: number): boolean {
     if (this.events.length >= EVENTS_MAX || this.#bytes >= EVENT_BYTES_MAX) return false;
     const { partRevision } = this.#from;
     return partRevision === 0 || this.#store.changes.revisionAt(position) <= partRevision;

@@ -9,7 +9,7 @@ const PAUSE_MS_PER_WATCH = 0.125;
 const PAUSE_MAX_MS = 25;
 
 /** A watcher, and the connection that it belongs to. */
-interface Notified {
+interface PacedWatcher {
   readonly sink: { readonly isSentPerWatch?: boolean };
 }
 
@@ -18,7 +18,7 @@ interface Notified {
  * carries, so after one such round the next waits briefly and carries more. A change after a quiet
  * period is sent at once, and so is any change that takes few messages.
  */
-export class FanOutPacer<W extends Notified> {
+export class FanOutPacer<W extends PacedWatcher> {
   readonly #clock: Clock;
   readonly #notify: (watcher: W) => void;
   #held: W[] = [];
@@ -60,7 +60,7 @@ export class FanOutPacer<W extends Notified> {
 }
 
 /** The pause for each message that notifying `watchers` takes. */
-function pausesOf(watchers: readonly Notified[]): Map<object, number> {
+function pausesOf(watchers: readonly PacedWatcher[]): Map<object, number> {
   const pauses = new Map<object, number>();
   for (const watcher of watchers) {
     if (watcher.sink.isSentPerWatch === true) pauses.set(watcher, PAUSE_MS_PER_WATCH);

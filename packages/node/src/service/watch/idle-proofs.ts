@@ -12,13 +12,15 @@ interface Proof {
 }
 
 /**
- * The proofs that watchers below an automatic compaction wait for. Watchers of the same range share
- * one. Proofs that need several steps run one after another, because each has to keep up with all writes.
+ * Incremental checks ("proofs") that a key range had no events in automatically compacted
+ * revisions, so that its watchers can skip those revisions. Watchers of the same range share one.
+ * Proofs that need several steps run one after another, because each has to keep up with all
+ * writes.
  */
 export class IdleProofs {
   readonly #store: KvStateMachine;
-  readonly #ofWatcher = new Map<WatchCursor, Proof>();
-  readonly #ofRange = new Map<string, Proof>();
+  readonly #byWatcher = new Map<WatchCursor, Proof>();
+  readonly #byRange = new Map<string, Proof>();
   /** Those that are incomplete after their first step, oldest first. */
   readonly #queue = new Set<Proof>();
 
@@ -28,25 +30,25 @@ export class IdleProofs {
 
   /** The watcher's proof, until it {@link leave}s. */
   join(watcher: WatchCursor): IdleRange {
-    const joined = this.#ofWatcher.get(watcher);
+    const joined = this.#byWatcher.get(watcher);
     if (joined !== undefined) return joined.range;
     const { key, rangeEnd } = watcher.range;
     const { noPut } = watcher.request;
     const id = hash("sha256", `${noPut} ${key.length} ${keyText(key)}${keyText(rangeEnd)}`);
-    let proof = this.#ofRange.get(id);
+    let proof = this.#byRange.get(id);
     if (proof?.range.covers(watcher.revision) !== true) {
       const range = this.#store.idleRange({ key, rangeEnd, noPut });
       proof = { id, range, watchers: 0, hasBegun: false };
-      this.#ofRange.set(id, proof);
+      this.#byRange.set(id, proof);
     }
     proof.watchers += 1;
-    this.#ofWatcher.set(watcher, proof);
+    this.#byWatcher.set(watcher, proof);
     return proof.range;
   }
 
   /** Does one step of the watcher's proof, or of the one that it waits behind. */
   step(watcher: WatchCursor): void {
-    const own = this.#ofWatcher.get(watcher);
+    const own = this.#byWatcher.get(watcher);
     if (own === undefined) return;
     const [oldest = own] = this.#queue;
     const proof = own.hasBegun && !own.range.isComplete ? oldest : own;
@@ -59,10 +61,10 @@ export class IdleProofs {
   }
 
   leave(watcher: WatchCursor): void {
-    const proof = this.#ofWatcher.get(watcher);
-    this.#ofWatcher.delete(watcher);
+    const proof = this.#byWatcher.get(watcher);
+    this.#byWatcher.delete(watcher);
     if (proof === undefined || --proof.watchers > 0) return;
     this.#queue.delete(proof);
-    if (this.#ofRange.get(proof.id) === proof) this.#ofRange.delete(proof.id);
+    if (this.#byRange.get(proof.id) === proof) this.#byRange.delete(proof.id);
   }
 }

@@ -10,7 +10,7 @@ interface Branch<Item> {
   right: Tree<Item>;
   height: number;
   /** The greatest end in this subtree. */
-  reach: string;
+  maxEnd: string;
 }
 
 type Tree<Item> = Branch<Item> | null;
@@ -35,11 +35,11 @@ export class IntervalTree<Item extends Interval> {
   }
 
   add(item: Item): void {
-    this.#root = added(this.#root, item);
+    this.#root = insert(this.#root, item);
   }
 
   remove(item: Item): void {
-    this.#root = removed(this.#root, item);
+    this.#root = removeItem(this.#root, item);
   }
 
   /** The intervals that contain `key`, the one that starts last first. */
@@ -51,7 +51,7 @@ export class IntervalTree<Item extends Interval> {
 }
 
 function collect<Item extends Interval>(root: Tree<Item>, key: string, found: Item[]): void {
-  for (let tree = root; tree !== null && tree.reach > key; tree = tree.left) {
+  for (let tree = root; tree !== null && tree.maxEnd > key; tree = tree.left) {
     if (tree.item.start > key) continue;
     collect(tree.right, key, found);
     if (tree.item.end > key) found.push(tree.item);
@@ -64,52 +64,52 @@ function compare(a: Interval, b: Interval): number {
   return a.end < b.end ? -1 : 1;
 }
 
-function added<Item extends Interval>(tree: Tree<Item>, item: Item): Branch<Item> {
-  if (tree === null) return { item, left: null, right: null, height: 1, reach: item.end };
+function insert<Item extends Interval>(tree: Tree<Item>, item: Item): Branch<Item> {
+  if (tree === null) return { item, left: null, right: null, height: 1, maxEnd: item.end };
   const side = compare(item, tree.item) < 0 ? "left" : "right";
-  tree[side] = added(tree[side], item);
-  return balanced(tree);
+  tree[side] = insert(tree[side], item);
+  return rebalance(tree);
 }
 
-function removed<Item extends Interval>(tree: Tree<Item>, item: Item): Tree<Item> {
+function removeItem<Item extends Interval>(tree: Tree<Item>, item: Item): Tree<Item> {
   if (tree === null) return null;
   if (tree.item !== item) {
     const side = compare(item, tree.item) < 0 ? "left" : "right";
-    tree[side] = removed(tree[side], item);
-    return balanced(tree);
+    tree[side] = removeItem(tree[side], item);
+    return rebalance(tree);
   }
   if (tree.right === null) return tree.left;
   let next = tree.right;
   while (next.left !== null) next = next.left;
-  return balanced({ ...tree, item: next.item, right: removed(tree.right, next.item) });
+  return rebalance({ ...tree, item: next.item, right: removeItem(tree.right, next.item) });
 }
 
-function balanced<Item extends Interval>(tree: Branch<Item>): Branch<Item> {
+function rebalance<Item extends Interval>(tree: Branch<Item>): Branch<Item> {
   const excess = heightOf(tree.left) - heightOf(tree.right);
   const high = excess > 0 ? "left" : "right";
   const low = excess > 0 ? "right" : "left";
   const child = tree[high];
-  if (child === null || Math.abs(excess) < 2) return updated(tree);
-  if (heightOf(child[low]) > heightOf(child[high])) tree[high] = lifted(child, low);
-  return lifted(tree, high);
+  if (child === null || Math.abs(excess) < 2) return recompute(tree);
+  if (heightOf(child[low]) > heightOf(child[high])) tree[high] = rotate(child, low);
+  return rotate(tree, high);
 }
 
 /** A rotation: the child on `side` takes the place of `tree`. */
-function lifted<Item extends Interval>(tree: Branch<Item>, side: "left" | "right"): Branch<Item> {
+function rotate<Item extends Interval>(tree: Branch<Item>, side: "left" | "right"): Branch<Item> {
   const other = side === "left" ? "right" : "left";
   const child = tree[side];
   if (child === null) return tree;
   tree[side] = child[other];
-  child[other] = updated(tree);
-  return updated(child);
+  child[other] = recompute(tree);
+  return recompute(child);
 }
 
-function updated<Item extends Interval>(tree: Branch<Item>): Branch<Item> {
+function recompute<Item extends Interval>(tree: Branch<Item>): Branch<Item> {
   const { item, left, right } = tree;
   tree.height = 1 + Math.max(heightOf(left), heightOf(right));
-  tree.reach = item.end;
-  if (left !== null && left.reach > tree.reach) tree.reach = left.reach;
-  if (right !== null && right.reach > tree.reach) tree.reach = right.reach;
+  tree.maxEnd = item.end;
+  if (left !== null && left.maxEnd > tree.maxEnd) tree.maxEnd = left.maxEnd;
+  if (right !== null && right.maxEnd > tree.maxEnd) tree.maxEnd = right.maxEnd;
   return tree;
 }
 

@@ -11,7 +11,10 @@ import { WatcherIndex } from "./watcher-index.ts";
 
 /** Maximum number of changes queued for a watcher. Beyond that, it scans the history instead. */
 const PENDING_MAX = 1024;
-/** Many watchers share this many, at 8 bytes each. What a watch is charged covers the minimum. */
+/**
+ * Total queued changes across all watchers, at 8 bytes each. The memory charged per watch covers
+ * `PENDING_MIN`.
+ */
 const PENDING_ALL_MAX: number = 1024 * 1024;
 const PENDING_MIN = 32;
 /** Maximum number of changes that one dispatch queues in total. Further watchers scan instead. */
@@ -59,7 +62,7 @@ export interface WatchMessage {
  * `current`: a watcher has been sent every event up to the store's revision. `ahead`: it starts
  * later than the next revision.
  */
-export type WatchStanding = "behind" | "current" | "ahead";
+export type WatchSyncState = "behind" | "current" | "ahead";
 
 /** One watch. It stores positions in the history, and no events. */
 export interface Watcher extends WatchCursor {
@@ -239,7 +242,7 @@ export class WatchHub {
   }
 
   /** Do not call while entries are being applied. */
-  standing(watcher: Watcher): WatchStanding {
+  standing(watcher: Watcher): WatchSyncState {
     if (!this.#isPaused && this.#next < this.#store.changes.end) this.#dispatch();
     if (this.#isPaused || watcher.pending?.length !== 0) return "behind";
     return watcher.revision > this.#store.revision + 1 ? "ahead" : "current";
@@ -267,7 +270,7 @@ export class WatchHub {
   }
 
   #waitsForTurn(watcher: Watcher): boolean {
-    if (this.#turns.hasRoom()) return false;
+    if (this.#turns.hasBudget()) return false;
     this.#turns.add(watcher.sink, () => this.#wake(watcher));
     return true;
   }
@@ -307,7 +310,7 @@ export class WatchHub {
       this.#moveTo(watcher, left ?? Math.max(this.#next, own));
       if (left !== undefined) watcher.sink.ready(watcher);
     }
-    const message = this.#messageOf(watcher, batch);
+    const message = this.#buildMessage(watcher, batch);
     // The dispatch has paused within this revision. It may find no further event to wake the watcher for.
     if (watcher.partRevision > 0 && pending?.length === 0) {
       this.#turns.add(watcher.sink, () => this.#wake(watcher));
@@ -315,7 +318,7 @@ export class WatchHub {
     return message;
   }
 
-  #messageOf(watcher: Watcher, { events, lastRevision }: EventBatch): WatchMessage | null {
+  #buildMessage(watcher: Watcher, { events, lastRevision }: EventBatch): WatchMessage | null {
     const { revision } = watcher;
     const hadPart = watcher.partRevision > 0;
     const isPart = lastRevision === revision || watcher.partRevision === revision;

@@ -5,7 +5,7 @@ import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import { copyRange } from "../../kv/mvcc/key-range.ts";
 import type { Refusal } from "../refusal.ts";
 import { compactedRefusal, keySizeRefusal } from "../refusal.ts";
-import type { WatchHub, WatchSink, WatchStanding } from "./watch-hub.ts";
+import type { WatchHub, WatchSink, WatchSyncState } from "./watch-hub.ts";
 
 type WatchedStore = Pick<KvStateMachine, "revision" | "compactRevision" | "level">;
 
@@ -24,7 +24,7 @@ export interface OpenWatch {
   share(message: WatchEvents): boolean;
   /** Yields the events from the start of `revision` again. The caller has delivered none of them. */
   rewind(revision: number): void;
-  standing(): WatchStanding;
+  standing(): WatchSyncState;
   close(): void;
 }
 

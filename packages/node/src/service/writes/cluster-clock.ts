@@ -32,7 +32,7 @@ export class ClusterClock {
   /** Null before the first step. */
   #currentTerm: Term | null = null;
   /** When this node last heard from the leader of its term. */
-  #heardMs = -Infinity;
+  #leaderContactMs = -Infinity;
   /** When this node lost contact with its leader. Null once it has one that has committed. */
   #leaderLostMs: number | null = -Infinity;
   #term: Term = 0;
@@ -80,7 +80,7 @@ export class ClusterClock {
   /** Call before the core receives `message`. */
   onMessage({ type, term }: RaftMessage): void {
     const isFromLeader = type === "AppendEntries" || type === "InstallSnapshot";
-    if (isFromLeader && term === this.#currentTerm) this.#heardMs = this.#nowMs();
+    if (isFromLeader && term === this.#currentTerm) this.#leaderContactMs = this.#nowMs();
   }
 
   /** Call after an entry of `term` was applied. */
@@ -106,11 +106,14 @@ export class ClusterClock {
   #trackLeader(before: RaftView, after: RaftView, nowMs: number): void {
     if (before.leaderId === after.leaderId) return;
     if (before.role === "leader") this.#leaderLostMs ??= nowMs;
-    else if (before.leaderId !== null) this.#leaderLostMs ??= this.#heardMs;
-    if (after.leaderId !== null) this.#heardMs = nowMs;
+    else if (before.leaderId !== null) this.#leaderLostMs ??= this.#leaderContactMs;
+    if (after.leaderId !== null) this.#leaderContactMs = nowMs;
   }
 
-  /** Followers use up their allowance too, or each new leader would bring a full one. */
+  /**
+   * Followers also use up their allowance of short outages, or each new leader would start with a
+   * full one.
+   */
   #endOutage({ role, leaderId }: RaftView, nowMs: number): void {
     if (leaderId === null || this.#leaderLostMs === null) return;
     if (role !== "leader") this.#outages.ended(nowMs - this.#leaderLostMs, nowMs);
@@ -121,15 +124,16 @@ export class ClusterClock {
     const { clusterTimeMs, leaseCount } = this.#store;
     const newestMs = this.#newestStampMs() ?? clusterTimeMs;
     const silentMs = nowMs - this.#receivedMs;
-    // A leader that was frozen with this node, or could not write, was not missed in time.
+    // If the previous leader was frozen along with this node, or could not write, its loss was
+    // noticed late.
     const overdueMs = leaseCount > 0 ? silentMs - TIMESTAMP_GAP_MAX_MS : 0;
     const downMs = Math.max(overdueMs, nowMs - (this.#leaderLostMs ?? nowMs));
     this.#term = term;
     this.#isCaughtUp = false;
     this.#workingMs = nowMs;
-    // A new store's time begins late enough to be set back.
+    // A new store's clock starts at the longest grace period, so that it can be set back.
     if (newestMs === 0) this.#workingTimeMs = GRACE_MAX_MS;
-    else if (this.#outages.includes(downMs, nowMs)) {
+    else if (this.#outages.isOutage(downMs, nowMs)) {
       this.#workingTimeMs = this.#setBack(newestMs, downMs);
     } else {
       const countedMs = Math.max(0, silentMs - downMs + this.#outages.chargedMs(downMs));
@@ -146,7 +150,7 @@ export class ClusterClock {
 
   #timeAt(nowMs: number): number {
     const downMs = nowMs - this.#workingMs;
-    const timeMs = this.#outages.includes(downMs, nowMs)
+    const timeMs = this.#outages.isOutage(downMs, nowMs)
       ? this.#setBack(this.#workingTimeMs, downMs)
       : this.#workingTimeMs + this.#outages.chargedMs(downMs);
     // Without leases, a grace period would only prolong those that are granted next.

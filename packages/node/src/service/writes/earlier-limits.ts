@@ -7,7 +7,7 @@ const EARLIER_VALUE_MAX_BYTES: number = 1024 * 1024;
 export const EARLIER_ENTRY_MAX_BYTES: number = 1536 * 1024;
 
 /** Returns null if every version can store the request's values. */
-export function refuseLargeValues(request: ClientRequest): Refusal | null {
+export function checkValueSizes(request: ClientRequest): Refusal | null {
   const sizeBytes = largestValueOf(request);
   if (sizeBytes <= EARLIER_VALUE_MAX_BYTES) return null;
   return largeValueRefusal("a value", EARLIER_VALUE_MAX_BYTES, sizeBytes);

@@ -1,17 +1,20 @@
-/* What a leader refuses by its own estimate or setting, where another leader might decide otherwise. */
+/*
+ * Refusals of transactions that depend on a leader's own estimate or setting, so that another
+ * leader might decide otherwise.
+ */
 import { isDeepStrictEqual } from "node:util";
 import type { ClientReply, Transaction, TxnRequest } from "@quorate/wire";
 import { BODY_VALUES_MAX, LIMITS } from "@quorate/wire";
 import { lengthOf, valuesIn } from "../../kv/transaction/transaction-size.ts";
 import type { Refusal } from "../refusal.ts";
 
-function nestedIn(levels: number): Transaction {
-  const success = levels === 0 ? [] : [{ kind: "txn", ...nestedIn(levels - 1) } as const];
+function nestedTransaction(levels: number): Transaction {
+  const success = levels === 0 ? [] : [{ kind: "txn", ...nestedTransaction(levels - 1) } as const];
   return { compare: [], success, failure: [] };
 }
 
 /** The store refuses this with `tooManyOperations`, at every level and whoever sends it. */
-const TOO_DEEP = nestedIn(LIMITS.transactionDepth.value + 1);
+const TOO_DEEP = nestedTransaction(LIMITS.transactionDepth.value + 1);
 
 export function excessiveWork(work: number): Refusal {
   const message =
@@ -21,16 +24,16 @@ export function excessiveWork(work: number): Refusal {
 }
 
 /** Returns null if a leader with this setting may propose the transaction. */
-export function refuseLength(
+export function checkTransactionLength(
   transaction: Transaction,
   maxTxnOps: number,
   hasLongTransactions: boolean,
 ): Refusal | null {
-  const usual = LIMITS.transactionOperations.value;
-  const max = hasLongTransactions ? maxTxnOps : usual;
+  const defaultMax = LIMITS.transactionOperations.value;
+  const max = hasLongTransactions ? maxTxnOps : defaultMax;
   const isTooLong = lengthOf(transaction) > max;
   // An older member would skip an entry with more values.
-  if (!isTooLong && (max > usual || valuesIn(transaction) < BODY_VALUES_MAX)) return null;
+  if (!isTooLong && (max > defaultMax || valuesIn(transaction) < BODY_VALUES_MAX)) return null;
   const fault = isTooLong
     ? `a transaction can have at most ${max} conditions, and as many operations in a branch`
     : "the transaction has too many nested operations";
@@ -63,8 +66,11 @@ export function isPlaceholder({ session, transaction }: TxnRequest): boolean {
   return isNested && session !== null && isDeepStrictEqual(transaction, TOO_DEEP);
 }
 
-/** What the reply to a placeholder means for the transaction. Null if it holds as it is. */
-export function refusalAfter(reply: ClientReply, refusal: Refusal): Refusal | null {
+/**
+ * Maps the reply to a placeholder to the refusal of the original transaction. Null if the reply can
+ * be passed on unchanged.
+ */
+export function placeholderRefusal(reply: ClientReply, refusal: Refusal): Refusal | null {
   if (reply.type === "ErrorReply") return reply.code === "tooManyOperations" ? refusal : null;
   if (reply.type !== "TxnReply") return null;
   const message = `the request took effect at revision ${reply.revision}, but this leader does not rebuild its reply: ${refusal.message}`;

@@ -18,8 +18,9 @@ interface Account {
 }
 
 /**
- * Shares out the room that a leader's log has during a snapshot. Connections that write little draw on
- * a reserve, so they go on even while the snapshot makes no progress, as during its final sync.
+ * Limits how much a leader's log may grow during a snapshot, and divides that among connections.
+ * Connections that write little draw on a reserve, so they continue even while the snapshot makes
+ * no progress, as during its final sync.
  */
 export class LogAllowance {
   readonly #driver: Pick<RaftDriver<unknown>, "logGrowth" | "live">;

@@ -4,13 +4,14 @@ export const GRACE_MAX_MS = 10_000;
 /** Longer than a failover with the default timeouts, and well below the shortest TTL. */
 const OUTAGE_MIN_MS = 750;
 const SHORT_OUTAGE_MAX_MS = 5000;
-/** A node excuses this many short outages in a row, and then one per interval. */
+/** A node grants a grace period for this many short outages in a row, and then for one per interval. */
 const SHORT_OUTAGES_MAX = 3;
 const SHORT_OUTAGE_INTERVAL_MS = 60_000;
 
 /**
- * Decides which periods without commits are outages, which get a grace period. Short ones are
- * rationed, or a slow disk or a series of slow failovers would keep dead clients' leases alive for ever.
+ * Decides which periods without commits are outages, after which leases get a grace period. Short
+ * ones are rate-limited, or a slow disk or a series of slow failovers would keep dead clients'
+ * leases alive forever.
  */
 export class Outages {
   /** When the allowance for short outages is full again. */
@@ -27,18 +28,24 @@ export class Outages {
     return Math.min(GRACE_MAX_MS, 2 * downMs);
   }
 
-  /** How much of any other period counts: enough that time moves on, too little to end a renewed lease. */
+  /**
+   * How much of a period that is not an outage counts: enough that time advances, too little to
+   * expire a renewed lease.
+   */
   chargedMs(downMs: number): number {
     return Math.min(downMs, this.#minMs);
   }
 
-  /** A restarted node does not know how many were excused, so it begins without an allowance. */
+  /**
+   * A restarted node does not know how many grace periods were granted, so it begins without an
+   * allowance.
+   */
   restarted(nowMs: number): void {
     this.#refilledMs = nowMs + SHORT_OUTAGES_MAX * SHORT_OUTAGE_INTERVAL_MS;
   }
 
   /** Whether the `downMs` before `nowMs` are an outage. */
-  includes(downMs: number, nowMs: number): boolean {
+  isOutage(downMs: number, nowMs: number): boolean {
     if (downMs <= this.#minMs) return false;
     const hasAllowance =
       this.#refilledMs - nowMs <= (SHORT_OUTAGES_MAX - 1) * SHORT_OUTAGE_INTERVAL_MS;
@@ -47,7 +54,7 @@ export class Outages {
 
   /** Call once on every node when a period without commits has ended, whatever its length. */
   ended(downMs: number, nowMs: number): void {
-    if (downMs > SHORT_OUTAGE_MAX_MS || !this.includes(downMs, nowMs)) return;
+    if (downMs > SHORT_OUTAGE_MAX_MS || !this.isOutage(downMs, nowMs)) return;
     this.#refilledMs = Math.max(this.#refilledMs, nowMs) + SHORT_OUTAGE_INTERVAL_MS;
   }
 }

@@ -31,11 +31,11 @@ export class StoreQuota {
   }
 
   /** Returns null if the write is allowed. */
-  refuse(request: WriteRequest): Refusal | null {
-    return this.#refuseBytes(request) ?? this.#refuseLease(request) ?? this.#refuseReply(request);
+  check(request: WriteRequest): Refusal | null {
+    return this.#checkBytes(request) ?? this.#checkLeases(request) ?? this.#checkReplies(request);
   }
 
-  #refuseLease(request: WriteRequest): Refusal | null {
+  #checkLeases(request: WriteRequest): Refusal | null {
     const { leases } = this.#allowances;
     if (request.type !== "LeaseGrant" || this.#store.leaseCount < leases) return null;
     if (request.session !== null && this.#store.hasReplyTo(request.session)) return null;
@@ -46,10 +46,11 @@ export class StoreQuota {
   }
 
   /**
-   * Judges by the request's own window, because the session does not show the writes in flight. A
-   * client's oldest write always passes, and the retries of the others follow as the window advances.
+   * Uses the request's own window of unacknowledged serials, because the session does not show the
+   * writes in flight. A client's oldest write always passes, and the retries of the others follow
+   * as the window advances.
    */
-  #refuseReply(request: WriteRequest): Refusal | null {
+  #checkReplies(request: WriteRequest): Refusal | null {
     const { extraReplies } = this.#allowances;
     if (this.#store.extraReplies < extraReplies) return null;
     const session = "session" in request ? (request.session ?? null) : null;
@@ -63,7 +64,7 @@ export class StoreQuota {
   }
 
   /** Deletes and compaction are always allowed. */
-  #refuseBytes(request: WriteRequest): Refusal | null {
+  #checkBytes(request: WriteRequest): Refusal | null {
     const { maxBytes, keyMinBytes } = this.#limits;
     if (chargedBytes(this.#store, this.#limits) < maxBytes) return this.#delayForHistory(request);
     if (!growsStore(request)) return null;

@@ -13,7 +13,7 @@ interface BatchHandlers<Waiter> {
   /**
    * Checked when the batch is proposed: the disk may have filled since its writes were admitted.
    */
-  readonly refuseByDisk: () => Refusal | null;
+  readonly checkDisk: () => Refusal | null;
   readonly refuse: (waiter: Waiter, refusal: Refusal) => void;
   readonly settle: (waiter: Waiter, outcome: ProposalOutcome<KvResult>) => void;
 }
@@ -108,7 +108,7 @@ export class WriteBatcher<Waiter> {
     this.#changes = [];
     this.#waiters = [];
     this.#sizeBytes = 0;
-    const refusal = this.#handlers.refuseByDisk();
+    const refusal = this.#handlers.checkDisk();
     if (refusal !== null) {
       for (const waiter of waiters) this.#handlers.refuse(waiter, refusal);
       return;

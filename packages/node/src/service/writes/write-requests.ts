@@ -32,13 +32,18 @@ import {
 } from "../../kv/commands/kv-command.ts";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
 import { randomId } from "../../kv/primitives/random-id.ts";
-import { refuseKeepingDeleted, refuseTransaction } from "../../kv/transaction/transaction-check.ts";
+import { checkPutAfterDelete, checkTransaction } from "../../kv/transaction/transaction-check.ts";
 import type { ProposalOutcome } from "../../driver/driver-outcomes.ts";
 import { errorReply } from "../error-reply.ts";
-import type { MemberParts } from "../member-parts.ts";
+import type { ServiceDependencies } from "../member-parts.ts";
 import { fitsBatch, WriteBatcher } from "./write-batcher.ts";
-import { refuseLargeValues } from "./earlier-limits.ts";
-import { isPlaceholder, placeholderFor, refusalAfter, refuseLength } from "./excessive-work.ts";
+import { checkValueSizes } from "./earlier-limits.ts";
+import {
+  isPlaceholder,
+  placeholderFor,
+  placeholderRefusal,
+  checkTransactionLength,
+} from "./excessive-work.ts";
 import type { Refusal } from "../refusal.ts";
 import { keySizeRefusal } from "../refusal.ts";
 
@@ -75,13 +80,13 @@ interface Waiter {
 
 /** Serves requests that go through the log: store changes and session changes (Diss. §6.3). */
 export class WriteRequests {
-  readonly #node: MemberParts;
+  readonly #node: ServiceDependencies;
   readonly #batcher: WriteBatcher<Waiter>;
 
-  constructor(node: MemberParts) {
+  constructor(node: ServiceDependencies) {
     this.#node = node;
     this.#batcher = new WriteBatcher(node.driver, node.proposer, {
-      refuseByDisk: () => node.disk.refuseWrites(),
+      checkDisk: () => node.disk.refuseWrites(),
       refuse: ({ reply, requestId }, refusal) => reply(errorReply(node, requestId, refusal)),
       settle: (waiter, outcome) => this.#settle(waiter, outcome),
     });
@@ -94,8 +99,8 @@ export class WriteRequests {
     sharesEntries = false,
     principal: Principal | null = null,
   ): void {
-    if (request.type === "Txn" && this.#refusesLength(request, reply, principal)) return;
-    const refusal = validateWrite(request) ?? this.#refuseUnsupported(request);
+    if (request.type === "Txn" && this.#refuseIfTooLong(request, reply, principal)) return;
+    const refusal = validateWrite(request) ?? this.#checkSupported(request);
     if (refusal !== null) reply(errorReply(this.#node, request.requestId, refusal));
     else if (sharesEntries && this.#canBatch(request)) this.#addToBatch(request, reply, principal);
     else this.#proposeAlone(request, reply, principal);
@@ -106,7 +111,11 @@ export class WriteRequests {
     const { store, driver, config } = this.#node;
     const { maxTxnOps = LIMITS.transactionOperations.value } = config.storeLimits;
     if (driver.live.role !== "leader" || isPlaceholder(request)) return null;
-    return refuseLength(request.transaction, maxTxnOps, hasFeature(store, "largeRevisions"));
+    return checkTransactionLength(
+      request.transaction,
+      maxTxnOps,
+      hasFeature(store, "largeRevisions"),
+    );
   }
 
   /** Proposes the pending batch now, so that it precedes a command that takes another path. */
@@ -115,28 +124,28 @@ export class WriteRequests {
   }
 
   /** Whether it has refused the request, now or through the log. */
-  #refusesLength(request: TxnRequest, reply: Reply, principal: Principal | null): boolean {
+  #refuseIfTooLong(request: TxnRequest, reply: Reply, principal: Principal | null): boolean {
     const refusal = this.lengthRefusal(request);
     if (refusal === null) return false;
     const { requestId, session } = request;
-    const meant = this.#replyAfter(requestId, refusal, reply);
+    const placeholderReply = this.#wrapPlaceholderReply(requestId, refusal, reply);
     if (session === null) reply(errorReply(this.#node, requestId, refusal));
-    else this.write(placeholderFor(request), meant, false, principal);
+    else this.write(placeholderFor(request), placeholderReply, false, principal);
     return true;
   }
 
   /** Separate, so that the closure does not retain the request. */
-  #replyAfter(requestId: RequestId, refusal: Refusal, reply: Reply): Reply {
+  #wrapPlaceholderReply(requestId: RequestId, refusal: Refusal, reply: Reply): Reply {
     return (outcome) => {
-      const meant = refusalAfter(outcome, refusal);
-      reply(meant === null ? outcome : errorReply(this.#node, requestId, meant));
+      const translated = placeholderRefusal(outcome, refusal);
+      reply(translated === null ? outcome : errorReply(this.#node, requestId, translated));
     };
   }
 
   #addToBatch(request: BatchableRequest, reply: Reply, principal: Principal | null): void {
     const { requestId } = request;
     const proposedMs = this.#batcher.isEmpty ? this.#node.clock.nowMs() : null;
-    this.#batcher.add(changeOf(request, principal), { reply, requestId, leaseId: "", proposedMs });
+    this.#batcher.add(toChange(request, principal), { reply, requestId, leaseId: "", proposedMs });
   }
 
   #proposeAlone(request: WriteRequest, reply: Reply, principal: Principal | null): void {
@@ -147,7 +156,7 @@ export class WriteRequests {
     // Propose the pending batch first, to keep each connection's requests in order.
     this.flush();
     const refusal = proposer.propose(
-      this.#commandOf(request),
+      this.#toCommand(request),
       sessionOf(request),
       (outcome) => this.#settle(waiter, outcome),
       principal,
@@ -180,7 +189,7 @@ export class WriteRequests {
   }
 
   /** Rejects commands that a member may not support: version 0.1 would silently skip them. */
-  #refuseUnsupported(request: WriteRequest): Refusal | null {
+  #checkSupported(request: WriteRequest): Refusal | null {
     const { store, driver } = this.#node;
     const { type } = request;
     if (type === "Apply" && !store.hasApplication) {
@@ -209,10 +218,10 @@ export class WriteRequests {
     // On a follower the proposal fails anyway, with a reply that names the leader.
     if (hasFeature(store, "largeValues") || driver.live.role !== "leader") return null;
     const isSupported = hasFeature(store, "mvcc") || CLIENT_REQUESTS[type].capability === undefined;
-    return isSupported ? refuseLargeValues(request) : { code: "notUpgraded" };
+    return isSupported ? checkValueSizes(request) : { code: "notUpgraded" };
   }
 
-  #commandOf(request: WriteRequest): KvCommand {
+  #toCommand(request: WriteRequest): KvCommand {
     switch (request.type) {
       case "Put":
       case "Delete":
@@ -245,7 +254,7 @@ export function commandOfChange(request: ChangeRequest): KeyChange | StoreChange
     case "Put":
     case "Delete":
     case "Txn":
-      return changeOf(request, null);
+      return toChange(request, null);
     case "Compact":
       return { kind: "compact", revision: request.compactRevision };
     case "LeaseGrant":
@@ -265,8 +274,8 @@ export function validateWrite(request: WriteRequest): Refusal | null {
   if (request.type === "Txn" && !isPlaceholder(request)) {
     const { transaction } = request;
     const refusal =
-      refuseTransaction(transaction, LIMITS.longTransactionOperations.value) ??
-      refuseKeepingDeleted(transaction);
+      checkTransaction(transaction, LIMITS.longTransactionOperations.value) ??
+      checkPutAfterDelete(transaction);
     if (refusal !== null) return refusal;
   }
   const hasKey = request.type === "Put" || request.type === "Delete";
@@ -281,7 +290,7 @@ export function validateWrite(request: WriteRequest): Refusal | null {
 }
 
 /** The cluster time is 0 here, because the entry carries the timestamp. */
-function changeOf(request: BatchableRequest, principal: Principal | null): ListedChange {
+function toChange(request: BatchableRequest, principal: Principal | null): ListedChange {
   if (request.type === "Txn") {
     const { transaction, session } = request;
     return { kind: "txn", transaction, session, clusterTimeMs: 0, principal };
@@ -310,17 +319,17 @@ const FORGOTTEN_REPLY: Refusal = {
     "the command was applied, but its reply was lost, and is too large or too old to be remembered: do not send it again",
 };
 
-function coverageOf(store: MemberParts["store"]): { readonly coversCommands?: true } {
+function sessionCoverage(store: ServiceDependencies["store"]): { readonly coversCommands?: true } {
   return store.hasApplication && hasFeature(store, "commandSessions")
     ? { coversCommands: true }
     : {};
 }
 
-function conditionRefusal(found: number): Refusal {
+function conditionRefusal(currentRevision: number): Refusal {
   const state =
-    found === 0
+    currentRevision === 0
       ? "there is no such key"
-      : `the key exists, and was last changed at revision ${found}`;
+      : `the key exists, and was last changed at revision ${currentRevision}`;
   return { code: "conditionFailed", message: `the condition is false: ${state}` };
 }
 
@@ -328,7 +337,7 @@ function replyFor(
   requestId: RequestId,
   leaseId: LeaseId,
   applied: Applied,
-  store: MemberParts["store"],
+  store: ServiceDependencies["store"],
 ): ClientReply | Refusal {
   const { result } = applied;
   const { revision } = result;
@@ -342,7 +351,7 @@ function replyFor(
     case "sessionOpened":
     case "sessionKept": {
       const { sessionId, ttlMs } = result;
-      return { type: "SessionReply", requestId, sessionId, ttlMs, ...coverageOf(store) };
+      return { type: "SessionReply", requestId, sessionId, ttlMs, ...sessionCoverage(store) };
     }
     case "sessionClosed":
       return { type: "SessionReply", requestId, sessionId: result.sessionId, ttlMs: 0 };
@@ -364,7 +373,7 @@ function replyFor(
       if (result.isMalformed === true) return MALFORMED_REPLY;
       const { index, term } = result.original ?? applied;
       const { answer } = result;
-      return { type: "ApplyReply", requestId, index, term, answer, ...coverageOf(store) };
+      return { type: "ApplyReply", requestId, index, term, answer, ...sessionCoverage(store) };
     }
     case "commandApplied":
       return FORGOTTEN_REPLY;

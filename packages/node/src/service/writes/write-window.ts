@@ -1,7 +1,7 @@
 import type { ClientReply } from "@quorate/wire";
 import { decodeBody, encodeFrame, FRAME_PREFIX_BYTES } from "@quorate/wire";
 import { errorReply } from "../error-reply.ts";
-import type { MemberParts } from "../member-parts.ts";
+import type { ServiceDependencies } from "../member-parts.ts";
 import type { Refusal } from "../refusal.ts";
 import type { Caller, RequestContext } from "../request-context.ts";
 import { LogAllowance, loggedBytes } from "./log-allowance.ts";
@@ -50,7 +50,7 @@ interface QueuedWrite extends Write {
  * the window or the log's allowance wait here instead. Each connection keeps its order, and they take turns.
  */
 export class WriteWindow {
-  readonly #node: MemberParts;
+  readonly #node: ServiceDependencies;
   readonly #allowance: LogAllowance;
   /** By the client's address, which forwarding preserves. The first has the next turn. */
   readonly #queues = new Map<string, Set<QueuedWrite>>();
@@ -61,7 +61,7 @@ export class WriteWindow {
   #isDrainScheduled = false;
   #isPolling = false;
 
-  constructor(node: MemberParts) {
+  constructor(node: ServiceDependencies) {
     this.#node = node;
     this.#allowance = new LogAllowance(node.driver);
   }
@@ -110,11 +110,11 @@ export class WriteWindow {
   }
 
   #start({ request, reply, propose }: Write, sizeBytes: number): void {
-    propose(request, sizeBytes < LARGE_BYTES ? reply : this.#counted(sizeBytes, reply));
+    propose(request, sizeBytes < LARGE_BYTES ? reply : this.#trackInFlight(sizeBytes, reply));
   }
 
   /** Separate from `#start`, so that the closure does not retain the request's frame. */
-  #counted(sizeBytes: number, reply: Reply): Reply {
+  #trackInFlight(sizeBytes: number, reply: Reply): Reply {
     const startMs = this.#node.clock.nowMs();
     this.#inFlightBytes += sizeBytes;
     return (outcome) => {
@@ -176,7 +176,10 @@ export class WriteWindow {
   }
 }
 
-/** For a request that waits: its keys and values are views of a read buffer, or of an arena of frames. */
+/**
+ * Copies a request that must wait, because its keys and values are views of a shared read buffer or
+ * frame arena.
+ */
 export function copyRequest(request: WriteRequest): WriteRequest {
   const body = encodeFrame(request).subarray(FRAME_PREFIX_BYTES);
   const isAlone = body.buffer.byteLength === FRAME_PREFIX_BYTES + body.length;

@@ -8,10 +8,10 @@ import { makeDurableFolder, syncFolder } from "@quorate/wire/files";
 
 import type { DirectoryPlan, WaitingDirectory, WaitingRecord } from "./waiting-directory.ts";
 import { rowChecksum } from "../log/checksum.ts";
-import { revealCause } from "../log/write-probe.ts";
+import { findSystemCause } from "../log/write-probe.ts";
 import { damaged, fromSystemError, isLocked, StorageError } from "../failures/storage-error.ts";
-import { bootstrapDirectory, refuseOccupied } from "./bootstrap-directory.ts";
-import { isBootstrapped, refuseRemains } from "./check-directory.ts";
+import { bootstrapDirectory, requireEmpty } from "./bootstrap-directory.ts";
+import { isBootstrapped, requireNoOrphanedFiles } from "./check-directory.ts";
 import { DirectoryGuard } from "../failures/directory-guard.ts";
 import { DirectoryLock, lockedError } from "./directory-lock.ts";
 import { adoptStagedRestore, RESTORE_FOLDER, StagedRestore } from "./staged-restore.ts";
@@ -19,7 +19,7 @@ import { adoptStagedRestore, RESTORE_FOLDER, StagedRestore } from "./staged-rest
 export const WAITING_FILE = "waiting.db";
 const WAITING_FILES = [WAITING_FILE, `${WAITING_FILE}-journal`];
 
-/** An empty file: this node replaced a learner, and does not ask for a vote. */
+/** An empty marker file: this node replaced a learner, and must not request promotion to voter. */
 const LEARNER_FILE = "learner";
 
 /** What a waiting node may have left behind. `lock` and `starting.json` say nothing about data. */
@@ -37,7 +37,10 @@ export interface BlankDirectoryOptions {
   /** The node's configured name. */
   readonly nodeId: NodeId;
   readonly addresses: ReadonlyMap<NodeId, string>;
-  /** A survivor's directory is known to be its own, so it may hold any other files. */
+  /**
+   * A directory that a recovery has sealed is known to be this node's, so it may hold any other
+   * files.
+   */
   readonly isSealed?: boolean;
 }
 
@@ -75,8 +78,8 @@ export class BlankDirectory implements WaitingDirectory {
     try {
       makeDurableFolder(directory);
       const guard = new DirectoryGuard(directory);
-      refuseRemains(directory);
-      refuseOccupied(directory, toleratedFiles(options));
+      requireNoOrphanedFiles(directory);
+      requireEmpty(directory, toleratedFiles(options));
       // A new volume belongs to root, and SQLite would not say that it lacks permission.
       fs.accessSync(directory, fs.constants.W_OK);
       database = new SqliteDatabase(join(directory, WAITING_FILE), { timeout: 0 });
@@ -88,12 +91,12 @@ export class BlankDirectory implements WaitingDirectory {
       database.exec(`BEGIN EXCLUSIVE; ${SCHEMA}; COMMIT`);
       syncFolder(directory);
       // The previous holder of the lock may have become a member since the first check.
-      refuseOccupied(directory, toleratedFiles(options));
+      requireEmpty(directory, toleratedFiles(options));
       const blank = new BlankDirectory(options, database, guard);
       blank.#lock = await DirectoryLock.announce(directory, options);
       return blank;
     } catch (error) {
-      const cause = revealCause(directory, error);
+      const cause = findSystemCause(directory, error);
       database?.close();
       if (isLocked(error)) throw await lockedError(directory);
       if (error instanceof StorageError && error.code === "alreadyBootstrapped") return null;
@@ -101,7 +104,10 @@ export class BlankDirectory implements WaitingDirectory {
     }
   }
 
-  /** Files that are copied into the directory do not count: they may be incomplete. */
+  /**
+   * Whether a mount has hidden the directory. Files that are copied into it do not count: they may
+   * be incomplete.
+   */
   isCovered(): boolean {
     return this.#guard.isCovered();
   }
@@ -113,7 +119,11 @@ export class BlankDirectory implements WaitingDirectory {
     try {
       this.#database.prepare("REPLACE INTO waiting VALUES (1, ?, ?)").run(text, rowChecksum(text));
     } catch (error) {
-      throw fromSystemError(directory, `writing ${WAITING_FILE}`, revealCause(directory, error));
+      throw fromSystemError(
+        directory,
+        `writing ${WAITING_FILE}`,
+        findSystemCause(directory, error),
+      );
     }
   }
 
@@ -191,7 +201,7 @@ function readRecord(database: Database, options: BlankDirectoryOptions): Waiting
   if (stored === null) return null;
   const { clusterId, nodeId, ...record } = stored;
   if (clusterId === options.clusterId && nodeId === options.nodeId) return record;
-  // A node that has promised nothing may be renamed.
+  // A node without a reservation from `quorate init` may be renamed.
   if (record.reservations.length === 0) return null;
   throw new StorageError({
     code: "otherNode",

@@ -11,7 +11,7 @@ import { writeNewDatabase } from "../log/new-database.ts";
 import { DATABASE_FILE, FORMAT_FIRST_RELEASE, UNFINISHED_SUFFIX } from "../contracts/schema.ts";
 import { errorCode, fromSystemError, StorageError } from "../failures/storage-error.ts";
 import type { DirectoryIdentity, PeerIdentity } from "../contracts/thread-messages.ts";
-import { revealCause } from "../log/write-probe.ts";
+import { findSystemCause } from "../log/write-probe.ts";
 
 const UNFINISHED_PREFIX = `${DATABASE_FILE}${UNFINISHED_SUFFIX}`;
 
@@ -68,7 +68,7 @@ export function bootstrapDirectory(options: BootstrapOptions): DirectoryIdentity
   };
   try {
     makeDurableFolder(directory);
-    refuseOccupied(directory, options.besides);
+    requireEmpty(directory, options.besides);
     const { configuration } = options;
     const { index, term } = options.restored ?? { index: 0, term: 0 };
     const contents = {
@@ -89,7 +89,7 @@ export function bootstrapDirectory(options: BootstrapOptions): DirectoryIdentity
     publish(unfinished, directory);
     return identity;
   } catch (error) {
-    throw fromSystemError(directory, "bootstrapping it", revealCause(directory, error));
+    throw fromSystemError(directory, "bootstrapping it", findSystemCause(directory, error));
   } finally {
     removeQuietly(unfinished);
   }
@@ -133,8 +133,8 @@ function assertOptions(options: BootstrapOptions): void {
   for (const member of members) assert(addresses.has(member), `member ${member} has no address`);
 }
 
-/** @throws StorageError `alreadyBootstrapped`, or `notEmpty` for files other than `besides`. */
-export function refuseOccupied(directory: string, besides: readonly string[] = []): void {
+/** @throws StorageError `alreadyBootstrapped`, or `notEmpty` for files other than `allowedFiles`. */
+export function requireEmpty(directory: string, allowedFiles: readonly string[] = []): void {
   const names = fs.readdirSync(directory);
   if (names.includes(DATABASE_FILE)) throw alreadyBootstrapped(directory);
   // A service's home, and so its cache, is often its data directory. A downloaded Node.js is in `quorate`.
@@ -146,7 +146,7 @@ export function refuseOccupied(directory: string, besides: readonly string[] = [
   const foreign = names.filter(
     (name) =>
       !name.startsWith(UNFINISHED_PREFIX) &&
-      ![...IGNORED_NAMES, ...besides].includes(name) &&
+      ![...IGNORED_NAMES, ...allowedFiles].includes(name) &&
       !isCache(name),
   );
   const [first] = foreign;

@@ -19,7 +19,7 @@ const USED_NAMES = [DATABASE_FILE, `${DATABASE_FILE}-wal`, SNAPSHOTS_FOLDER];
 export function checkDirectory(directory: string): void {
   const names = namesIn(directory);
   if (names === null) throw notBootstrapped(directory, "does not exist");
-  if (!names.includes(DATABASE_FILE)) throw withoutDatabase(directory, names);
+  if (!names.includes(DATABASE_FILE)) throw missingDatabaseError(directory, names);
   try {
     fs.accessSync(directory, R_OK | W_OK | X_OK);
     for (const name of USED_NAMES) {
@@ -40,9 +40,9 @@ export function isBootstrapped(directory: string): boolean {
 }
 
 /** @throws StorageError `damaged` if `directory` has a node's files, but has lost its database. */
-export function refuseRemains(directory: string): void {
+export function requireNoOrphanedFiles(directory: string): void {
   const names = namesIn(directory) ?? [];
-  const error = names.includes(DATABASE_FILE) ? null : withoutDatabase(directory, names);
+  const error = names.includes(DATABASE_FILE) ? null : missingDatabaseError(directory, names);
   if (error?.code === "damaged") throw error;
 }
 
@@ -73,18 +73,18 @@ function notBootstrapped(directory: string, what: string): StorageError {
 }
 
 /** A directory with a node's other files but no database must not be reused for a new node. */
-function withoutDatabase(directory: string, names: readonly string[]): StorageError {
-  const rest = names.find(
+function missingDatabaseError(directory: string, names: readonly string[]): StorageError {
+  const orphan = names.find(
     (name) => name === SNAPSHOTS_FOLDER || /^raft\.db(?:-wal|\.damaged|-wal\.damaged)$/u.test(name),
   );
   const isUnfinished = names.some((name) => name.startsWith(DATABASE_FILE + UNFINISHED_SUFFIX));
-  if (rest === undefined || isUnfinished) {
+  if (orphan === undefined || isUnfinished) {
     return notBootstrapped(directory, `holds no ${DATABASE_FILE}`);
   }
   return new StorageError({
     code: "damaged",
     subject: directory,
-    verb: `contains a node's ${rest}, but no ${DATABASE_FILE}`,
+    verb: `contains a node's ${orphan}, but no ${DATABASE_FILE}`,
     remedy:
       `Put this node's ${DATABASE_FILE} back. If it is lost, replace this node with a new one under ` +
       "a new name: the other members have the committed data",

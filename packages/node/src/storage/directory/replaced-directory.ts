@@ -8,12 +8,12 @@ import { fromSystemError, StorageError } from "../failures/storage-error.ts";
 
 /**
  * Records that the directory's lineage was replaced. The file's existence is the record, so a write
- * that is cut short still counts. `facts` are for whoever reads it.
+ * that is cut short still counts. `details` are only for the operator.
  *
  * @throws StorageError `full` or `io`.
  */
-export function markReplaced(directory: string, facts: object): void {
-  const text = `${JSON.stringify(facts, null, 2)}\n`;
+export function markReplaced(directory: string, details: object): void {
+  const text = `${JSON.stringify(details, null, 2)}\n`;
   try {
     fs.writeFileSync(join(directory, REPLACED_FILE), text, { flush: true, mode: 0o600 });
     syncFolder(directory);

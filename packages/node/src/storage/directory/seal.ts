@@ -11,14 +11,17 @@ export interface SecurityFlags {
   readonly isAuthEnabled: boolean;
 }
 
-/** A survivor's durable promise to take no further part in its lineage. */
+/**
+ * The durable record that a member which survived a lost quorum takes no further part in its old
+ * lineage.
+ */
 export interface Seal {
   readonly clusterId: ClusterId;
   readonly plan: RecoveryPlan;
   readonly log: SurvivorLog;
   /** Names the folder that keeps the old data. It is the id of the first plan. */
   readonly folder: string;
-  /** They protect the kept data while the node has no store to read them from. */
+  /** The security flags that protect the old data while the node has no store to read them from. */
   readonly flags: SecurityFlags;
   /** The record of a held upgrade, for the new directory. Absent from the seals of 0.2.0. */
   readonly hold?: PeerRows;
@@ -33,7 +36,7 @@ export interface SealStore {
 }
 
 /** The data that a sealed node has set aside. Every change is durable on return, or throws. */
-export interface KeptData {
+export interface SealedData {
   readonly seal: Seal;
   reseal(seal: Seal): void;
   /** From now on, the next start is that of a member of the old lineage. */
@@ -51,7 +54,7 @@ export interface KeptData {
 }
 
 /** Why a node with `log` is not the survivor that `plan` describes, or null if it is. */
-export function refusePlan(log: SurvivorLog, plan: RecoveryPlan): string | null {
+export function checkSurvivor(log: SurvivorLog, plan: RecoveryPlan): string | null {
   const planned = plan.survivors.find(({ id }) => id === log.id);
   if (planned?.incarnation !== log.incarnation || planned.name !== log.name) {
     return `${log.id} is not a survivor in plan ${plan.id}`;
@@ -63,6 +66,6 @@ export function refusePlan(log: SurvivorLog, plan: RecoveryPlan): string | null 
 }
 
 /** The command that carries out `plan`. */
-export function applyCommand({ id, lost }: RecoveryPlan): string {
+export function formatApplyCommand({ id, lost }: RecoveryPlan): string {
   return `quorate recover --apply ${id}${lost.length === 0 ? "" : ` --lost ${lost.join(",")}`}`;
 }

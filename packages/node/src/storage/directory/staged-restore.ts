@@ -3,7 +3,7 @@ import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { makeDurableFolder, syncFolder } from "@quorate/wire/files";
 
-import type { FirstState, RestoreStage } from "./waiting-directory.ts";
+import type { InitialState, RestoreStaging } from "./waiting-directory.ts";
 import { FORMAT_FIRST_RELEASE, FORMAT_NEWEST, SNAPSHOTS_FOLDER } from "../contracts/schema.ts";
 import {
   ContentHash,
@@ -14,24 +14,33 @@ import {
 import { errorCode, fromSystemError } from "../failures/storage-error.ts";
 import type { DirectoryGuard } from "../failures/directory-guard.ts";
 
-/** Holds a restore's first state until `raft.db` names it. A `snapshots` folder would mean lost data. */
+/**
+ * Holds a restore's initial snapshot until `raft.db` refers to it. A `snapshots` folder without
+ * `raft.db` would look like data loss.
+ */
 export const RESTORE_FOLDER = "restoring";
 
 const UNFINISHED_FILE = "unfinished";
 
-/** The name says everything about the state, so one rename publishes it. */
+/** The file name encodes all metadata of the state, so one rename publishes it. */
 const STAGED_NAME = /^(\w+)\.(\w+)\.(\d+)-(\d+)\.snap$/u;
 
 /** The content begins with four magic bytes, and its version is the format of a directory that holds it. */
 const FORMAT_OFFSET = HEADER_BYTES + 4;
 
-/** One sync at the end could outlast the command's patience, which counts from the last progress. */
+/**
+ * A single sync at the end could exceed the command's timeout, which restarts whenever there is
+ * progress.
+ */
 const SYNC_EVERY_BYTES = 16 * 1024 * 1024;
 
-/** The first state of a restored cluster, as a snapshot file in a blank node's directory. */
-export class StagedRestore implements RestoreStage {
+/**
+ * The initial state of a restored cluster, as a snapshot file in the directory of a node without
+ * data.
+ */
+export class StagedRestore implements RestoreStaging {
   readonly #guard: DirectoryGuard;
-  #state: FirstState | null;
+  #state: InitialState | null;
 
   /** The directory must be locked. */
   constructor(guard: DirectoryGuard) {
@@ -42,13 +51,13 @@ export class StagedRestore implements RestoreStage {
     if (this.#state !== null) syncFolder(join(directory, RESTORE_FOLDER));
   }
 
-  get state(): FirstState | null {
+  get state(): InitialState | null {
     return this.#state;
   }
 
   /** @throws StorageError `full` or `io`, or the error of `chunks` or `verify`. */
   async write(
-    state: FirstState,
+    state: InitialState,
     chunks: Iterable<Uint8Array>,
     verify?: () => Promise<void>,
   ): Promise<void> {
@@ -63,7 +72,7 @@ export class StagedRestore implements RestoreStage {
       await verify?.();
       isVerifying = false;
       this.#guard.check();
-      fs.renameSync(unfinished, join(folder, nameOf(state)));
+      fs.renameSync(unfinished, join(folder, stagedFileName(state)));
       syncFolder(folder);
       this.#state = state;
     } catch (error) {
@@ -76,8 +85,8 @@ export class StagedRestore implements RestoreStage {
   }
 
   /** @throws StorageError `io`. */
-  format(state: FirstState): number {
-    const path = join(this.#guard.directory, RESTORE_FOLDER, nameOf(state));
+  format(state: InitialState): number {
+    const path = join(this.#guard.directory, RESTORE_FOLDER, stagedFileName(state));
     const bytes = Buffer.alloc(4);
     try {
       const descriptor = fs.openSync(path, "r");
@@ -114,7 +123,7 @@ export function adoptStagedRestore(directory: string): void {
       const folder = join(directory, SNAPSHOTS_FOLDER);
       makeDurableFolder(folder);
       const target = join(folder, snapshotFileName(state.index, state.term));
-      fs.renameSync(join(directory, RESTORE_FOLDER, nameOf(state)), target);
+      fs.renameSync(join(directory, RESTORE_FOLDER, stagedFileName(state)), target);
       syncFolder(folder);
     }
     removeFolder(directory);
@@ -126,14 +135,14 @@ export function adoptStagedRestore(directory: string): void {
 /** The file that {@link adoptStagedRestore} would move, or null. Changes nothing. */
 export function stagedPath(directory: string): string | null {
   const state = findStaged(directory);
-  return state === null ? null : join(directory, RESTORE_FOLDER, nameOf(state));
+  return state === null ? null : join(directory, RESTORE_FOLDER, stagedFileName(state));
 }
 
-function nameOf({ origin, stateHash, index, term }: FirstState): string {
+function stagedFileName({ origin, stateHash, index, term }: InitialState): string {
   return `${origin}.${stateHash}.${snapshotFileName(index, term)}`;
 }
 
-function findStaged(directory: string): FirstState | null {
+function findStaged(directory: string): InitialState | null {
   const folder = join(directory, RESTORE_FOLDER);
   for (const name of isFolder(folder) ? fs.readdirSync(folder) : []) {
     const [, origin, stateHash = "", index, term] = STAGED_NAME.exec(name) ?? [];
@@ -161,7 +170,7 @@ function removeFolder(directory: string): void {
 
 async function writeSnapshot(
   path: string,
-  { index, term }: FirstState,
+  { index, term }: InitialState,
   chunks: Iterable<Uint8Array>,
 ): Promise<void> {
   await using handle = await open(path, "w", 0o600);

@@ -12,32 +12,32 @@ import type { PeerIdentity } from "../contracts/thread-messages.ts";
 /** Rows of the table of peers. */
 export type PeerRows = readonly (readonly [NodeId, PeerIdentity])[];
 
-/** What a blank node keeps across restarts. */
+/** What a node without data keeps across restarts. */
 export interface WaitingRecord {
   /** The incarnation that its data directory will have. */
   readonly incarnation: Incarnation;
   /** Six hexadecimal digits, which it appends to its name if it joins an existing cluster. */
   readonly suffix: string;
-  /** Newest first, each with another plan. */
+  /** Newest first, at most one per plan. */
   readonly reservations: readonly Reservation[];
 }
 
 /** The state with which a restored cluster begins. It is a snapshot that ends at `index` and `term`. */
-export interface FirstState extends EntryId {
+export interface InitialState extends EntryId {
   readonly origin: OriginId;
   readonly stateHash: string;
 }
 
-/** Holds one first state, from the end of an upload until the directory is a member's. */
-export interface RestoreStage {
+/** Stages a restore's initial state, from the end of the upload until the node becomes a member. */
+export interface RestoreStaging {
   /** The durable state, or null. */
-  readonly state: FirstState | null;
+  readonly state: InitialState | null;
   /**
    * Replaces the state. It is durable when the promise resolves. Calls must not overlap, and each
    * chunk is valid until the next is asked for.
    */
   write(
-    state: FirstState,
+    state: InitialState,
     chunks: Iterable<Uint8Array>,
     /** Runs after the last chunk. If it rejects, nothing is staged. */
     verify?: () => Promise<void>,
@@ -49,19 +49,19 @@ export interface DirectoryPlan {
   readonly nodeId: NodeId;
   readonly incarnation: Incarnation;
   readonly configuration: Configuration;
-  /** It replaces a learner, and must not ask for a vote. */
+  /** It replaces a learner, and must not request promotion to voter. */
   readonly staysLearner: boolean;
   /** For a recovery: the rows that outlast the old lineage. */
   readonly peers?: PeerRows;
-  /** For a restore: the stage's state, and the addresses of the founders. */
-  readonly restored?: FirstState & { readonly addresses: readonly MemberAddress[] };
+  /** For a restore: the staged state, and the addresses of the founders. */
+  readonly restored?: InitialState & { readonly addresses: readonly MemberAddress[] };
 }
 
 /** The locked directory of a blank node. Its writes are durable on return, or throw. */
 export interface WaitingDirectory {
   /** Null at the first start. */
   readonly record: WaitingRecord | null;
-  readonly stage: RestoreStage;
+  readonly stage: RestoreStaging;
   /** Whether its path leads to another directory by now, such as a volume that was mounted late. */
   isCovered(): boolean;
   save(record: WaitingRecord): void;

@@ -16,7 +16,10 @@ export class DirectoryGuard {
     this.#inode = inodeOf(directory);
   }
 
-  /** False while the path leads nowhere, as between two renames. */
+  /**
+   * Whether the path now leads to another directory. False while it leads nowhere, as between two
+   * renames.
+   */
   isCovered(): boolean {
     return (inodeOf(this.directory) ?? this.#inode) !== this.#inode;
   }
@@ -35,7 +38,7 @@ export class DirectoryGuard {
   /** Like {@link check}, without blocking the thread on a stalled disk. */
   async checkAsync(): Promise<void> {
     const stats = await fs.promises.stat(this.directory, { bigint: true }).catch(nullIfMissing);
-    if (textOf(stats) !== this.#inode) throw coveredError(this.directory);
+    if (formatInode(stats) !== this.#inode) throw coveredError(this.directory);
   }
 }
 
@@ -52,7 +55,7 @@ export function coveredError(directory: string): StorageError {
 
 function inodeOf(directory: string): string | null {
   try {
-    return textOf(fs.statSync(directory, { bigint: true }));
+    return formatInode(fs.statSync(directory, { bigint: true }));
   } catch {
     return null;
   }
@@ -63,6 +66,6 @@ function nullIfMissing(error: unknown): null {
   return null;
 }
 
-function textOf(stats: fs.BigIntStats | null): string | null {
+function formatInode(stats: fs.BigIntStats | null): string | null {
   return stats === null ? null : `${stats.dev}:${stats.ino}`;
 }

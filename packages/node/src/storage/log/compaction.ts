@@ -14,7 +14,7 @@ const SPARE_BYTES = 4 * 1024 * 1024;
 const SLICE_BYTES = 64 * 1024;
 
 /** However slow the disk is, old rows are deleted this many times as fast as new ones are added. */
-const PACE = 2;
+const DELETE_RATIO = 2;
 
 interface Rows {
   readonly lastIndex: LogIndex;
@@ -75,7 +75,7 @@ export class Compaction {
    */
   removeRows(isLate: () => boolean): boolean {
     if (!this.#hasRows) return false;
-    const owedBytes = PACE * this.#addedBytes;
+    const minBytes = DELETE_RATIO * this.#addedBytes;
     this.#addedBytes = 0;
     let slice = this.#oldestRows(STEP_ROWS);
     this.#hasRows = slice !== null;
@@ -85,7 +85,7 @@ export class Compaction {
       this.#remove.run(slice.lastIndex);
       count += slice.count;
       bytes += slice.bytes;
-      if (bytes >= STEP_BYTES || (bytes >= owedBytes && isLate())) break;
+      if (bytes >= STEP_BYTES || (bytes >= minBytes && isLate())) break;
     }
     this.#commit.run();
     return true;

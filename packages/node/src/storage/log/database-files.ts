@@ -16,15 +16,15 @@ export class DatabaseFiles {
   readonly #wal: WalFile;
   readonly #descriptor: number;
   readonly #head = new Uint8Array(HEAD_BYTES);
-  #databaseMark: string;
+  #databaseFingerprint: string;
   /** Committed frames do not change until they are checkpointed. */
-  #seen: { readonly frames: number; readonly mark: string | null } | null = null;
+  #lastWal: { readonly frames: number; readonly mark: string | null } | null = null;
 
   constructor(path: string, wal: WalFile) {
     this.#path = path;
     this.#wal = wal;
     this.#descriptor = fs.openSync(path, "r");
-    this.#databaseMark = this.#markDatabase();
+    this.#databaseFingerprint = this.#fingerprintDatabase();
   }
 
   databaseBytes(): number {
@@ -33,8 +33,8 @@ export class DatabaseFiles {
 
   /** Call after each checkpoint, even a failed one. Nothing else writes to the database file. */
   checkpointed(): void {
-    this.#databaseMark = this.#markDatabase();
-    this.#seen = null;
+    this.#databaseFingerprint = this.#fingerprintDatabase();
+    this.#lastWal = null;
   }
 
   /** Describes a file that its path no longer leads to, or returns null. */
@@ -48,12 +48,14 @@ export class DatabaseFiles {
    * @param frames The length of the write-ahead log, or 0 if all of it is checkpointed.
    */
   findOverwritten(frames: number): string | null {
-    if (this.#markDatabase() !== this.#databaseMark) return `${this.#path} was overwritten`;
-    const before = this.#seen;
+    if (this.#fingerprintDatabase() !== this.#databaseFingerprint) {
+      return `${this.#path} was overwritten`;
+    }
+    const before = this.#lastWal;
     const from = Math.min(before?.frames ?? 0, frames - 1);
-    this.#seen = frames === 0 ? null : { frames, mark: this.#wal.markOf(frames, from) };
-    const isChanged = before !== null && this.#wal.markOf(before.frames) !== before.mark;
-    return isChanged || this.#seen?.mark === null ? `${this.#path}-wal was overwritten` : null;
+    this.#lastWal = frames === 0 ? null : { frames, mark: this.#wal.checksumAfter(frames, from) };
+    const isChanged = before !== null && this.#wal.checksumAfter(before.frames) !== before.mark;
+    return isChanged || this.#lastWal?.mark === null ? `${this.#path}-wal was overwritten` : null;
   }
 
   /** Close the database first: closing any descriptor of a file releases the process's locks on it. */
@@ -61,7 +63,7 @@ export class DatabaseFiles {
     fs.closeSync(this.#descriptor);
   }
 
-  #markDatabase(): string {
+  #fingerprintDatabase(): string {
     const length = fs.readSync(this.#descriptor, this.#head, 0, HEAD_BYTES, 0);
     return `${this.databaseBytes()}:${crc32(this.#head.subarray(0, length))}`;
   }

@@ -16,25 +16,25 @@ import type {
   PeerIdentity,
 } from "../contracts/thread-messages.ts";
 
-interface Checked {
+interface Checksummed {
   readonly checksum: number;
 }
 
-interface SnapshotRow extends Checked {
+interface SnapshotRow extends Checksummed {
   readonly lastIncludedIndex: number;
   readonly lastIncludedTerm: number;
   readonly configuration: string;
   readonly configurationIndex: number;
 }
 
-interface LogBoundsRow extends Checked {
+interface LogBoundsRow extends Checksummed {
   readonly beforeFirstIndex: number;
   readonly beforeFirstTerm: number;
   readonly voteFloorIndex: number | null;
   readonly voteFloorTerm: number | null;
 }
 
-interface PeerRow extends PeerIdentity, Checked {
+interface PeerRow extends PeerIdentity, Checksummed {
   readonly nodeId: NodeId;
 }
 
@@ -92,7 +92,10 @@ export class DatabaseLoader {
    */
   identity(expect: ExpectedIdentity): DirectoryIdentity {
     const columns = "formatVersion, clusterId, nodeId, incarnation, createdAt, bootNumber";
-    const row = this.#only<DirectoryIdentity & Checked>("meta", `${columns}, checksum`);
+    const row = this.#readSingleRow<DirectoryIdentity & Checksummed>(
+      "meta",
+      `${columns}, checksum`,
+    );
     const { formatVersion, clusterId, nodeId, incarnation, createdAt, bootNumber } = row;
     const values = [formatVersion, clusterId, nodeId, incarnation, createdAt, bootNumber];
     this.#checkChecksum("meta", row.checksum, rowChecksum(...values));
@@ -143,7 +146,7 @@ export class DatabaseLoader {
   }
 
   #hardState(): HardState {
-    const row = this.#only<HardState & Checked>(
+    const row = this.#readSingleRow<HardState & Checksummed>(
       "hard_state",
       "currentTerm, votedFor, commitIndex, checksum",
     );
@@ -158,7 +161,7 @@ export class DatabaseLoader {
   }
 
   #snapshot(): SnapshotPoint {
-    const row = this.#only<SnapshotRow>(
+    const row = this.#readSingleRow<SnapshotRow>(
       "snapshot",
       "lastIncludedIndex, lastIncludedTerm, configuration, configurationIndex, checksum",
     );
@@ -175,7 +178,7 @@ export class DatabaseLoader {
     readonly beforeFirst: EntryId;
     readonly voteFloor: EntryId | null;
   } {
-    const row = this.#only<LogBoundsRow>(
+    const row = this.#readSingleRow<LogBoundsRow>(
       "log_bounds",
       "beforeFirstIndex, beforeFirstTerm, voteFloorIndex, voteFloorTerm, checksum",
     );
@@ -219,7 +222,7 @@ export class DatabaseLoader {
     });
   }
 
-  #only<Row>(table: string, columns: string): Row {
+  #readSingleRow<Row>(table: string, columns: string): Row {
     const rows = this.#database.prepare<[], Row>(`SELECT ${columns} FROM ${table}`).all();
     const [row] = rows;
     if (row === undefined || rows.length > 1) {

@@ -29,9 +29,9 @@ import {
 } from "./rows.ts";
 import { UNFINISHED_SUFFIX } from "../contracts/schema.ts";
 import type { WalFile } from "./wal-file.ts";
-import { framesIn, walFramesOf } from "./wal-frames.ts";
+import { countFrames, prepareFramesQuery } from "./wal-frames.ts";
 import type { WalFramesQuery } from "./wal-frames.ts";
-import { findWriteError, HIDDEN_CAUSES } from "./write-probe.ts";
+import { findWriteError, AMBIGUOUS_SQLITE_ERRORS } from "./write-probe.ts";
 
 export const SYNCHRONOUS_NORMAL = 1;
 
@@ -73,7 +73,7 @@ export class LogDatabase {
     this.#database = database;
     this.#wal = wal;
     this.#statements = prepareStatements(database);
-    this.#walFrames = walFramesOf(database);
+    this.#walFrames = prepareFramesQuery(database);
     this.#pageCount = database.prepare<[], number>("PRAGMA page_count").pluck();
     this.#pageBytes = Number(database.pragma("page_size", { simple: true }));
     const lastRow = database.prepare<[], LogIndex>("SELECT max(idx) FROM log").pluck().get();
@@ -109,7 +109,7 @@ export class LogDatabase {
     if (files === null) return null;
     // A write that has failed leaves its transaction open.
     const isBroken = this.#database.inTransaction;
-    const frames = isBroken || this.walBytes() === 0 ? 0 : framesIn(this.#walFrames);
+    const frames = isBroken || this.walBytes() === 0 ? 0 : countFrames(this.#walFrames);
     const overwritten = files.findOverwritten(frames);
     if (overwritten !== null) return { what: overwritten, mayClose: false };
     const moved = files.findMoved();
@@ -165,16 +165,16 @@ export class LogDatabase {
    */
   compact(mayShrink: boolean, isLate: () => boolean = () => false): boolean {
     if (!this.#finishRollback()) return false;
-    const doing = "compacting the log";
+    const operation = "compacting the log";
     let worked = false;
     try {
       worked =
         this.#compaction.removeRows(isLate) || (mayShrink && this.#compaction.shrink(isLate));
     } catch (error) {
-      this.#rollBackFull(doing, error);
+      this.#rollBackFull(operation, error);
       return false;
     }
-    if (worked) this.#sync(doing);
+    if (worked) this.#sync(operation);
     return worked;
   }
 
@@ -226,11 +226,11 @@ export class LogDatabase {
   }
 
   /** Any failure is fatal, even a full disk: the kernel may have dropped the dirty pages. */
-  #sync(doing: string): void {
+  #sync(operation: string): void {
     try {
       this.#wal.sync();
     } catch (error) {
-      throw fromSystemError(this.#path, doing, error);
+      throw fromSystemError(this.#path, operation, error);
     }
   }
 
@@ -244,13 +244,13 @@ export class LogDatabase {
    *
    * @throws StorageError with the system's error for any other cause.
    */
-  #requireFull(doing: string, error: unknown, sizeBytes: number): void {
-    const hidesCause = HIDDEN_CAUSES.includes(errorCode(error) ?? "");
+  #requireFull(operation: string, error: unknown, sizeBytes: number): void {
+    const hidesCause = AMBIGUOUS_SQLITE_ERRORS.includes(errorCode(error) ?? "");
     if (hidesCause) this.#guard.check();
     const probePath = `${this.#path}${UNFINISHED_SUFFIX}probe`;
     const cause = (hidesCause ? findWriteError(probePath, sizeBytes) : null) ?? error;
     const shortage = shortageOf(errorCode(cause));
-    if (shortage?.isOfRoom !== true) throw fromSystemError(this.#path, doing, cause);
+    if (shortage?.isOfRoom !== true) throw fromSystemError(this.#path, operation, cause);
     this.#shortage = shortage;
   }
 
@@ -259,8 +259,8 @@ export class LogDatabase {
    *
    * @throws StorageError if `error` has another cause, or the rollback fails for another.
    */
-  #rollBackFull(doing: string, error: unknown): void {
-    this.#requireFull(doing, error, this.#wal.sizeBytes());
+  #rollBackFull(operation: string, error: unknown): void {
+    this.#requireFull(operation, error, this.#wal.sizeBytes());
     this.#hasStaleFrames = true;
     this.#finishRollback();
   }
@@ -271,7 +271,7 @@ export class LogDatabase {
     try {
       // SQLite may have rolled back already.
       if (this.#database.inTransaction) this.#statements.rollback.run();
-      this.#wal.eraseAfter(framesIn(this.#walFrames));
+      this.#wal.eraseAfter(countFrames(this.#walFrames));
       this.#hasStaleFrames = false;
       return true;
     } catch (failure) {
@@ -386,6 +386,6 @@ function prepareStatements(database: Database): Readonly<Record<StatementName, S
 
 function checkpoint(database: Database): void {
   database.pragma("wal_checkpoint(PASSIVE)");
-  const [busy, frames, checkpointed] = walFramesOf(database).get() ?? [1, 0, 0];
+  const [busy, frames, checkpointed] = prepareFramesQuery(database).get() ?? [1, 0, 0];
   assert(busy === 0 && frames === checkpointed, `checkpointed ${checkpointed} of ${frames} frames`);
 }

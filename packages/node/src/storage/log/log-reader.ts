@@ -35,7 +35,7 @@ export interface LogContext {
 }
 
 /** The intact part of the log. */
-export interface LogReading {
+export interface LogReadResult {
   /** The stored value, or the snapshot's last entry if entries before that are damaged. */
   readonly beforeFirst: EntryId;
   readonly last: EntryId;
@@ -77,7 +77,7 @@ export class LogReader {
   }
 
   /** @throws StorageError `damaged` if rows are missing, since their number is then unknown. */
-  read(): LogReading {
+  read(): LogReadResult {
     const { lastIncludedIndex: index, lastIncludedTerm: term } = this.#context.snapshot;
     let damage = this.#scan();
     if (damage === null) {
@@ -110,7 +110,7 @@ export class LogReader {
       rows = next.all(this.#last.index)
     ) {
       for (const row of rows) {
-        const damage = this.#take(row);
+        const damage = this.#addRow(row);
         if (damage !== null) return damage;
         this.#last = { index: row.idx, term: row.term };
       }
@@ -120,7 +120,7 @@ export class LogReader {
   }
 
   /** Validates a row and adds it to the chunk. Returns why it cannot be the next entry, or null. */
-  #take(row: LogRow): string | null {
+  #addRow(row: LogRow): string | null {
     const { idx: index, term, kind, data } = row;
     const expected = this.#last.index + 1;
     if (index !== expected) return `entry ${expected} is missing before entry ${index}`;

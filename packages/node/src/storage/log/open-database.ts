@@ -18,8 +18,8 @@ import { DatabaseLoader } from "./database-loader.ts";
 import type { LoadListener } from "./database-loader.ts";
 import { SNAPSHOTS_FOLDER, UNFINISHED_SUFFIX } from "../contracts/schema.ts";
 import { WalFile } from "./wal-file.ts";
-import { framesIn, walFramesOf } from "./wal-frames.ts";
-import { revealCause } from "./write-probe.ts";
+import { countFrames, prepareFramesQuery } from "./wal-frames.ts";
+import { findSystemCause } from "./write-probe.ts";
 
 /** Suffix of a damaged file that is kept for inspection. */
 const DAMAGED_SUFFIX = ".damaged";
@@ -80,21 +80,21 @@ function openOnce(
   const path = options.databasePath;
   const connections: OpenConnection[] = [];
   try {
-    let found = connectAndLoad(options, connections, listener, openWal);
-    const { warning } = found.contents;
+    let loaded = connectAndLoad(options, connections, listener, openWal);
+    const { warning } = loaded.contents;
     if (warning !== null) {
-      replaceDamaged(found, path);
+      replaceDamaged(loaded, path);
       repair.warning = warning;
       listener.onAgain();
-      found = connectAndLoad(options, connections, listener, openWal);
-      assert(found.contents.warning === null, "the repaired database is damaged");
+      loaded = connectAndLoad(options, connections, listener, openWal);
+      assert(loaded.contents.warning === null, "the repaired database is damaged");
       connections.shift()?.close();
     }
-    const database = new LogDatabase(path, found.connection, found.wal, found.contents);
+    const database = new LogDatabase(path, loaded.connection, loaded.wal, loaded.contents);
     const identity = database.prepareForWrites(options.sizeMaxBytes);
-    return { database, contents: { ...found.contents, identity, ...repair } };
+    return { database, contents: { ...loaded.contents, identity, ...repair } };
   } catch (error) {
-    const cause = revealCause(dirname(path), error);
+    const cause = findSystemCause(dirname(path), error);
     for (const opened of connections) opened.close();
     throw fromSystemError(path, "opening it", cause);
   }
@@ -248,7 +248,7 @@ function openVerifiedWal(connection: Database, path: string, openWal: OpenWal): 
     // A read creates the write-ahead log if there is none.
     connection.pragma("schema_version");
     wal = openWal(walPath);
-    damage = wal.findDamage(framesIn(walFramesOf(connection)));
+    damage = wal.findDamage(countFrames(prepareFramesQuery(connection)));
     if (damage === null) return wal;
   } catch (error) {
     closeUnverified(connection, path, error);

@@ -64,7 +64,7 @@ export class WalFile {
   }
 
   /** The log's checksum after `frames` frames, or null if one from number `from` on is missing. */
-  markOf(frames: number, from: number = frames - 1): string | null {
+  checksumAfter(frames: number, from: number = frames - 1): string | null {
     const header = this.#read(0, HEADER_BYTES);
     if (header === null || !isValidHeader(header)) return null;
     let last: DataView | null = null;

@@ -8,7 +8,10 @@ import { DATABASE_FILE, UNFINISHED_SUFFIX } from "../contracts/schema.ts";
 const PROBE_BYTES: number = 64 * 1024;
 
 /** SQLite's errors that may stand for a lack of space. With copy-on-write, even truncation needs some. */
-export const HIDDEN_CAUSES: readonly string[] = ["SQLITE_IOERR_WRITE", "SQLITE_IOERR_TRUNCATE"];
+export const AMBIGUOUS_SQLITE_ERRORS: readonly string[] = [
+  "SQLITE_IOERR_WRITE",
+  "SQLITE_IOERR_TRUNCATE",
+];
 
 /** Errors that describe the disk, as opposed to a problem with the probe itself. */
 const DISK_ERRORS: ReadonlySet<string> = new Set(["EDQUOT", "EFBIG", "ENOSPC", "EROFS"]);
@@ -43,7 +46,9 @@ export function findWriteError(path: string, offset: number): Error | null {
  * recognize a lack of inodes or quota, because it can resume after those. Call it before any cleanup
  * that frees space.
  */
-export function revealCause(directory: string, error: unknown): unknown {
-  if (!["SQLITE_CANTOPEN", ...HIDDEN_CAUSES].includes(errorCode(error) ?? "")) return error;
+export function findSystemCause(directory: string, error: unknown): unknown {
+  if (!["SQLITE_CANTOPEN", ...AMBIGUOUS_SQLITE_ERRORS].includes(errorCode(error) ?? "")) {
+    return error;
+  }
   return findWriteError(join(directory, `${DATABASE_FILE}${UNFINISHED_SUFFIX}probe`), 0) ?? error;
 }

@@ -5,7 +5,7 @@ import type { SnapshotPosition } from "./find-snapshots.ts";
 import type { DirectoryListener } from "../contracts/directory-listener.ts";
 import type { StoredSnapshot } from "./snapshot-store.ts";
 
-interface Opening {
+interface PendingOpen {
   readonly position: SnapshotPosition;
   readonly stored: Promise<StoredSnapshot | null>;
   isWanted: boolean;
@@ -19,7 +19,7 @@ interface Opening {
 export class OpeningSnapshot {
   readonly #folder: string;
   readonly #listener: Pick<DirectoryListener, "onSnapshotRead" | "onSnapshotAgain">;
-  #opening: Opening | null = null;
+  #opening: PendingOpen | null = null;
 
   constructor(
     folder: string,
@@ -60,8 +60,8 @@ export class OpeningSnapshot {
     await stored?.handle.close();
   }
 
-  #begin(position: SnapshotPosition): Opening {
-    const opening: Opening = {
+  #begin(position: SnapshotPosition): PendingOpen {
+    const opening: PendingOpen = {
       position,
       isWanted: true,
       stored: openSnapshot(this.#folder, position, (chunk) => {

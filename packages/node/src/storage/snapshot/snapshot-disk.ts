@@ -113,17 +113,17 @@ export class SnapshotDisk {
    * on an unfinished file that nothing relies on, so it may run out of space or be missing.
    */
   run<Result>(
-    doing: string,
+    operation: string,
     work: () => Promise<Result>,
     onDone: (result: Result) => void,
     onDiscarded?: OnDiscarded,
   ): void {
-    const settled = this.#settle(doing, async () => {
+    const settled = this.#settle(operation, async () => {
       try {
         const result = await work();
         return () => onDone(result);
       } catch (error) {
-        if (onDiscarded === undefined || !costsOnlyTheFile(error)) throw error;
+        if (onDiscarded === undefined || !affectsOnlyTheFile(error)) throw error;
         return () => onDiscarded(isOutOfSpace(error));
       }
     });
@@ -199,7 +199,7 @@ export class SnapshotDisk {
   }
 
   async #settle<Result>(
-    doing: string,
+    operation: string,
     work: () => Promise<Result>,
   ): Promise<{ readonly result: Result } | null> {
     try {
@@ -207,7 +207,7 @@ export class SnapshotDisk {
     } catch (error) {
       if (!this.isStopped) {
         this.stop();
-        this.#onFailure(fromSystemError(this.folder, doing, error));
+        this.#onFailure(fromSystemError(this.folder, operation, error));
       }
       return null;
     }
@@ -226,7 +226,7 @@ export class SnapshotDisk {
   /** Runs `work`, and retries for as long as it fails because a resource is exhausted. */
   async #retryOnShortage<Result>(
     work: () => Promise<Result>,
-    waitsForRoom = true,
+    waitsForSpace = true,
   ): Promise<Result> {
     const waiting: { shortage: Shortage | null } = { shortage: null };
     this.#waiting.add(waiting);
@@ -237,7 +237,7 @@ export class SnapshotDisk {
         } catch (error) {
           waiting.shortage = shortageOf(errorCode(error));
           if (waiting.shortage === null) throw error;
-          if (waiting.shortage.isOfRoom && !waitsForRoom) throw error;
+          if (waiting.shortage.isOfRoom && !waitsForSpace) throw error;
         }
         await delay(SHORTAGE_RETRY_MS, undefined, { signal: this.#stop.signal });
       }
@@ -247,7 +247,7 @@ export class SnapshotDisk {
   }
 }
 
-function costsOnlyTheFile(error: unknown): boolean {
+function affectsOnlyTheFile(error: unknown): boolean {
   const { syscall = "" } = error as NodeJS.ErrnoException;
   return errorCode(error) === "ENOENT" || (isOutOfSpace(error) && !syscall.endsWith("sync"));
 }

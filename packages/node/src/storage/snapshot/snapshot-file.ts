@@ -18,7 +18,10 @@ const ID_FROM = 41;
 const ID_HEX_DIGITS = 32;
 
 const CHECK_STEP_BYTES = 1024 * 1024;
-/** While the node serves: all steps that were read ahead may be processed in one iteration. */
+/**
+ * Smaller chunks for a serving node, because all chunks that were read ahead may be processed in
+ * one event loop iteration.
+ */
 export const SERVING_STEP_BYTES: number = 128 * 1024;
 const STEPS_AHEAD = 4;
 

@@ -9,7 +9,7 @@ import type { FileSnapshotStore } from "./snapshot-store.ts";
 /** While the file is lost the node is out of service, so the repair must be noticed soon. */
 const REPAIR_CHECK_MS = 50;
 
-interface MonitorOwner {
+interface MonitorCallbacks {
   /** The snapshot file is lost, and a new one would repair that. Null: it is repaired. */
   readonly onChange: (loss: string | null) => void;
   readonly onUnrepairable: (loss: string) => void;
@@ -19,17 +19,17 @@ interface MonitorOwner {
 export class SnapshotMonitor {
   readonly #store: FileSnapshotStore;
   readonly #guard: DirectoryGuard;
-  readonly #owner: MonitorOwner;
+  readonly #callbacks: MonitorCallbacks;
   /** The device of the snapshots' folder at the previous check, or null if it was missing. */
   #device: Promise<number | null>;
   #isLost = false;
   /** Null once stopped. */
   #timer: NodeJS.Timeout | null = null;
 
-  constructor(store: FileSnapshotStore, guard: DirectoryGuard, owner: MonitorOwner) {
+  constructor(store: FileSnapshotStore, guard: DirectoryGuard, callbacks: MonitorCallbacks) {
     this.#store = store;
     this.#guard = guard;
-    this.#owner = owner;
+    this.#callbacks = callbacks;
     this.#device = this.#findDevice(SNAPSHOTS_FOLDER);
     this.#checkLater();
   }
@@ -51,11 +51,11 @@ export class SnapshotMonitor {
     const loss = await this.#store.findLoss();
     const isUnrepairable = loss !== null && !(await this.#isRepairable(deviceBefore));
     if (this.#timer === null) return;
-    if (isUnrepairable) return this.#owner.onUnrepairable(loss);
+    if (isUnrepairable) return this.#callbacks.onUnrepairable(loss);
     const wasLost = this.#isLost;
     this.#isLost = loss !== null;
     this.#checkLater();
-    if (this.#isLost !== wasLost) this.#owner.onChange(loss);
+    if (this.#isLost !== wasLost) this.#callbacks.onChange(loss);
   }
 
   async #isRepairable(deviceBefore: number | null): Promise<boolean> {

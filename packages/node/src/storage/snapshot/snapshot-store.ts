@@ -26,7 +26,7 @@ import {
 import {
   FileSnapshotReceiver,
   FileSnapshotWriter,
-  nothing,
+  noop,
   type PartFile,
 } from "./snapshot-writers.ts";
 
@@ -74,7 +74,7 @@ export class FileSnapshotStore implements SnapshotStore {
   create(
     lastIncludedIndex: LogIndex,
     lastIncludedTerm: Term,
-    onDiscarded: OnDiscarded = nothing,
+    onDiscarded: OnDiscarded = noop,
   ): SnapshotWriter {
     const path = this.#partPath(lastIncludedIndex, lastIncludedTerm);
     const onFinished = (header: SnapshotHeader, handle: FileHandle): Promise<void> =>
@@ -90,7 +90,7 @@ export class FileSnapshotStore implements SnapshotStore {
   receive(
     name: SnapshotName,
     totalBytes: number,
-    onDiscarded: OnDiscarded = nothing,
+    onDiscarded: OnDiscarded = noop,
   ): SnapshotReceiver {
     let part = this.#part;
     if (part === null || !isSame(part, { name, totalBytes })) {
@@ -98,10 +98,10 @@ export class FileSnapshotStore implements SnapshotStore {
       part = this.#newPart(name, totalBytes);
       this.#part = part;
     }
-    const onEnd = async (received: PartFile, isSound: boolean): Promise<void> => {
+    const onEnd = async (received: PartFile, isValid: boolean): Promise<void> => {
       if (this.#part === received) this.#part = null;
       const { handle, path } = received;
-      if (isSound && handle !== null) {
+      if (isValid && handle !== null) {
         await this.#publish(received, handle, path);
         return;
       }
@@ -123,7 +123,7 @@ export class FileSnapshotStore implements SnapshotStore {
     this.#part = null;
   }
 
-  /** Closes the current file if it is lost. Its space may be all the room that its replacement has. */
+  /** Closes the current file if it is lost. Its replacement may need the disk space that this frees. */
   releaseLost(): void {
     const current = this.#current;
     if (current === null || current.loss === null || current.isReplaced) return;
@@ -259,7 +259,7 @@ export class FileSnapshotStore implements SnapshotStore {
 
   #closeUnused(stored: StoredSnapshot): void {
     if (!stored.isReplaced || stored.readers > 0) return;
-    this.#disk.run("closing a snapshot", () => this.#disk.releaseRemoved(stored.handle), nothing);
+    this.#disk.run("closing a snapshot", () => this.#disk.releaseRemoved(stored.handle), noop);
   }
 
   #drop(part: PartFile): void {
@@ -269,7 +269,7 @@ export class FileSnapshotStore implements SnapshotStore {
       if (part.handle !== null) await this.#disk.release(part.handle);
       await this.#disk.remove(part.path);
     };
-    this.#disk.run("removing a partly received snapshot", remove, nothing);
+    this.#disk.run("removing a partly received snapshot", remove, noop);
   }
 }
 
@@ -304,7 +304,7 @@ class FileSnapshotReader implements SnapshotReader {
       return chunk;
     };
     const reading = fill();
-    this.#reading = reading.then(nothing, nothing);
+    this.#reading = reading.then(noop, noop);
     this.#disk.run(
       "reading a snapshot",
       () => reading,

@@ -34,7 +34,7 @@ export interface PartFile extends SnapshotHeader {
   isDropped: boolean;
 }
 
-interface WriterOwner {
+interface WriterOptions {
   /** See {@link SnapshotDisk.create}. */
   readonly waitsForFolder: boolean;
   readonly onFinished: (header: SnapshotHeader, handle: FileHandle) => Promise<void>;
@@ -45,7 +45,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
   readonly #disk: SnapshotDisk;
   readonly #path: string;
   readonly #point: Omit<SnapshotName, "snapshotId">;
-  readonly #owner: WriterOwner;
+  readonly #options: WriterOptions;
   readonly #hash: ContentHash = new ContentHash();
   readonly #handle: Promise<FileHandle>;
   #appender: SnapshotAppender | null = null;
@@ -61,14 +61,14 @@ export class FileSnapshotWriter implements SnapshotWriter {
     disk: SnapshotDisk,
     path: string,
     point: Omit<SnapshotName, "snapshotId">,
-    owner: WriterOwner,
+    options: WriterOptions,
   ) {
     this.#disk = disk;
     this.#path = path;
     this.#point = point;
-    this.#owner = owner;
-    this.#handle = disk.create(path, owner.waitsForFolder);
-    disk.run("creating a snapshot file", () => this.#handle, nothing);
+    this.#options = options;
+    this.#handle = disk.create(path, options.waitsForFolder);
+    disk.run("creating a snapshot file", () => this.#handle, noop);
   }
 
   get name(): SnapshotName {
@@ -101,7 +101,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
       await handle.datasync();
       const isUsable = check?.finish(await readBack(handle, header, check, this.#isWanted)) ?? true;
       if (this.#isAborted || !isUsable) return;
-      await this.#owner.onFinished(header, handle);
+      await this.#options.onFinished(header, handle);
       this.#isFinished = true;
     };
     this.#run("finishing a snapshot", finish, done);
@@ -117,23 +117,23 @@ export class FileSnapshotWriter implements SnapshotWriter {
       await this.#disk.release(await this.#handle);
       await this.#disk.remove(this.#path);
     };
-    this.#disk.run("aborting a snapshot", remove, nothing);
+    this.#disk.run("aborting a snapshot", remove, noop);
   }
 
-  #run(doing: string, work: () => Promise<void>, done: () => void): void {
-    const begun = work();
-    this.#tail = begun.then(nothing, nothing);
+  #run(operation: string, work: () => Promise<void>, done: () => void): void {
+    const promise = work();
+    this.#tail = promise.then(noop, noop);
     const whenDone = (): void => {
       if (!this.#isAborted) done();
     };
     this.#disk.run(
-      doing,
-      () => begun,
+      operation,
+      () => promise,
       whenDone,
       (isOutOfSpace) => {
         if (this.#isAborted) return;
         this.abort();
-        this.#owner.onDiscarded(isOutOfSpace);
+        this.#options.onDiscarded(isOutOfSpace);
       },
     );
   }
@@ -142,7 +142,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
 export class FileSnapshotReceiver implements SnapshotReceiver {
   readonly #disk: SnapshotDisk;
   readonly #part: PartFile;
-  readonly #onEnd: (part: PartFile, isSound: boolean) => Promise<void>;
+  readonly #onEnd: (part: PartFile, isValid: boolean) => Promise<void>;
   #unsyncedBytes = 0;
   #isAborted = false;
   #isTooLong = false;
@@ -151,7 +151,7 @@ export class FileSnapshotReceiver implements SnapshotReceiver {
   constructor(
     disk: SnapshotDisk,
     part: PartFile,
-    onEnd: (part: PartFile, isSound: boolean) => Promise<void>,
+    onEnd: (part: PartFile, isValid: boolean) => Promise<void>,
     onDiscarded: OnDiscarded,
   ) {
     this.#disk = disk;
@@ -192,7 +192,7 @@ export class FileSnapshotReceiver implements SnapshotReceiver {
     this.#run("writing a received snapshot chunk", append, done);
   }
 
-  finish(done: (isSound: boolean) => void, check?: ContentCheck): void {
+  finish(done: (isValid: boolean) => void, check?: ContentCheck): void {
     const part = this.#part;
     const finish = async (): Promise<boolean> => {
       if (part.isDropped) return false;
@@ -201,9 +201,9 @@ export class FileSnapshotReceiver implements SnapshotReceiver {
       const isWanted = (): boolean => !this.#disk.isStopped;
       const isIntact = !this.#isTooLong && (await readBack(handle, part, check, isWanted));
       if (!isWanted()) return false;
-      const isSound = isIntact && (check?.finish(true) ?? true);
-      if (!this.#isAborted && !part.isDropped) await this.#onEnd(part, isSound);
-      return isSound;
+      const isValid = isIntact && (check?.finish(true) ?? true);
+      if (!this.#isAborted && !part.isDropped) await this.#onEnd(part, isValid);
+      return isValid;
     };
     this.#run("finishing a received snapshot", finish, done);
   }
@@ -223,13 +223,17 @@ export class FileSnapshotReceiver implements SnapshotReceiver {
   }
 
   /** Queues `work` behind the file's earlier operations, including those of a previous receiver. */
-  #run<Result>(doing: string, work: () => Promise<Result>, done: (result: Result) => void): void {
+  #run<Result>(
+    operation: string,
+    work: () => Promise<Result>,
+    done: (result: Result) => void,
+  ): void {
     const before = this.#part.tail;
-    const begun = before.then(work);
-    this.#part.tail = begun.then(nothing, nothing);
+    const promise = before.then(work);
+    this.#part.tail = promise.then(noop, noop);
     this.#disk.run(
-      doing,
-      () => begun,
+      operation,
+      () => promise,
       (result) => {
         if (!this.#isAborted) done(result);
       },
@@ -254,6 +258,6 @@ function readBack(
   return verifyContent(handle, header, onContent, SERVING_STEP_BYTES);
 }
 
-export function nothing(): void {
+export function noop(): void {
   // no follow-up is needed
 }

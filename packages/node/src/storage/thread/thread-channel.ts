@@ -53,11 +53,11 @@ export class RequestSender {
     this.#count();
   }
 
-  /** `isAlone` means that all earlier batches are durable, so the shared memory is free. */
-  sendBatch(batch: PersistBatch, ticket: number, isAlone: boolean): void {
+  /** `isIdle` means that all earlier batches are durable, so the shared memory is free. */
+  sendBatch(batch: PersistBatch, ticket: number, isIdle: boolean): void {
     const { entries, hardState, snapshot = null, clearsVoteFloor = false } = batch;
     const isPlain = hardState === null && snapshot === null && !clearsVoteFloor;
-    const sizeBytes = isAlone ? encodeEntriesInto(entries, this.#records, this.#view) : null;
+    const sizeBytes = isIdle ? encodeEntriesInto(entries, this.#records, this.#view) : null;
     if (sizeBytes === null || !isPlain) {
       // Posting a view of shared memory does not copy it.
       const bytes =

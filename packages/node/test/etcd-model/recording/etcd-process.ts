@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { eventually } from "@quorate/testkit/eventually";
 import { freePorts } from "@quorate/testkit/free-ports";
-import { whenThisProcessEnds } from "@quorate/testkit/own-end";
+import { onProcessExit } from "@quorate/testkit/process-exit";
 
 /** The version of the etcd that this machine has; undefined: it has none. */
 export function installedVersion(): string | undefined {
@@ -34,7 +34,7 @@ export async function withEtcd<Result>(use: (url: string) => Promise<Result>): P
   };
   const args = Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
   const etcd = spawn("etcd", args, { stdio: ["ignore", "ignore", "inherit"] });
-  const forget = whenThisProcessEnds(() => etcd.kill("SIGKILL"));
+  const forget = onProcessExit(() => etcd.kill("SIGKILL"));
   try {
     await eventually("etcd to be healthy", () => isHealthy(url));
     return await use(url);

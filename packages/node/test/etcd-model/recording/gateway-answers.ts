@@ -61,7 +61,10 @@ const ERRORS: Readonly<Record<string, EtcdError>> = {
   "too large lease TTL": "TTLTooLarge",
 };
 
-/** A recording takes less than this, so a lease with so much less than its full time is full. */
+/**
+ * A recording takes less than this, so a remaining TTL this close to the granted TTL is recorded as
+ * the granted TTL.
+ */
 const RECORDING_S = 90;
 
 /** @throws Error when etcd refused for a reason that no operation should give it. */

@@ -22,7 +22,7 @@ export class GatewayWatch {
     this.#lines = lines;
   }
 
-  /** Returns once etcd has said that it watches. The end of etcd ends it. */
+  /** Returns once etcd has confirmed the watch. The watch ends when etcd exits. */
   static async open(url: string, revision: number, options: WatchOptions): Promise<GatewayWatch> {
     const body = toJson({ createRequest: { ...options, startRevision: revision } });
     const answer = await fetch(`${url}/v3/watch`, { method: "POST", body });

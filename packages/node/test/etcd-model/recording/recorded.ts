@@ -27,13 +27,13 @@ export interface AnsweredWatch {
 export interface Recorded {
   readonly etcd: { readonly version: string; readonly seed: number };
   readonly operations: readonly AnsweredOperation[];
-  /** Of everything, with `prevKv`, as a watch got them while the operations ran. */
+  /** The events of all keys, with `prevKv`, as a watch received them while the operations ran. */
   readonly events: readonly RevisionEvents[];
   /** Watches that began in the past. No compaction came while they were open. */
   readonly watches: readonly AnsweredWatch[];
 }
 
-/** One line for each thing, and a key with all that belongs to it as a list. */
+/** Writes one JSON line per item, with each key-value record packed as an array. */
 export function writeRecorded(recorded: Recorded): void {
   const lines = [recorded.etcd, ...recorded.operations, ...recorded.events, ...recorded.watches];
   writeFileSync(FILE, lines.map((line) => `${JSON.stringify(line, pack)}\n`).join(""));

@@ -23,28 +23,28 @@ import type {
   RecoveredState,
 } from "../../../src/raft/index.ts";
 import { checkState, checkTransition, RaftCore } from "../../../src/raft/index.ts";
-import { CODEC, targetOf, TICKS } from "../../../src/sim/stepped/inputs.ts";
+import { CODEC, createTarget, TICKS } from "../../../src/model/stepped/inputs.ts";
 
-export * from "../../../src/sim/stepped/inputs.ts";
+export * from "../../../src/model/stepped/inputs.ts";
 
 const NO_ENTRY: EntryId = { index: 0, term: 0 };
 
-/** What is not told is the default: n1 of three voters, an empty log, term 0, dice of 0. */
-export interface Start {
+/** Defaults: n1 of three voters, an empty log, term 0, and random values of 0. */
+export interface InitialState {
   readonly id?: NodeId;
   readonly voters?: readonly NodeId[];
   readonly votersOutgoing?: readonly NodeId[];
   readonly learners?: readonly NodeId[];
   /** Term of each entry of the log; entry 1 is the first. */
   readonly log?: readonly Term[];
-  /** The last entry's term if not told. */
+  /** Default: the last entry's term. */
   readonly currentTerm?: Term;
   readonly votedFor?: NodeId | null;
   readonly commitIndex?: LogIndex;
   readonly config?: Partial<RaftConfig>;
-  /** Dice in order; 0 when they are used up. */
+  /** The random values, in order; 0 once they are used up. */
   readonly dice?: readonly number[];
-  /** The last entry of a snapshot, and of the log's start if not told otherwise. */
+  /** The last entry of a snapshot. By default the log starts after it. */
   readonly snapshot?: EntryId;
   readonly beforeFirst?: EntryId;
   readonly voteFloor?: EntryId;
@@ -72,7 +72,7 @@ function logAfter(index: LogIndex, terms: readonly Term[]): LogEntry[] {
   return terms.map((term, offset) => entry(index + offset + 1, term));
 }
 
-/** An entry whose data are members. */
+/** A configuration entry. */
 export function configurationEntry(
   index: LogIndex,
   term: Term,
@@ -81,7 +81,7 @@ export function configurationEntry(
   return { index, term, kind: "configuration", data: encodeConfiguration(configurationOf(parts)) };
 }
 
-/** An answer to a piece of a snapshot. */
+/** A reply to a snapshot chunk. */
 export function installReply(
   parts: Partial<InstallSnapshotReply> & Pick<InstallSnapshotReply, "term" | "lastIncludedIndex">,
 ): InstallSnapshotReply {
@@ -110,7 +110,7 @@ export function batchOf(
   return { sequence, hardState: { currentTerm, votedFor, commitIndex }, entries };
 }
 
-/** An output in which nothing is asked for but what is told. */
+/** An output that is empty except for `parts`. */
 export function outputOf(parts: Partial<Output>): Output {
   return {
     messages: [],
@@ -146,7 +146,7 @@ export function preVote(
   return { type: "PreVote", term, candidateId, lastLogIndex, lastLogTerm };
 }
 
-/** An AppendEntries of n2, if not told otherwise: a heartbeat at the start of the log. */
+/** An AppendEntries. Default: a heartbeat from n2 at the start of the log. */
 export function appendEntries(
   parts: Partial<AppendEntries> & { readonly term: Term },
 ): AppendEntries {
@@ -172,7 +172,7 @@ export function appendAfter(
   return appendEntries({ term, prevLogIndex, prevLogTerm, entries, ...parts });
 }
 
-/** An answer to an AppendEntries; a success if not told otherwise. */
+/** A reply to an AppendEntries. Default: a success. */
 export function appendReply(
   parts: Partial<AppendEntriesReply> & { readonly term: Term },
 ): AppendEntriesReply {
@@ -188,7 +188,7 @@ export function appendReply(
   };
 }
 
-function recoveredFrom(start: Start): RecoveredState {
+function recoveredFrom(start: InitialState): RecoveredState {
   const { index: lastIncludedIndex, term: lastIncludedTerm } = start.snapshot ?? NO_ENTRY;
   const beforeFirst = start.beforeFirst ?? start.snapshot ?? NO_ENTRY;
   const entries = logAfter(beforeFirst.index, start.log ?? []);
@@ -210,7 +210,7 @@ function recoveredFrom(start: Start): RecoveredState {
   };
 }
 
-/** Nobody waits for a batch that says only what is committed. */
+/** Whether a batch only advances the commit index. No message waits for such a batch. */
 function isCommitPoint(batch: PersistBatch, stored: HardState): boolean {
   const { hardState, entries, snapshot, clearsVoteFloor } = batch;
   if (hardState === null || entries.length > 0) return false;
@@ -219,9 +219,9 @@ function isCommitPoint(batch: PersistBatch, stored: HardState): boolean {
 }
 
 /**
- * One core and its invariants, checked after every input. Its disk is finished by hand
- * (`persist`), so that a test sees what leaves before and what only after; but a commit point by
- * itself is durable at once.
+ * One core, whose invariants are checked after every input. The test completes its disk writes
+ * (`persist`), and so sees which messages are sent before a write and which only after it. A batch
+ * that only advances the commit index is durable at once.
  */
 export class ServerUnderTest {
   readonly core: RaftCore;
@@ -231,10 +231,10 @@ export class ServerUnderTest {
   #held: DeferredEnvelope[] = [];
   readonly #others: readonly NodeId[];
 
-  constructor(start: Start = {}) {
+  constructor(start: InitialState = {}) {
     this.id = start.id ?? "n1";
     const dice = [...(start.dice ?? [])];
-    // The first roll names the first read; tests name the others.
+    // The first random value becomes the id of the first read; tests choose the other values.
     const random = { below: (exclusiveMax: number) => (dice.shift() ?? 0) % exclusiveMax };
     const config: RaftConfig = {
       nodeId: this.id,
@@ -256,7 +256,7 @@ export class ServerUnderTest {
     checkState(this.core);
   }
 
-  /** Everything that one group of inputs asks for. */
+  /** Runs one group of inputs, and returns the core's output. */
   step(input: (core: RaftCore) => void): Output {
     const before = this.core.view();
     input(this.core);
@@ -283,7 +283,10 @@ export class ServerUnderTest {
     });
   }
 
-  /** The batch in flight is durable: the messages that this frees, and what the core asks next. */
+  /**
+   * Completes the batch in flight. Returns the messages that this releases, and the core's next
+   * output.
+   */
   persist(): { readonly freed: readonly DeferredEnvelope[]; readonly output: Output } {
     const batch = this.#inFlight;
     assert(batch !== null, "no batch is in flight");
@@ -294,7 +297,7 @@ export class ServerUnderTest {
     return { freed, output };
   }
 
-  /** Lets the disk finish everything; what that gave rise to, in order. */
+  /** Completes all disk writes, and returns the resulting outputs in order. */
   persistAll(): Output[] {
     const outputs: Output[] = [];
     while (this.#inFlight !== null) outputs.push(this.persist().output);
@@ -358,14 +361,14 @@ export class ServerUnderTest {
   }
 
   /** Begins a change of members that must be accepted; it is in the log, and on its way to the disk. */
-  change(parts: Parameters<typeof targetOf>[0]): Output {
+  change(parts: Parameters<typeof createTarget>[0]): Output {
     return this.step((core) => {
-      const result = core.changeMembers(targetOf(parts), { expectedIndex: null, force: true });
+      const result = core.changeMembers(createTarget(parts), { expectedIndex: null, force: true });
       assert.equal(result.kind, "accepted", JSON.stringify(result));
     });
   }
 
-  /** Says that `from` has stored the log up to `matchIndex`, all of it if not told. */
+  /** Acknowledges that `from` has stored the log up to `matchIndex`, by default all of it. */
   stored(from: NodeId, matchIndex: LogIndex = this.core.view().lastLogIndex): Output {
     const { currentTerm: term } = this.core.view();
     return this.receive(from, appendReply({ term, prevLogIndex: matchIndex, matchIndex }));

@@ -19,21 +19,24 @@ import { Replica } from "./replica.ts";
 const SEEDS = process.env["QUORATE_LONG_TESTS"] === "1" ? 400 : 16;
 const NOTHING = { kind: "txn", compare: [], success: [], failure: [] } as const;
 
-/** It means the same and needs the same permissions, but is planned and drafted. */
-function disguised({ compare, success, failure }: Transaction): Transaction {
+/**
+ * An equivalent transaction that needs the same permissions, but takes the general path instead of
+ * the fast path.
+ */
+function forceGeneralPath({ compare, success, failure }: Transaction): Transaction {
   return compare.length === 0
     ? { compare, success, failure: [...failure, NOTHING] }
     : { compare: [...compare, ...compare], success, failure };
 }
 
 /** Also returns the positions of the entry's conditional writes among its changes. */
-function disguiseAll(entry: LogEntry): { entry: LogEntry; positions: number[] } {
+function forceGeneralPaths(entry: LogEntry): { entry: LogEntry; positions: number[] } {
   const command = decodeCommand(entry.data);
   if (command.kind !== "txn" && command.kind !== "mixedChanges") return { entry, positions: [] };
   const positions: number[] = [];
   for (const [at, change] of (command.kind === "txn" ? [command] : command.changes).entries()) {
     if (change.kind !== "txn" || !isConditionalWrite(change.transaction)) continue;
-    const transaction = disguised(change.transaction);
+    const transaction = forceGeneralPath(change.transaction);
     assert.ok(!isConditionalWrite(transaction));
     Object.assign(change, { transaction });
     positions.push(at);
@@ -56,7 +59,7 @@ function checkSeed(seed: number, seen: Set<unknown>): void {
       assert.deepEqual(direct.play(step), planned.play(step));
       continue;
     }
-    const { entry, positions } = disguiseAll(step.entry);
+    const { entry, positions } = forceGeneralPaths(step.entry);
     while (direct.store.prepare(step.entry));
     while (planned.store.prepare(entry));
     const result = direct.play(step) as KvResult;

@@ -11,7 +11,7 @@ import { Housekeeper } from "../../../src/maintenance/housekeeper.ts";
 import type { Call } from "./store-node.ts";
 import { StoreNode } from "./store-node.ts";
 
-/** What every node does the same: it applies an entry, or serves a read. */
+/** A step that every node runs identically: it applies an entry, or serves a read. */
 export type Step = { readonly entry: LogEntry } | { readonly read: Call };
 
 export interface GeneratedRun {
@@ -74,7 +74,8 @@ export function generateRun(random: SeededRandom, options: RunOptions): Generate
     if (options.isStoreOnly === true && call.request.type === "Apply") continue;
     if (READS.has(call.request.type)) leader.steps.push({ read: call });
     leader.node.send(call, onReply);
-    // Requests that are in flight together share entries, and are judged before each other's effect.
+    // Requests that are in flight together share entries, and are validated before any of them
+    // takes effect.
     if (random.chance(0.6)) leader.commit(random.pick([0, 0, 0, 60, 60, 300, 1500]));
     if (random.chance(0.02)) leader.beginTerm();
   }

@@ -5,7 +5,7 @@ import { decodeCommand, encodeCommand } from "../../../src/kv/commands/command-c
 import type { KvCommand } from "../../../src/kv/commands/kv-command.ts";
 import { NEWEST_LEVEL } from "../../../src/kv/primitives/features.ts";
 import { KvStateMachine } from "../../../src/kv/kv-state-machine.ts";
-import { StoreChecker } from "../../../src/sim/checkers/store-checker.ts";
+import { StoreChecker } from "../../../src/model/checkers/store-checker.ts";
 import { StoreWorkload } from "../../../../sim/src/clients/store-workload.ts";
 
 const SEEDS = scaled(sampled(30), 1000);
@@ -24,7 +24,7 @@ function checkSeed(seed: number): void {
     const entry = { index, term: 1, kind: "command", data } as const;
     checker.committed(entry, decodeCommand(data), true);
     checker.applied("the store", entry, store.apply(entry));
-    checker.seen("the store", index, store);
+    checker.checkStore("the store", index, store);
   };
   apply({ kind: "upgrade", level: random.pick([random.between(2, NEWEST_LEVEL), NEWEST_LEVEL]) });
   for (let count = 0; count < CHANGES; count++) {

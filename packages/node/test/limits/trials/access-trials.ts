@@ -3,7 +3,7 @@ import type { Request } from "../limits-node.ts";
 import { keyAt, only, times } from "../operations.ts";
 import type { Trial, TrialNode, Trials } from "./trial.ts";
 
-const changing = (...changes: readonly AccessChange[]): Request => ({
+const changeAccess = (...changes: readonly AccessChange[]): Request => ({
   type: "ChangeAccess",
   changes,
 });
@@ -36,49 +36,52 @@ async function resetTo(node: TrialNode, changes: readonly AccessChange[]): Promi
     ...changes,
   ];
   await node.askAll(
-    times(Math.ceil(all.length / 1000), (at) => changing(...all.slice(1000 * at, 1000 * (at + 1)))),
+    times(Math.ceil(all.length / 1000), (at) =>
+      changeAccess(...all.slice(1000 * at, 1000 * (at + 1))),
+    ),
   );
 }
 
 /** Makes all but the last of `amount` items, from number `from` on. The last is the attempt. */
-function counting(make: (at: number) => AccessChange, from = 0): Trial {
+function countTrial(make: (at: number) => AccessChange, from = 0): Trial {
   return async (amount, node) => {
     await resetTo(
       node,
       times(amount - 1 - from, (at) => make(from + at)),
     );
-    return changing(make(amount - 1));
+    return changeAccess(make(amount - 1));
   };
 }
 
 export const ACCESS_TRIALS: Trials = {
-  nameCharacters: (amount, node) => changing(addRole(String(node.unique()).padEnd(amount, "r"))),
-  passwordBytes: (amount, node) => changing(addUser(`p${node.unique()}`, "p".repeat(amount))),
+  nameCharacters: (amount, node) =>
+    changeAccess(addRole(String(node.unique()).padEnd(amount, "r"))),
+  passwordBytes: (amount, node) => changeAccess(addUser(`p${node.unique()}`, "p".repeat(amount))),
   requestPasswords: (amount, node) =>
-    changing(...times(amount, () => addUser(`p${node.unique()}`, "password"))),
-  users: counting((at) => addUser(`u${at}`), 100),
-  roles: counting((at) => addRole(`r${at}`), 100),
-  grants: counting((at) => ({
+    changeAccess(...times(amount, () => addUser(`p${node.unique()}`, "password"))),
+  users: countTrial((at) => addUser(`u${at}`), 100),
+  roles: countTrial((at) => addRole(`r${at}`), 100),
+  grants: countTrial((at) => ({
     kind: "grantRole",
     user: `u${at % 100}`,
     role: `r${Math.floor(at / 100)}`,
   })),
-  permissions: counting((at) => permit(keyAt("p", at))),
+  permissions: countTrial((at) => permit(keyAt("p", at))),
   permissionBytes: async (amount, node) => {
     const count = Math.floor(amount / 4000);
     await resetTo(
       node,
       times(count, (at) => permit(keyAt("p", at, 4000))),
     );
-    return changing(permit(keyAt("p", count, amount % 4000)));
+    return changeAccess(permit(keyAt("p", count, amount % 4000)));
   },
-  certificates: counting((at) => certify(`u${at % 100}`, at)),
-  userCertificates: counting((at) => certify("u0", at)),
+  certificates: countTrial((at) => certify(`u${at % 100}`, at)),
+  userCertificates: countTrial((at) => certify("u0", at)),
   accessChanges: async (amount, node) => {
     await resetTo(node, []);
-    return changing(...times(amount, (at) => permit(keyAt("p", at))));
+    return changeAccess(...times(amount, (at) => permit(keyAt("p", at))));
   },
-  revokedCertificates: counting((at) => ({
+  revokedCertificates: countTrial((at) => ({
     kind: "revokeCertificate",
     user: "u0",
     serial: serialOf(at),

@@ -6,9 +6,9 @@ import { issueUserCertificate } from "@quorate/wire/pki";
 import { realTimeMs } from "@quorate/testkit/real-time";
 import { prefixOf } from "../../etcd-api/raw-calls.ts";
 import { KEY } from "../../security/secure-servers.ts";
-import { ACCEPTED, ApiClient, STRANGER } from "../api-client.ts";
+import { ACCEPTED, ApiClient, ANONYMOUS } from "../api-client.ts";
 import { TIMEOUT_MS } from "../limits-node.ts";
-import { doing, filled, keyAt, put, remove, times } from "../operations.ts";
+import { unconditional, filled, keyAt, put, remove, times } from "../operations.ts";
 import { type Trial, type TrialNode, type Trials, txn } from "./trial.ts";
 
 /** For things that stay open on a connection. `add` opens further ones. */
@@ -44,7 +44,7 @@ function timed(
 }
 
 /** An HTTP/2 client sends no more calls than the node's settings allow. */
-function verdictOnCalls(amount: number, { session }: ApiClient): string {
+function openCallsOutcome(amount: number, { session }: ApiClient): string {
   return amount <= (session.remoteSettings.maxConcurrentStreams ?? 0) ? ACCEPTED : "waits";
 }
 
@@ -61,7 +61,7 @@ export const CONNECTION_TRIALS: Trials = {
     }
     return verdict;
   }),
-  openCalls: (amount, _node, client) => () => Promise.resolve(verdictOnCalls(amount, client)),
+  openCalls: (amount, _node, client) => () => Promise.resolve(openCallsOutcome(amount, client)),
   helloMs: timed(LIMITS.helloMs, ({ server }, { api }) => {
     const [host = "", port = ""] = (
       api === "native" ? server.listenAddress : (server.etcdAddress ?? "")
@@ -103,14 +103,14 @@ async function addReaderOfLeases(node: TrialNode): Promise<TlsMaterial> {
     ...[...leaseIds].map((leaseId) => ({ ...node.grant(), leaseId })),
   ]);
   await node.load(LOADED_KEYS, attach);
-  return { ...STRANGER, cert, key };
+  return { ...ANONYMOUS, cert, key };
 }
 
 /** On a secure node. */
-export const STRANGER_TRIALS: Trials = {
+export const ANONYMOUS_TRIALS: Trials = {
   listedLeaseKeys: async (amount, node, { api }) => {
     const tls = await (reader ??= addReaderOfLeases(node));
-    await node.askAll([txn(doing(remove({ ...LEASED, key: keyAt("l", LOADED_KEYS) })))]);
+    await node.askAll([txn(unconditional(remove({ ...LEASED, key: keyAt("l", LOADED_KEYS) })))]);
     await node.load(amount - LOADED_KEYS, (at) => attach(LOADED_KEYS + at));
     return async () => {
       using client = await ApiClient.connect(node.server, api, tls);
@@ -120,14 +120,15 @@ export const STRANGER_TRIALS: Trials = {
   anonymousCalls:
     (amount, { server }, { api }) =>
     async () => {
-      using stranger = await ApiClient.connect(server, api, STRANGER);
-      return verdictOnCalls(amount, stranger);
+      using stranger = await ApiClient.connect(server, api, ANONYMOUS);
+      return openCallsOutcome(amount, stranger);
     },
   anonymousMessageBytes:
     (amount, { server }, { api }) =>
     async () => {
-      using stranger = await ApiClient.connect(server, api, STRANGER);
-      // An unknown field of bytes pads it. The reply to a login of nobody is a refusal of another kind.
+      using stranger = await ApiClient.connect(server, api, ANONYMOUS);
+      // An unknown bytes field pads the message. A login without a user name fails with another
+      // error than an oversized one.
       const length = amount - 3;
       const message = Buffer.concat([
         Buffer.of(0x7a, 0x80 | (length & 0x7f), length >>> 7),
@@ -141,7 +142,7 @@ export const STRANGER_TRIALS: Trials = {
       return verdict === "InvalidArgument" ? ACCEPTED : verdict;
     },
   loginMs: timed(LIMITS.loginMs, async ({ server }, { api }) => {
-    using stranger = await ApiClient.connect(server, api, STRANGER);
+    using stranger = await ApiClient.connect(server, api, ANONYMOUS);
     const { raw, session } = stranger;
     if (api === "native") await raw.until(() => raw.closed ?? undefined, TIMEOUT_MS);
     else {

@@ -4,7 +4,7 @@ import { GRPC_PREFIX_BYTES, METHODS } from "@quorate/wire/etcd";
 import { encodeCommand } from "../../../src/kv/commands/command-codec.ts";
 import { bytes, clientHello, numbered } from "../../server/raw-client.ts";
 import { ACCEPTED } from "../api-client.ts";
-import { doing, filled, MIB, put, times } from "../operations.ts";
+import { unconditional, filled, MIB, put, times } from "../operations.ts";
 import type { Attempt, TrialNode, Trials } from "./trial.ts";
 import { txn } from "./trial.ts";
 
@@ -76,8 +76,8 @@ export const SIZE_TRIALS: Trials = {
   keyBytes: (amount) => ({ type: "Put", key: filled(amount), value: key }),
   valueBytes: (amount) => ({ type: "Put", key, value: filled(amount) }),
   entryBytes: (amount) => {
-    const padded = (length: number): ReturnType<typeof doing> =>
-      doing(put(key, filled(MIB)), put(bytes("l"), filled(length - MIB)));
+    const padded = (length: number): ReturnType<typeof unconditional> =>
+      unconditional(put(key, filled(MIB)), put(bytes("l"), filled(length - MIB)));
     const sizeWith = (length: number): number =>
       encodeCommand(
         { kind: "txn", transaction: padded(length) },
@@ -122,7 +122,7 @@ export const SIZE_TRIALS: Trials = {
     return sendFrames(node, HELLO, withField(REQUEST, zeros));
   },
   transactionFrameValues: (amount, node) => {
-    const frame = Buffer.from(encodeFrame(numbered(txn(doing()), 1)));
+    const frame = Buffer.from(encodeFrame(numbered(txn(unconditional()), 1)));
     // The only step is an array of four numbers.
     const count = amount - headerOf(frame)[0] - 2 - 5;
     const zeros = Buffer.concat([header(0xdd, count), Buffer.alloc(count)]);

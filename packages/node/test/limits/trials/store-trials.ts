@@ -2,19 +2,19 @@ import assert from "node:assert/strict";
 import type { LeaseId, Transaction } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
 import { bytes } from "../../server/raw-client.ts";
-import { ACCEPTED, verdictOf } from "../api-client.ts";
-import { doing, filled, first, isAbsent, keyAt, MIB, NO_BYTES } from "../operations.ts";
+import { ACCEPTED, replyOutcome } from "../api-client.ts";
+import { unconditional, filled, first, isAbsent, keyAt, MIB, NO_BYTES } from "../operations.ts";
 import { only, put, read, remove, times } from "../operations.ts";
 import type { TrialNode, Trials } from "./trial.ts";
 import { txn } from "./trial.ts";
 
 const MARK = put(bytes("mark"));
 /** A transaction of nothing but reads is no write in etcd's API. */
-const writing = (...steps: Transaction["success"]): ReturnType<typeof txn> =>
-  txn(doing(...steps, MARK));
+const writeTxn = (...steps: Transaction["success"]): ReturnType<typeof txn> =>
+  txn(unconditional(...steps, MARK));
 
-function inLevels(depth: number): Transaction {
-  return doing(depth === 1 ? MARK : { kind: "txn", ...inLevels(depth - 1) });
+function nestedToDepth(depth: number): Transaction {
+  return unconditional(depth === 1 ? MARK : { kind: "txn", ...nestedToDepth(depth - 1) });
 }
 
 const loaded = new WeakSet<TrialNode>();
@@ -34,7 +34,7 @@ export const TRANSACTION_TRIALS: Trials = {
       success: times(amount, (at) => put(keyAt("o", at))),
       failure: [],
     }),
-  transactionDepth: (amount) => txn(inLevels(amount)),
+  transactionDepth: (amount) => txn(nestedToDepth(amount)),
   etcdTransactionValues: (amount) => {
     const absent = only(bytes("absent"));
     // With 80 nested transactions, the outermost and its put, 413 values are taken.
@@ -55,11 +55,11 @@ export const TRANSACTION_TRIALS: Trials = {
   scannedKeys: async (amount, node) => {
     const keys = await loadKeys(node);
     const counts = times(Math.ceil(amount / keys), (at) => Math.min(keys, amount - at * keys));
-    return writing(...counts.map((count) => read(first("n", count), { countOnly: true })));
+    return writeTxn(...counts.map((count) => read(first("n", count), { countOnly: true })));
   },
   rescannedKeys: async (amount, node) => {
     const keys = await loadKeys(node);
-    await node.askAll([writing()]);
+    await node.askAll([writeTxn()]);
     const total = amount + 3 * node.server.status().keyCount;
     const compare = times(Math.ceil(total / keys), (at) => ({
       ...isAbsent(NO_BYTES),
@@ -70,14 +70,14 @@ export const TRANSACTION_TRIALS: Trials = {
   },
   returnedRecords: async (amount, node) => {
     await loadKeys(node);
-    return writing(read(first("n", amount)));
+    return writeTxn(read(first("n", amount)));
   },
   returnedBytes: async (amount, node) => {
     const [key, last] = [keyAt("b", 0), keyAt("b", 1)];
     const restBytes = amount - 5 * MIB - last.length;
-    await node.askAll([txn(doing(put(key, filled(MIB - key.length))))]);
-    await node.askAll([txn(doing(put(last, filled(restBytes))))]);
-    return writing(...times(5, () => read(only(key))), read(only(last)));
+    await node.askAll([txn(unconditional(put(key, filled(MIB - key.length))))]);
+    await node.askAll([txn(unconditional(put(last, filled(restBytes))))]);
+    return writeTxn(...times(5, () => read(only(key))), read(only(last)));
   },
   // The transaction counts 100 for each step, 1 for every 4 bytes that it keeps, and nothing else.
   // That includes the branch that it does not take.
@@ -86,11 +86,13 @@ export const TRANSACTION_TRIALS: Trials = {
     const lastBytes = 4 * (amount - 100 * (keys.length + 1)) - (keys.length - 1) * MIB;
     for (const [at, key] of keys.entries()) {
       const isStored = at > 0 && withLargeValues.has(node);
-      if (!isStored) await node.askAll([txn(doing(put(key, filled(at === 0 ? lastBytes : MIB))))]);
+      if (!isStored) {
+        await node.askAll([txn(unconditional(put(key, filled(at === 0 ? lastBytes : MIB))))]);
+      }
     }
     withLargeValues.add(node);
     const failure = keys.map((key) => put(key, NO_BYTES, { ignoreValue: true }));
-    return txn({ ...doing(MARK), failure });
+    return txn({ ...unconditional(MARK), failure });
   },
 };
 
@@ -104,7 +106,7 @@ export const LONG_TRANSACTION_TRIALS: Trials = {
     }),
   longReturnedRecords: async (amount, node) => {
     await loadKeys(node);
-    return writing(
+    return writeTxn(
       read(first("n", amount - 200)),
       ...times(200, (at) => read(only(keyAt("n", at)))),
     );
@@ -112,7 +114,7 @@ export const LONG_TRANSACTION_TRIALS: Trials = {
 };
 
 const FULL_LEASE: LeaseId = "f0000000";
-/** The leases that the trial of their number has granted. */
+/** The leases granted by the test of the lease count limit. */
 const granted: LeaseId[] = [];
 
 export const LEASE_TRIALS: Trials = {
@@ -128,8 +130,10 @@ export const LEASE_TRIALS: Trials = {
     });
     if (reply.type === "LeaseReply") await node.load(amount - 5, attach);
     const from = amount - 5;
-    await node.askAll([txn(doing(remove({ key: keyAt("l", from), rangeEnd: bytes("m") })))]);
-    return txn(doing(...times(10, (at) => attach(amount - 10 + at))));
+    await node.askAll([
+      txn(unconditional(remove({ key: keyAt("l", from), rangeEnd: bytes("m") }))),
+    ]);
+    return txn(unconditional(...times(10, (at) => attach(amount - 10 + at))));
   },
   leases: async (amount, node) => {
     const missing = amount - 1 - (node.server.status().leases ?? 0);
@@ -159,7 +163,7 @@ export const SESSION_TRIALS: Trials = {
       await openSession(node);
       if (node.server.status().sessions === amount) return ACCEPTED;
       const reply = await node.raw.ask({ type: "KeepSession", sessionId: idlestSession });
-      return verdictOf(reply) === "sessionExpired" ? "evicts the idlest" : "evicts another";
+      return replyOutcome(reply) === "sessionExpired" ? "evicts the idlest" : "evicts another";
     };
   },
   sessionWrites: async (amount, node) => {

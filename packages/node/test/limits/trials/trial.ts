@@ -8,7 +8,7 @@ import { inBatches, times } from "../operations.ts";
 
 export type LimitName = keyof typeof LIMITS;
 
-/** A request, or a function that sends one and resolves to the verdict. */
+/** A request, or a function that sends one and resolves to its outcome. */
 export type Attempt = Request | (() => Promise<string>);
 
 /**

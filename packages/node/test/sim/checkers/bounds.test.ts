@@ -1,7 +1,11 @@
 import { test } from "node:test";
 import type { AppendEntries, LogEntry } from "@quorate/wire";
 import type { RaftView } from "../../../src/raft/index.ts";
-import { checkMessage, checkUncommitted, checkWindows } from "../../../src/sim/checkers/bounds.ts";
+import {
+  checkMessage,
+  checkUncommitted,
+  checkWindows,
+} from "../../../src/model/checkers/bounds.ts";
 import { peerOf, viewOf } from "./view-of.ts";
 import { assertViolates } from "./violates.ts";
 import { appendEntries } from "../../harness/hand-driven/server-under-test.ts";
@@ -49,7 +53,7 @@ test("bounds: catches a leader that accepts commands beyond its limit of uncommi
   // Two entries of 150 bytes fill the limit: the third is one too many.
   check(117);
   assertViolates("Bounded Windows", () => check(118));
-  // What it found in its log, it did not take.
+  // Entries from earlier terms and configuration entries do not count.
   check(2000, { term: 2 });
   check(2000, { kind: "configuration" });
 });

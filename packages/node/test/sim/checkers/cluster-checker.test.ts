@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Configuration, LogEntry, NodeId, RaftMessage } from "@quorate/wire";
 import { configurationOf, encodeConfiguration } from "@quorate/wire";
-import { InvariantViolation } from "../../../src/sim/checkers/invariant-violation.ts";
-import type { Invariant } from "../../../src/sim/checkers/invariant-violation.ts";
+import { InvariantViolation } from "../../../src/model/checkers/invariant-violation.ts";
+import type { Invariant } from "../../../src/model/checkers/invariant-violation.ts";
 import type { HardState, PersistBatch, RaftView } from "../../../src/raft/index.ts";
 import { InvariantError, RAFT_DEFAULTS, RaftCore } from "../../../src/raft/index.ts";
-import { SimDisk } from "../../../src/sim/disk/sim-disk.ts";
-import { Cluster } from "../../../src/sim/stepped/cluster.ts";
+import { SimDisk } from "../../../src/model/disk/sim-disk.ts";
+import { Cluster } from "../../../src/model/stepped/cluster.ts";
 import { appendEntries, CODEC } from "../../harness/hand-driven/server-under-test.ts";
 import { entryOf, peerOf, viewOf } from "./view-of.ts";
 
@@ -19,15 +19,18 @@ const BOUNDS = {
   uncommittedMaxBytes: 100,
 };
 
-/** What a core shows: its log, and of its view what is not the default. */
-interface Shown extends Partial<RaftView> {
+/**
+ * The state that a fake core reports: its log, and the fields of its view that differ from the
+ * defaults.
+ */
+interface FakeState extends Partial<RaftView> {
   readonly log?: readonly LogEntry[];
   readonly leaseReadIndex?: number;
 }
 
-/** A core that shows what no right one would. */
+/** A core that reports states that no correct core could reach. */
 class BrokenCore extends RaftCore {
-  shown: Shown = {};
+  shown: FakeState = {};
 
   override view(): RaftView {
     const { log = [], leaseReadIndex: _, ...view } = this.shown;
@@ -59,16 +62,16 @@ class BrokenCluster extends Cluster {
     super({ logs, voters: MEMBERS.voters, coreClass: BrokenCore, bounds: BOUNDS });
   }
 
-  /** `id` is as is said, and is looked at. */
-  shows(id: NodeId, shown: Shown): void {
+  /** Makes `id` report this state, and runs the checker on it. */
+  shows(id: NodeId, shown: FakeState): void {
     const core = this.core(id);
     assert.ok(core instanceof BrokenCore);
     core.shown = shown;
-    this.checker.nodeTurned(id);
+    this.checker.turnEnded(id);
   }
 
-  /** `id` leads in `term`, which its disk knows. */
-  leads(id: NodeId, term: number, shown: Shown): void {
+  /** Makes `id` the leader of `term`, with that term on its disk. */
+  leads(id: NodeId, term: number, shown: FakeState): void {
     if (this.server(id).disk.hardState.currentTerm !== term) this.votes(id, term, id);
     this.shows(id, { role: "leader", currentTerm: term, votedFor: id, leaderId: id, ...shown });
   }
@@ -112,19 +115,19 @@ const PROMOTED_AT_3 = membersAt(3, 1, PROMOTED);
 
 interface Breach {
   readonly claim: string;
-  /** Null: of the core's own invariants. */
+  /** Null if one of the core's own invariants is violated. */
   readonly invariant: Invariant | null;
   readonly says: RegExp;
-  /** What is right so far. */
+  /** The valid steps that precede the violation. */
   readonly given?: (cluster: BrokenCluster) => void;
   readonly breach: (cluster: BrokenCluster) => void;
 }
 
 /**
- * One for each call by which the checker asks a check: without the call nobody throws, or somebody
- * else does and says something else. `checkViewProgress` has none: whatever it finds in the memory
- * of a process, `checkState` and `checkTransition` find just before it. It stands for the day when
- * the core's own invariants lose one.
+ * One case for each check that the cluster checker calls: without that call, either nothing throws
+ * or another check throws a different message. `checkViewProgress` has no case, because
+ * `checkState` and `checkTransition` find the same in-memory violations just before it. It is a
+ * backstop in case one of the core's own invariants is removed.
  */
 const BREACHES: readonly Breach[] = [
   {
@@ -331,7 +334,7 @@ const BREACHES: readonly Breach[] = [
     given: (cluster) => {
       const log = [FIRST, JOINED_AT_2];
       cluster.leads("n1", 1, { log, configuration: JOINED, configurationIndex: 2 });
-      cluster.checker.changeAsked("n1");
+      cluster.checker.changeRequested("n1");
     },
     breach: (cluster) => {
       const log = [FIRST, JOINED_AT_2, PROMOTED_AT_3];
@@ -496,6 +499,6 @@ test("cluster checker: catches a node that ignores its expired election timer (Â
   checker.checkSteps(core, config);
   core.tick();
   assert.throws(() => {
-    checker.nodeTurned("n1");
+    checker.turnEnded("n1");
   }, /^InvariantViolation: the election timer of n1 expired/u);
 });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Configuration } from "@quorate/wire";
 import { configurationOf, encodeConfiguration } from "@quorate/wire";
-import type { AppendedConfiguration } from "../../../src/sim/checkers/configuration-safety.ts";
+import type { AppendedConfiguration } from "../../../src/model/checkers/configuration-safety.ts";
 import {
   checkAppended,
   checkCampaign,
@@ -10,8 +10,8 @@ import {
   checkInForce,
   checkNames,
   quorumsOverlap,
-} from "../../../src/sim/checkers/configuration-safety.ts";
-import { ConfigurationMirror } from "../../../src/sim/checkers/configuration-mirror.ts";
+} from "../../../src/model/checkers/configuration-safety.ts";
+import { ConfigurationMirror } from "../../../src/model/checkers/configuration-mirror.ts";
 import { peerOf } from "./view-of.ts";
 import { assertViolates } from "./violates.ts";
 

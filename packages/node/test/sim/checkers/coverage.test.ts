@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Campaign, EFFECTIVE_SEEDS_MIN } from "../../../../sim/src/campaign/campaign.ts";
-import { Coverage, COVERAGE_MARKS } from "../../../src/sim/checkers/coverage.ts";
+import { Coverage, COVERAGE_MARKS } from "../../../src/model/checkers/coverage.ts";
 import { DISPENSABLE } from "../../../../sim/src/campaign/plan-overrides.ts";
 import { simulate } from "../../../../sim/src/campaign/simulation.ts";
-import type { CoverageCounts } from "../../../src/sim/checkers/coverage.ts";
-import { RARE_MARKS } from "../../../src/sim/checkers/coverage.ts";
+import type { CoverageCounts } from "../../../src/model/checkers/coverage.ts";
+import { RARE_MARKS } from "../../../src/model/checkers/coverage.ts";
 
 test("Coverage: missing() lists exactly the events that never occurred", () => {
   const coverage = new Coverage();
@@ -18,7 +18,7 @@ test("Coverage: missing() lists exactly the events that never occurred", () => {
   assert.deepEqual(coverage.missing(), []);
 });
 
-/** As many seeds, in which all of this happened so often. */
+/** A campaign of `seeds` seeds with these coverage counts. */
 function campaignOf(seeds: number, happened: CoverageCounts): Campaign {
   const campaign = new Campaign();
   campaign.coverage.addCounts(happened);

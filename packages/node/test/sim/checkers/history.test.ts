@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeCommand } from "../../../src/kv/commands/command-codec.ts";
-import { placeOf } from "../../../src/sim/checkers/change-place.ts";
-import type { Operation } from "../../../src/sim/checkers/history.ts";
-import { History } from "../../../src/sim/checkers/history.ts";
+import { changePosition } from "../../../src/model/checkers/change-position.ts";
+import type { Operation } from "../../../src/model/checkers/history.ts";
+import { History } from "../../../src/model/checkers/history.ts";
 import { assertViolates } from "./violates.ts";
 
 const key = Buffer.from("key");
@@ -138,14 +138,14 @@ test("History: catches a write in a session that the client knew had expired (Di
     { clusterTimeMs: 1, session: null },
   );
   history.entryCommitted({ index: 1, term: 1, kind: "command", data: open });
-  for (const value of ["a", "b"]) history.changesOnce(operation(put(value)));
+  for (const value of ["a", "b"]) history.registerUnique(operation(put(value)));
   commit(2, "a", 1);
   assertViolates("Honest Outcomes", () => history.sessionExpired(operation(put("a"))));
   commit(3, "b", 2000);
-  assert.equal(history.sessionOverFor(operation(put("a"))), 0);
+  assert.equal(history.expiredSessionFor(operation(put("a"))), 0);
   assert.equal(history.sessionExpired(operation(put("b"))), 1);
   history.writeRefused(operation(put("b")));
-  history.changesOnce(operation(put("c")), 1);
+  history.registerUnique(operation(put("c")), 1);
   assertViolates("Exactly Once", () => commit(4, "c", 2000));
 });
 
@@ -164,7 +164,7 @@ test("History: a lease that expires at a batch's timestamp has expired for the b
     for (const [at, data] of commands.entries()) {
       history.entryCommitted({ index: at + 1, term: 1, kind: "command", data });
     }
-    return history.store.model.pointAt(placeOf(3, 0)).outcome?.kind;
+    return history.store.model.pointAt(changePosition(3, 0)).outcome?.kind;
   };
   assert.deepEqual([4999, 5000].map(outcomeAt), ["done", "refused"]);
 });

@@ -5,12 +5,12 @@ import { configurationOf } from "@quorate/wire";
 import { simulate } from "../../../../sim/src/campaign/simulation.ts";
 import { KvStateMachine } from "../../../src/kv/kv-state-machine.ts";
 import { GRACE_MAX_MS } from "../../../src/service/writes/outages.ts";
-import { checkStamp } from "../../../../sim/src/checkers/cluster-time.ts";
+import { checkTimestamp } from "../../../../sim/src/checkers/cluster-time.ts";
 import {
   checkLeaseRead,
-  checkLoyalQuorum,
+  checkLeaseQuorum,
   LeaseMonitor,
-} from "../../../src/sim/checkers/lease-monitor.ts";
+} from "../../../src/model/checkers/lease-monitor.ts";
 import { viewOf } from "./view-of.ts";
 import { assertViolates } from "./violates.ts";
 import { appendEntries } from "../../harness/hand-driven/server-under-test.ts";
@@ -52,14 +52,14 @@ test("read lease: a quorum must withhold its votes, in both halves of a joint co
     votersOutgoing: ["n3", "n4", "n5"],
   });
   const check = (inForce: readonly Configuration[], ids: readonly string[]): void => {
-    checkLoyalQuorum("n1", inForce, (id) => ids.includes(id));
+    checkLeaseQuorum("n1", inForce, (id) => ids.includes(id));
   };
   check([members], ["n1", "n3", "n4"]);
   check([members], ["n1", "n2", "n4", "n5"]);
   for (const ids of [["n1", "n2", "n3"], ["n3", "n4", "n5"], ["n3"], []]) {
     assertViolates("Fresh Reads", () => check([members], ids));
   }
-  // What follows the joint members is in force before it is committed.
+  // The configuration after the joint one is in force before it is committed.
   check([members, configurationOf({ voters: ["n1", "n2", "n3"] })], ["n1", "n2"]);
 });
 
@@ -70,11 +70,11 @@ test("read lease: catches a read index that is not yet applied, or older than cl
 });
 
 test("cluster time: catches a timestamp more than a grace period behind the applied time (Diss. §6.3)", () => {
-  checkStamp("n1", 7, 7 + GRACE_MAX_MS);
-  assertViolates("Monotone Progress", () => checkStamp("n1", 6, 7 + GRACE_MAX_MS));
+  checkTimestamp("n1", 7, 7 + GRACE_MAX_MS);
+  assertViolates("Monotone Progress", () => checkTimestamp("n1", 6, 7 + GRACE_MAX_MS));
 });
 
-/** Each look at its time finds a later one. */
+/** A store whose cluster time jumps ahead at every read. */
 class RacingStore extends KvStateMachine {
   #looks = 0;
 

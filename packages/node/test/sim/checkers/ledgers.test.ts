@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogEntry } from "@quorate/wire";
-import { chainHash, EMPTY_CHAIN } from "../../../src/sim/checkers/chain-hash.ts";
-import { CommittedLedger } from "../../../src/sim/checkers/committed-ledger.ts";
-import { ElectionLedger } from "../../../src/sim/checkers/election-ledger.ts";
-import { LogMatching } from "../../../src/sim/checkers/log-matching.ts";
-import { VoteLedger } from "../../../src/sim/checkers/vote-ledger.ts";
+import { chainHash, EMPTY_CHAIN } from "../../../src/model/checkers/chain-hash.ts";
+import { CommittedLedger } from "../../../src/model/checkers/committed-ledger.ts";
+import { ElectionLedger } from "../../../src/model/checkers/election-ledger.ts";
+import { LogMatching } from "../../../src/model/checkers/log-matching.ts";
+import { VoteLedger } from "../../../src/model/checkers/vote-ledger.ts";
 import { entryOf } from "./view-of.ts";
 import { assertViolates } from "./violates.ts";
 

@@ -1,11 +1,11 @@
 import { test } from "node:test";
 import { configurationOf } from "@quorate/wire";
 import type { HardState } from "../../../src/raft/index.ts";
-import { checkCommitQuorum, checkCommitTerm } from "../../../src/sim/checkers/commit-quorum.ts";
-import { checkDurableProgress } from "../../../src/sim/checkers/durable-progress.ts";
-import { checkLeaderAppendOnly } from "../../../src/sim/checkers/leader-append-only.ts";
-import { checkReplicationBelief } from "../../../src/sim/checkers/replication-belief.ts";
-import { checkViewProgress } from "../../../src/sim/checkers/view-progress.ts";
+import { checkCommitQuorum, checkCommitTerm } from "../../../src/model/checkers/commit-quorum.ts";
+import { checkDurableProgress } from "../../../src/model/checkers/durable-progress.ts";
+import { checkLeaderAppendOnly } from "../../../src/model/checkers/leader-append-only.ts";
+import { checkFollowerProgress } from "../../../src/model/checkers/follower-progress.ts";
+import { checkViewProgress } from "../../../src/model/checkers/view-progress.ts";
 import { peerOf, viewOf } from "./view-of.ts";
 import { assertViolates } from "./violates.ts";
 
@@ -107,16 +107,16 @@ test("replication check: catches a matchIndex whose entry is not on the follower
     hardState: { currentTerm },
     chainHashAt: () => hash,
   });
-  checkReplicationBelief("n1", view, peer, { own, peer: disk(3, 22) });
-  checkReplicationBelief("n1", view, peer, { own, peer: disk(4, null) });
+  checkFollowerProgress("n1", view, peer, { own, peer: disk(3, 22) });
+  checkFollowerProgress("n1", view, peer, { own, peer: disk(4, null) });
   for (const hash of [23, null]) {
     assertViolates("Replication Belief", () => {
-      checkReplicationBelief("n1", view, peer, { own, peer: disk(3, hash) });
+      checkFollowerProgress("n1", view, peer, { own, peer: disk(3, hash) });
     });
   }
   assertViolates("Replication Belief", () => {
     const behind = peerOf({ matchIndex: 2, nextIndex: 2 });
-    checkReplicationBelief("n1", view, behind, { own, peer: disk(3, 22) });
+    checkFollowerProgress("n1", view, behind, { own, peer: disk(3, 22) });
   });
 });
 

@@ -1,6 +1,6 @@
 import { test } from "node:test";
 import type { AppendEntriesReply, RequestVote } from "@quorate/wire";
-import { checkOwnVote, checkPromise } from "../../../src/sim/checkers/promises.ts";
+import { checkOwnVote, checkPromise } from "../../../src/model/checkers/promises.ts";
 import { assertViolates } from "./violates.ts";
 import { appendReply } from "../../harness/hand-driven/server-under-test.ts";
 

@@ -4,7 +4,7 @@ import {
   checkNoLease,
   checkNoProposals,
   checkTarget,
-} from "../../../src/sim/checkers/transfers.ts";
+} from "../../../src/model/checkers/transfers.ts";
 import { entryOf, viewOf } from "./view-of.ts";
 import { assertViolates } from "./violates.ts";
 

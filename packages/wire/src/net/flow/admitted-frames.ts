@@ -4,7 +4,7 @@ import { FrameError } from "../../protocol/errors.ts";
 import { markLasting } from "../../protocol/lasting-memory.ts";
 import { FRAME_BODY_MAX_BYTES, FRAME_PREFIX_BYTES } from "../../protocol/limits.ts";
 
-/** A body of at most this size is read without asking. */
+/** A body of at most this size is read without calling `FrameAdmission.admit`. */
 export const SMALL_BODY_BYTES: number = 8 * 1024;
 
 /** The start of a large body that holds a request's id, or all of a Fragment but its data. */
@@ -14,7 +14,7 @@ const HEAD_BYTES = 32;
 const PACED_MIN_BYTES = 1024;
 const PING_MAX_BYTES = 24;
 
-const NOTHING: Uint8Array = new Uint8Array(0);
+const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 /** Decides which frames of a client are read, before they are buffered or decoded. */
 export interface FrameAdmission {
@@ -52,11 +52,14 @@ export class AdmittedFrames {
   #bodyBytes = 0;
   /** How much of the body has been consumed. */
   #consumedBytes = 0;
-  #buffer: Uint8Array = NOTHING;
+  #buffer: Uint8Array = NO_BYTES;
   /** A complete body that was not delivered yet. */
   #ready: Uint8Array | null = null;
-  /** The Pings that may pass without asking: stopping in the middle of an upload would buffer more of it. */
-  #freePings = 0;
+  /**
+   * The number of Pings that may bypass admission, because stopping in the middle of an upload
+   * would buffer more of it.
+   */
+  #exemptPings = 0;
   #isStopped = false;
 
   constructor(admission: FrameAdmission, sink: FrameSink, fragmentSink: FrameSink | null) {
@@ -88,7 +91,7 @@ export class AdmittedFrames {
   pushFragment(isFirst: boolean, data: Uint8Array): void {
     if (this.#fragments === null) return;
     if (isFirst) this.#fragments.#reset();
-    if (data.length >= PACED_MIN_BYTES) this.#freePings = 2;
+    if (data.length >= PACED_MIN_BYTES) this.#exemptPings = 2;
     this.#fragments.push(data);
   }
 
@@ -113,8 +116,8 @@ export class AdmittedFrames {
   #deliver(body: Uint8Array): void {
     const isPaced = this.#fragments !== null && body.length >= PACED_MIN_BYTES;
     const dataAt = isPaced ? fragmentDataAt(body, body.length) : null;
-    if (this.#freePings > 0 && body.length <= PING_MAX_BYTES && PING_CODES.has(body[1])) {
-      this.#freePings -= 1;
+    if (this.#exemptPings > 0 && body.length <= PING_MAX_BYTES && PING_CODES.has(body[1])) {
+      this.#exemptPings -= 1;
     } else if (dataAt === null && !this.#admission.isReady()) {
       this.#isStopped = true;
       return;
@@ -152,7 +155,7 @@ export class AdmittedFrames {
       this.#ready = part;
       return;
     }
-    if (state === "head" || state === "body") this.#keep(part, wantedBytes);
+    if (state === "head" || state === "body") this.#append(part, wantedBytes);
     this.#consumedBytes += count;
     const body = this.#buffer;
     if (this.#consumedBytes === wantedBytes) {
@@ -163,7 +166,7 @@ export class AdmittedFrames {
     if (state === "fragment") this.pushFragment(false, part);
   }
 
-  #keep(part: Uint8Array, wantedBytes: number): void {
+  #append(part: Uint8Array, wantedBytes: number): void {
     if (this.#consumedBytes === 0) this.#buffer = unclearedBytes(wantedBytes);
     if (wantedBytes > SMALL_BODY_BYTES) this.#admission.onProgress();
     this.#buffer.set(part, this.#consumedBytes);
@@ -174,14 +177,14 @@ export class AdmittedFrames {
     const dataAt = this.#fragments === null ? null : fragmentDataAt(head, this.#bodyBytes);
     if (dataAt !== null) {
       this.#state = "fragment";
-      this.#buffer = NOTHING;
+      this.#buffer = NO_BYTES;
       this.pushFragment(head[2] === TRUE, head.subarray(dataAt));
       return;
     }
-    const verdict = this.#admission.admit(this.#bodyBytes, requestIdIn(head));
-    if (verdict === "wait") {
+    const decision = this.#admission.admit(this.#bodyBytes, requestIdIn(head));
+    if (decision === "wait") {
       this.#isStopped = true;
-    } else if (verdict === "skip") {
+    } else if (decision === "skip") {
       this.#state = "skipping";
     } else {
       this.#state = "body";
@@ -202,7 +205,7 @@ export class AdmittedFrames {
     this.#prefixBytes = 0;
     this.#bodyBytes = 0;
     this.#consumedBytes = 0;
-    this.#buffer = NOTHING;
+    this.#buffer = NO_BYTES;
   }
 }
 

@@ -9,7 +9,7 @@ const POLL_MS = 0.1;
 /** Ends a poll if the clock does not advance, as with a test's fake timers. */
 const TURNS_MAX = 1000;
 /** Misses tolerated without backoff: the other side pauses for ticks and garbage collection. */
-const MISSES_FREE = 3;
+const MISSES_TOLERATED = 3;
 /** Number of hits that cancel one miss. */
 const HITS_PER_MISS = 8;
 /**
@@ -24,7 +24,7 @@ const MISSES_MAX = 10;
  */
 export class BusyPoll {
   readonly #loop: PolledLoop;
-  #heardMs: number = -Infinity;
+  #lastReceivedMs: number = -Infinity;
   /** Null while not polling. */
   #untilMs: number | null = null;
   #turnsLeft = 0;
@@ -44,17 +44,17 @@ export class BusyPoll {
     }
     const nowMs = this.#loop.nowMs();
     // After a pause on this side, as between heartbeats, latency does not matter.
-    if (nowMs - this.#heardMs > POLL_MS) return;
+    if (nowMs - this.#lastReceivedMs > POLL_MS) return;
     this.#untilMs = nowMs + POLL_MS;
     this.#turnsLeft = TURNS_MAX;
     this.#schedule();
   }
 
   /** Call when data arrives. */
-  heard(): void {
+  dataReceived(): void {
     if (this.#untilMs !== null) this.#misses = Math.max(0, this.#misses - 1 / HITS_PER_MISS);
     this.#untilMs = null;
-    if (this.#waitsToSkip === 0) this.#heardMs = this.#loop.nowMs();
+    if (this.#waitsToSkip === 0) this.#lastReceivedMs = this.#loop.nowMs();
   }
 
   #schedule(): void {
@@ -72,6 +72,6 @@ export class BusyPoll {
     }
     this.#untilMs = null;
     this.#misses = Math.min(this.#misses + 1, MISSES_MAX);
-    if (this.#misses > MISSES_FREE) this.#waitsToSkip = Math.round(2 ** this.#misses);
+    if (this.#misses > MISSES_TOLERATED) this.#waitsToSkip = Math.round(2 ** this.#misses);
   };
 }

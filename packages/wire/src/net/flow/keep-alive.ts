@@ -12,7 +12,7 @@ export interface KeepAliveOptions {
 const JUMP_MARGIN_MS = 10;
 
 /** What a {@link KeepAlive} needs from its connection. */
-export interface KeepAliveLine {
+export interface KeepAliveConnection {
   /** Sends a Ping, and returns its nonce. Nonces increase. */
   ping(): number;
   /** Whether data is queued that the other side is not reading. */
@@ -30,10 +30,10 @@ export class KeepAlive {
   roundTripMs: number | null = null;
   readonly #options: KeepAliveOptions;
   readonly #stack: NetworkStack;
-  readonly #line: KeepAliveLine;
+  readonly #connection: KeepAliveConnection;
   #timer: StackTimer;
   #lastTickAt: number;
-  #lastHeardAt: number;
+  #lastReceivedAt: number;
   /** Null while writes are not blocked. */
   #blockedSince: number | null = null;
   #nonce = 0;
@@ -42,19 +42,19 @@ export class KeepAlive {
   #isConfirming = false;
   #stopped = false;
 
-  constructor(options: KeepAliveOptions, stack: NetworkStack, line: KeepAliveLine) {
+  constructor(options: KeepAliveOptions, stack: NetworkStack, connection: KeepAliveConnection) {
     this.#options = options;
     this.#stack = stack;
     this.#lastTickAt = stack.nowMs();
-    this.#lastHeardAt = this.#lastTickAt;
-    this.#line = line;
+    this.#lastReceivedAt = this.#lastTickAt;
+    this.#connection = connection;
     this.#timer = stack.after(options.intervalMs, () => this.#tick());
     this.#ping();
   }
 
   /** Time since the last sign of life, excluding stalls of this process. */
   get silentMs(): number {
-    return this.#stack.nowMs() - this.#lastHeardAt;
+    return this.#stack.nowMs() - this.#lastReceivedAt;
   }
 
   /** How long writes have been blocked; 0 if they are not. */
@@ -63,8 +63,8 @@ export class KeepAlive {
   }
 
   /** Call when data arrives. */
-  heard(): void {
-    this.#lastHeardAt = this.#stack.nowMs();
+  dataReceived(): void {
+    this.#lastReceivedAt = this.#stack.nowMs();
   }
 
   /**
@@ -72,7 +72,7 @@ export class KeepAlive {
    */
   drained(): void {
     this.#blockedSince = null;
-    this.heard();
+    this.dataReceived();
   }
 
   /** Pongs come in order, so the reply to a later Ping of the connection stands in for a lost one. */
@@ -105,13 +105,13 @@ export class KeepAlive {
     const now = this.#stack.nowMs();
     const stalledMs = now - this.#lastTickAt - this.#options.intervalMs;
     if (stalledMs > 0) {
-      this.#lastHeardAt = Math.min(now, this.#lastHeardAt + stalledMs);
+      this.#lastReceivedAt = Math.min(now, this.#lastReceivedAt + stalledMs);
       if (this.#blockedSince !== null) {
         this.#blockedSince = Math.min(now, this.#blockedSince + stalledMs);
       }
     }
     this.#lastTickAt = now;
-    this.#blockedSince = this.#line.isBlocked() ? (this.#blockedSince ?? now) : null;
+    this.#blockedSince = this.#connection.isBlocked() ? (this.#blockedSince ?? now) : null;
     if (this.#isOverdue()) {
       // Two turns: the first finishes the current poll phase, and the second polls every socket
       // again.
@@ -122,7 +122,7 @@ export class KeepAlive {
   }
 
   #notifyIfOverdue(): void {
-    if (!this.#stopped && this.#isOverdue()) this.#line.onOverdue();
+    if (!this.#stopped && this.#isOverdue()) this.#connection.onOverdue();
   }
 
   #isOverdue(): boolean {
@@ -132,6 +132,6 @@ export class KeepAlive {
   #ping(): void {
     if (this.#pingSentAt !== null) return;
     this.#pingSentAt = this.#stack.nowMs();
-    this.#nonce = this.#line.ping();
+    this.#nonce = this.#connection.ping();
   }
 }

@@ -12,7 +12,7 @@ const COPY_BELOW_BYTES = 1024;
 /** Number of consumed slots at the front of the list that triggers their removal. */
 const CONSUMED_SLOTS_MAX = 1024;
 
-const NOTHING: Uint8Array = new Uint8Array(0);
+const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 /** The send queue: frames, or their parts, in order. */
 export class OutgoingFrames {
@@ -24,10 +24,10 @@ export class OutgoingFrames {
    * The tail of the queue. Frames that are adjacent in one buffer form a single run
    * (docs/internals/decisions/0020-an-optimization-must-gain-5-percent.md).
    */
-  #run: Uint8Array = NOTHING;
+  #run: Uint8Array = NO_BYTES;
   #runStart = 0;
   #runEnd = 0;
-  #block: Uint8Array = NOTHING;
+  #block: Uint8Array = NO_BYTES;
   #blockUsedBytes = 0;
 
   get sizeBytes(): number {
@@ -45,7 +45,10 @@ export class OutgoingFrames {
     this.#sizeBytes += end - start;
   }
 
-  /** Like {@link add}, for bytes that may wait for long. They then retain about their own size. */
+  /**
+   * Like {@link add}, for bytes that may stay queued for long. Small frames are copied, so that
+   * they retain only about their own size in memory.
+   */
   addWaiting(bytes: Uint8Array, start = 0, end: number = bytes.length): void {
     if (end - start >= VIEW_BELOW_BYTES) return this.add(bytes, start, end);
     for (let at = start; at < end;) {
@@ -76,7 +79,7 @@ export class OutgoingFrames {
     this.#frames = [];
     this.#first = 0;
     this.#sizeBytes = 0;
-    this.#block = NOTHING;
+    this.#block = NO_BYTES;
     this.#blockUsedBytes = 0;
   }
 
@@ -86,7 +89,7 @@ export class OutgoingFrames {
     if (runBytes > 0) {
       this.#frames.push(runBytes === run.length ? run : run.subarray(this.#runStart, this.#runEnd));
     }
-    this.#run = NOTHING;
+    this.#run = NO_BYTES;
     this.#runStart = 0;
     this.#runEnd = 0;
   }
@@ -108,7 +111,7 @@ export class OutgoingFrames {
       } else {
         taken.push(frame);
         leftBytes -= frame.byteLength;
-        this.#frames[this.#first] = NOTHING;
+        this.#frames[this.#first] = NO_BYTES;
         this.#first += 1;
         frame = this.#frames[this.#first];
       }
@@ -122,7 +125,7 @@ export class OutgoingFrames {
   }
 }
 
-/** `frame`, or a copy if it may keep much more than itself alive. */
+/** Returns `frame`, or a copy if it may be a view that retains a much larger buffer. */
 export function ownedFrame(frame: Uint8Array): Uint8Array {
   if (frame.length >= VIEW_BELOW_BYTES) return frame;
   const copy = unclearedBytes(frame.length);

@@ -1,4 +1,4 @@
-import type { TakePart } from "../../protocol/codec/body-writer.ts";
+import type { PartSink } from "../../protocol/codec/body-writer.ts";
 import { encodeFrameParts } from "../../protocol/codec/index.ts";
 import { FRAME_PREFIX_BYTES } from "../../protocol/limits.ts";
 import type { Pong } from "../../protocol/ping.ts";
@@ -10,8 +10,8 @@ import { SendWindow } from "./send-window.ts";
 const FRAGMENT_MAX_BYTES: number = 1024 * 1024;
 
 /** What a {@link Pacer} sends on. */
-export interface PacedLine {
-  readonly write: TakePart;
+export interface PacedConnection {
+  readonly write: PartSink;
   /** Sends a Ping, and reports it by {@link Pacer.pinged}. */
   ping(): void;
 }
@@ -21,7 +21,7 @@ export interface PacedLine {
  * The backlog waits here and not in the socket, so urgent frames can overtake it.
  */
 export class Pacer {
-  readonly #line: PacedLine;
+  readonly #connection: PacedConnection;
   readonly #window: SendWindow;
   readonly #pingStalls: LoopStalls;
   readonly #pongStalls: LoopStalls;
@@ -38,8 +38,8 @@ export class Pacer {
   #isDirect = false;
   #isSuspended = false;
 
-  constructor(stack: NetworkStack, line: PacedLine) {
-    this.#line = line;
+  constructor(stack: NetworkStack, connection: PacedConnection) {
+    this.#connection = connection;
     this.#window = new SendWindow(stack);
     this.#pingStalls = new LoopStalls(stack);
     this.#pongStalls = new LoopStalls(stack);
@@ -150,13 +150,13 @@ export class Pacer {
     }
   }
 
-  readonly #transmit: TakePart = (bytes, start, end) => {
+  readonly #transmit: PartSink = (bytes, start, end) => {
     this.#window.sent(end - start);
-    this.#line.write(bytes, start, end);
+    this.#connection.write(bytes, start, end);
   };
 
   #markIfDue(): void {
-    if (this.#window.isMarkDue) this.#line.ping();
+    if (this.#window.isMarkDue) this.#connection.ping();
   }
 }
 

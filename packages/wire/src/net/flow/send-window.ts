@@ -149,8 +149,9 @@ export class SendWindow {
   }
 
   /**
-   * The base may also rise: a route changes, or other programs keep a queue full. But a delay that
-   * this process causes must not be taken for the base, or its connections would outbid each other.
+   * Updates the round-trip times. The base round trip may also rise, if a route changes or other
+   * programs keep a queue full. But a delay that this process causes must not count as the base, or
+   * its connections would keep enlarging their windows against each other.
    */
   #measure({ sentAtMs, inFlightBytes, stallMs }: Mark, nowMs: number): void {
     const roundTripMs = nowMs - sentAtMs;
@@ -170,8 +171,8 @@ export class SendWindow {
   /** Growth per acknowledged byte: in one round trip the window at most halves. */
   #gain(): number {
     if (this.#isPathClear()) return this.#growthFactor - 1;
-    const wanted = (this.#baseMs + TARGET_DELAY_MS) / this.roundTripMs;
-    const gain = wanted + FAIR_SHARE_BYTES / this.#sizeBytes - 1;
+    const targetRatio = (this.#baseMs + TARGET_DELAY_MS) / this.roundTripMs;
+    const gain = targetRatio + FAIR_SHARE_BYTES / this.#sizeBytes - 1;
     return Math.max(-0.5, Math.min(1, gain));
   }
 

@@ -52,11 +52,11 @@ export function pemBlocks(text: string, label: string): string[] | null {
   const blocks: string[] = [];
   // One regular expression for a whole block would take quadratic time on some texts.
   for (const part of text.split(/-----BEGIN/u).slice(1)) {
-    const found = /^ ([A-Z\d ]+)-----/u.exec(part)?.[1] ?? null;
-    const ending = `-----END ${found ?? ""}-----`;
+    const blockLabel = /^ ([A-Z\d ]+)-----/u.exec(part)?.[1] ?? null;
+    const ending = `-----END ${blockLabel ?? ""}-----`;
     const end = part.indexOf(ending);
-    if (found === null || end < 0) return null;
-    if (!found.endsWith(label)) continue;
+    if (blockLabel === null || end < 0) return null;
+    if (!blockLabel.endsWith(label)) continue;
     const lines = `-----BEGIN${part.slice(0, end)}${ending}`.split(/\n/u);
     blocks.push(`${lines.map((line) => line.trim()).join("\n")}\n`);
   }
@@ -76,38 +76,40 @@ export function authorityId(publicKey: Uint8Array): string {
  */
 export function parseClusterKey(text: string): ClusterKey {
   const { certificates, privateKey } = readBlocks(text);
-  const publicKey = derOf(crypto().createPublicKey(privateKey));
+  const publicKey = toDer(crypto().createPublicKey(privateKey));
   const isOwn = (certificate: X509Certificate): boolean =>
-    derOf(certificate.publicKey).equals(publicKey);
+    toDer(certificate.publicKey).equals(publicKey);
   const roots = certificates.filter((each) => each.ca && each.subject === each.issuer);
   const signer = roots.find(isOwn);
   if (signer === undefined) {
     throw new ClusterKeyError("is not a cluster key: its private key belongs to none of its CAs");
   }
-  const clusterId = clusterOf(signer);
+  const clusterId = parseAdminClusterId(signer);
   if (clusterId === null) {
     throw new ClusterKeyError("is not a cluster key: its CA has no name quorate://CLUSTER/admin");
   }
   const previous = roots.find((each) => !isOwn(each));
   const cross = certificates.find((each) => each.ca && isOwn(each) && !roots.includes(each));
   const admin = certificates.find((each) => !each.ca && isOwn(each));
-  const isSound =
+  const isConsistent =
     isSignedBy(signer, signer) &&
     (previous === undefined
       ? certificates.length === 1
       : certificates.length === 4 &&
-        [previous, admin].every((each) => each !== undefined && clusterOf(each) === clusterId) &&
+        [previous, admin].every(
+          (each) => each !== undefined && parseAdminClusterId(each) === clusterId,
+        ) &&
         isSignedBy(cross, previous) &&
         isSignedBy(admin, signer));
-  if (!isSound) throw new ClusterKeyError("is damaged: its certificates do not fit together");
+  if (!isConsistent) throw new ClusterKeyError("is damaged: its certificates do not fit together");
   const chain = cross?.toString() ?? "";
   const parsed = {
     clusterId,
     ca: [signer, previous].flatMap((each) => each?.toString() ?? []),
     cert: (admin ?? signer).toString() + chain,
     key: privateKey.export({ type: "pkcs8", format: "pem" }).toString(),
-    signer: authorityOf(signer),
-    previous: previous === undefined ? null : authorityOf(previous),
+    signer: toAuthority(signer),
+    previous: previous === undefined ? null : toAuthority(previous),
     chain,
   };
   return Object.defineProperty(parsed, "key", { enumerable: false });
@@ -129,14 +131,14 @@ function readBlocks(text: string): { certificates: X509Certificate[]; privateKey
   try {
     const decoded = certificates.map((block) => new X509Certificate(block));
     // A certificate's public key is decoded only on first use.
-    for (const { publicKey } of decoded) derOf(publicKey);
+    for (const { publicKey } of decoded) toDer(publicKey);
     return { certificates: decoded, privateKey: createPrivateKey(key) };
   } catch (cause) {
     throw new ClusterKeyError("is damaged: one of its PEM blocks cannot be decoded", { cause });
   }
 }
 
-function derOf(publicKey: KeyObject): Buffer {
+function toDer(publicKey: KeyObject): Buffer {
   return publicKey.export({ type: "spki", format: "der" });
 }
 
@@ -145,16 +147,16 @@ function isSignedBy(certificate: X509Certificate | undefined, issuer: X509Certif
 }
 
 /** The cluster whose admin the certificate names. */
-function clusterOf({ subjectAltName = "" }: X509Certificate): string | null {
+function parseAdminClusterId({ subjectAltName = "" }: X509Certificate): string | null {
   const clusterId = parseIdentityUri(subjectAltName.replace(/^URI:/u, ""))?.clusterId;
   if (clusterId === undefined) return null;
   const isAdmin = subjectAltName === `URI:${identityUri({ kind: "admin", clusterId, name: "" })}`;
   return isAdmin ? clusterId : null;
 }
 
-function authorityOf(certificate: X509Certificate): Authority {
+function toAuthority(certificate: X509Certificate): Authority {
   return {
-    id: authorityId(derOf(certificate.publicKey)),
+    id: authorityId(toDer(certificate.publicKey)),
     certificate: certificate.toString(),
     validFromMs: Date.parse(certificate.validFrom),
     expiresAtMs: Date.parse(certificate.validTo),

@@ -11,11 +11,12 @@ export interface DerElement {
 export function elementsOf(der: Buffer = Buffer.alloc(0)): DerElement[] {
   const elements: DerElement[] = [];
   for (let offset = 0; offset + 2 <= der.length;) {
-    const short = der.readUInt8(offset + 1);
-    const lengthBytes = short < 0x80 ? 0 : short - 0x80;
+    const firstLengthByte = der.readUInt8(offset + 1);
+    const lengthBytes = firstLengthByte < 0x80 ? 0 : firstLengthByte - 0x80;
     const start = offset + 2 + lengthBytes;
     if (lengthBytes > 4 || start > der.length) break;
-    const end = start + (lengthBytes === 0 ? short : der.readUIntBE(offset + 2, lengthBytes));
+    const end =
+      start + (lengthBytes === 0 ? firstLengthByte : der.readUIntBE(offset + 2, lengthBytes));
     const tag = der.readUInt8(offset);
     elements.push({ tag, content: der.subarray(start, end), encoded: der.subarray(offset, end) });
     offset = end;

@@ -26,7 +26,7 @@ export class HandshakeQueue {
   readonly #hosts = new Map<string, Host>();
   /** An address keeps its place while it has a handshake, waiting or running. */
   readonly #turns: FairQueue<Host>;
-  #strangersRunning = 0;
+  #nonMembersRunning = 0;
 
   constructor(stack: NetworkStack) {
     this.#turns = new FairQueue(stack, () => this.#startSome());
@@ -45,7 +45,7 @@ export class HandshakeQueue {
     const host = this.#hosts.get(handshake.host);
     if (host === undefined) return;
     host.waiting.delete(handshake);
-    if (host.running.delete(handshake) && !handshake.isMember) this.#strangersRunning -= 1;
+    if (host.running.delete(handshake) && !handshake.isMember) this.#nonMembersRunning -= 1;
     if (host.waiting.size + host.running.size === 0) {
       this.#hosts.delete(handshake.host);
       this.#turns.remove(host);
@@ -61,7 +61,7 @@ export class HandshakeQueue {
   }
 
   #startNext(isMember: boolean): boolean {
-    if (!isMember && this.#strangersRunning >= RUNNING_MAX) return false;
+    if (!isMember && this.#nonMembersRunning >= RUNNING_MAX) return false;
     const [host] = this.#turns.take(
       ({ waiting: [first], running }) =>
         first?.isMember === isMember && running.size < RUNNING_PER_HOST_MAX,
@@ -70,7 +70,7 @@ export class HandshakeQueue {
     if (host === undefined || next === undefined) return false;
     host.waiting.delete(next);
     host.running.add(next);
-    if (!isMember) this.#strangersRunning += 1;
+    if (!isMember) this.#nonMembersRunning += 1;
     this.#turns.add(host);
     next.start();
     return true;

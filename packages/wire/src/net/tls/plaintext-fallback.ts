@@ -10,14 +10,14 @@ interface Attempt {
   cancel(): void;
 }
 
-/** The opening of an attempt: with TLS, or in plaintext. */
-type Start = (isSecure: boolean) => Attempt;
+/** Starts a connection attempt, with TLS or in plaintext. */
+type StartAttempt = (isSecure: boolean) => Attempt;
 
 /**
  * Dials with TLS, and again in plaintext if the server has none and `setup` allows that. A rejected
  * certificate is never a reason to fall back.
  */
-export function dialWithFallback(address: string, setup: TlsSetup, start: Start): Attempt {
+export function dialWithFallback(address: string, setup: TlsSetup, start: StartAttempt): Attempt {
   let attempt = start(true);
   let isCanceled = false;
   const first = attempt;
@@ -46,7 +46,7 @@ export function dialWithFallback(address: string, setup: TlsSetup, start: Start)
 }
 
 /** Why a fallback must not complete, although the server has replied with these capabilities; or null. */
-export function objectionToPlaintext(
+export function checkPlaintextFallback(
   setup: TlsSetup,
   capabilities: readonly string[],
 ): string | null {

@@ -48,7 +48,7 @@ const CHAIN_MAX = 10;
 /** Creating a context parses every certificate, which costs as much as a handshake. */
 const contexts = new WeakMap<TlsMaterial, SecureContext>();
 
-function optionsOf({ ca, cert, key, crl }: TlsMaterial): SecureContextOptions {
+function toContextOptions({ ca, cert, key, crl }: TlsMaterial): SecureContextOptions {
   // Node.js reads only the first list of a string.
   const lists = crl?.match(/-----BEGIN X509 CRL-----[^-]+-----END X509 CRL-----/gu) ?? crl;
   // With an empty string, Node.js would trust the public CAs.
@@ -58,7 +58,7 @@ function optionsOf({ ca, cert, key, crl }: TlsMaterial): SecureContextOptions {
 /** Connects, and holds back what is written until the server's certificate has been accepted. */
 export function connectSecurely({ host, port }: Address, dial: SecureDial): Socket {
   const { material, address } = dial;
-  const options = optionsOf(material);
+  const options = toContextOptions(material);
   let secureContext = contexts.get(material);
   try {
     secureContext ??= tlsModule().createSecureContext(options);
@@ -78,7 +78,7 @@ export function connectSecurely({ host, port }: Address, dial: SecureDial): Sock
   });
   socket.cork();
   socket.once("secureConnect", () => {
-    const remoteCertificate = certificateOf(socket, null);
+    const remoteCertificate = readPeerCertificate(socket, null);
     const error = dial.verify(remoteCertificate);
     Object.assign(socket, { remoteCertificate });
     if (error === null) socket.uncork();
@@ -121,7 +121,9 @@ export class TlsAcceptor {
     }
     this.#server = tlsModule().createServer(options, (stream) => {
       const clusterId = this.#material.isExternal === true ? setup.clusterId : null;
-      onStream(Object.assign(stream, { remoteCertificate: certificateOf(stream, clusterId) }));
+      onStream(
+        Object.assign(stream, { remoteCertificate: readPeerCertificate(stream, clusterId) }),
+      );
     });
     this.#server.on("tlsClientError", onFailed);
   }
@@ -137,13 +139,16 @@ export class TlsAcceptor {
   }
 
   #options(): SecureContextOptions {
-    const options = { ...optionsOf(this.#material), secureOptions: NO_TICKET };
+    const options = { ...toContextOptions(this.#material), secureOptions: NO_TICKET };
     return this.#setup.allowsTls12 === true ? { ...options, ...TLS_12 } : options;
   }
 }
 
-/** `usersOf` is the cluster in which a CN names a user, or null if it names nobody. */
-function certificateOf(socket: TLSSocket, usersOf: string | null): RemoteCertificate | undefined {
+/** `userClusterId` is the cluster in which a CN names a user, or null if CNs do not name users. */
+function readPeerCertificate(
+  socket: TLSSocket,
+  userClusterId: string | null,
+): RemoteCertificate | undefined {
   const certificate = socket.getPeerCertificate(true) as Partial<DetailedPeerCertificate> | null;
   if (certificate?.raw === undefined) return undefined;
   // Node.js also returns the names of a certificate that it could not verify.
@@ -154,23 +159,29 @@ function certificateOf(socket: TLSSocket, usersOf: string | null): RemoteCertifi
   // Node.js quotes and escapes a name that contains a comma, so none can pose as two.
   const uris = subjectaltname.split(", ").filter((name) => /^URI:"?quorate:/iu.test(name));
   const [uri] = uris;
-  const named = uri === undefined ? userOf(subject?.CN, usersOf) : parseIdentityUri(uri.slice(4));
-  if (named === null || uris.length > 1) {
+  const holder =
+    uri === undefined
+      ? userFromCommonName(subject?.CN, userClusterId)
+      : parseIdentityUri(uri.slice(4));
+  if (holder === null || uris.length > 1) {
     const detail = "it needs exactly one valid quorate:// URI name";
     return { identity: null, failure: "wrongIdentity", detail };
   }
   const serial = plainSerial(serialNumber) ?? "";
   const validFromMs = Date.parse(certificate.valid_from ?? "");
-  const identity = { ...named, serial, validFromMs, expiresAtMs: Date.parse(end) };
-  return { identity, chain: chainOf(certificate) };
+  const identity = { ...holder, serial, validFromMs, expiresAtMs: Date.parse(end) };
+  return { identity, chain: readChain(certificate) };
 }
 
-function userOf(name: unknown, clusterId: string | null): ReturnType<typeof parseIdentityUri> {
+function userFromCommonName(
+  name: unknown,
+  clusterId: string | null,
+): ReturnType<typeof parseIdentityUri> {
   const isUser = clusterId !== null && typeof name === "string" && isAccessName(name);
   return isUser ? { kind: "user", clusterId, name } : null;
 }
 
-function chainOf(first: Partial<DetailedPeerCertificate>): Uint8Array[] {
+function readChain(first: Partial<DetailedPeerCertificate>): Uint8Array[] {
   const chain: Uint8Array[] = [];
   let link: Partial<DetailedPeerCertificate> | undefined = first;
   while (link?.raw !== undefined && chain.length < CHAIN_MAX) {

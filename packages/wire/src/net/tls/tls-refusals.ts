@@ -46,14 +46,14 @@ export interface Rejection {
 }
 
 /** Checks the certificate of an inbound connection. Without one, only a client's hello passes. */
-export function refuseCaller(
+export function checkCallerCertificate(
   certificate: RemoteCertificate | undefined,
   clusterId: string | null,
   hello: Hello,
 ): HelloRefused | null {
   if (hello.role !== "peer") return refuseClient(certificate, clusterId);
   const rejection = checkNode(certificate, clusterId, hello.from);
-  return rejection === null ? null : refusalOf(`the certificate of ${hello.from}`, rejection);
+  return rejection === null ? null : createRefusal(`the certificate of ${hello.from}`, rejection);
 }
 
 /** Checks the certificate of a client, which needs none. */
@@ -63,7 +63,7 @@ export function refuseClient(
 ): HelloRefused | null {
   const rejection = certificate === undefined ? null : checkCluster(certificate, clusterId);
   // A client's name is its program's, and not its user's.
-  return rejection === null ? null : refusalOf("the certificate of the client", rejection);
+  return rejection === null ? null : createRefusal("the certificate of the client", rejection);
 }
 
 /** Checks that a certificate is a node's: of any node if `id` is null, and of any cluster if `clusterId` is. */
@@ -86,19 +86,23 @@ function isNode({ kind, name }: Identity, id: string | null): boolean {
 
 function checkCluster(certificate: RemoteCertificate, clusterId: string | null): Rejection | null {
   if (certificate.identity === null) return certificate;
-  const named = certificate.identity.clusterId;
-  if (clusterId === null || named === clusterId) return null;
-  return { failure: "otherCluster", detail: `${named}, not ${clusterId}` };
+  const actual = certificate.identity.clusterId;
+  if (clusterId === null || actual === clusterId) return null;
+  return { failure: "otherCluster", detail: `${actual}, not ${clusterId}` };
 }
 
-function refusalOf(subject: string, { failure, detail }: Rejection): HelloRefused {
+function createRefusal(subject: string, { failure, detail }: Rejection): HelloRefused {
   const message = `${subject} ${PROBLEMS[failure]} (${detail})`;
   return { type: "HelloRefused", code: "certificate", message, remedy: REMEDIES[failure] };
 }
 
 /** The error of a dial that does not accept the server's certificate. */
 export function serverRejected(address: string, rejection: Rejection): ConnectionError {
-  return errorOf(address, refusalOf("the server's certificate", rejection), rejection.failure);
+  return createTlsError(
+    address,
+    createRefusal("the server's certificate", rejection),
+    rejection.failure,
+  );
 }
 
 /** The error of a dial that offered TLS, and got a plaintext reply. */
@@ -110,7 +114,7 @@ export function serverIsPlaintext(address: string): ConnectionError {
     remedy:
       "check the address; start that node with the cluster key (--cluster-key FILE), or connect without credentials",
   };
-  return errorOf(address, refusal, "serverIsPlaintext");
+  return createTlsError(address, refusal, "serverIsPlaintext");
 }
 
 /** The error of a dial whose own certificate or key the TLS library cannot load. */
@@ -121,18 +125,24 @@ export function unusableMaterial(address: string, cause: unknown): ConnectionErr
     message: `this side's certificate or key cannot be used (${cause instanceof Error ? cause.message : "?"})`,
     remedy: "check that both are PEM text, and belong together",
   };
-  return errorOf(address, refusal, "ownCertificateRejected");
+  return createTlsError(address, refusal, "ownCertificateRejected");
 }
 
 /** The error of a dial whose hello the server refused. */
 export function refusedByServer(address: string, refusal: HelloRefused): ConnectionError {
-  if (refusal.code === "certificate") return errorOf(address, refusal, "ownCertificateRejected");
-  if (refusal.needsTls === true) return errorOf(address, refusal, "tlsRequired");
+  if (refusal.code === "certificate") {
+    return createTlsError(address, refusal, "ownCertificateRejected");
+  }
+  if (refusal.needsTls === true) return createTlsError(address, refusal, "tlsRequired");
   const message = `${refusal.message} (${refusal.code}); ${refusal.remedy}`;
   return new ConnectionError("helloRefused", address, { message, refusal });
 }
 
-function errorOf(address: string, refusal: HelloRefused, tlsFailure: TlsFailure): ConnectionError {
+function createTlsError(
+  address: string,
+  refusal: HelloRefused,
+  tlsFailure: TlsFailure,
+): ConnectionError {
   const message = `${refusal.message}; ${refusal.remedy}`;
   return new ConnectionError("helloRefused", address, { message, refusal, tlsFailure });
 }

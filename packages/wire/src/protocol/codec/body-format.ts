@@ -14,7 +14,7 @@ const LONG_ARRAY_HEADER_BYTES: ReadonlyMap<number, number> = new Map([
  * @throws DecodeError saying what is wrong. Reads nothing outside `body`, and allocates nothing for it.
  */
 export function checkBodyFormat(body: Uint8Array, valuesMax: number = BODY_VALUES_MAX): void {
-  const end = new FormatWalk(body, valuesMax).skipValue(0, 0);
+  const end = new FormatScanner(body, valuesMax).skipValue(0, 0);
   if (end < body.length) {
     throw new DecodeError("trailingBytes", `${body.length - end} bytes follow the value`);
   }
@@ -29,16 +29,16 @@ export function findHead(body: Uint8Array): readonly [number, number, number] | 
   const first = format >= 0x92 && format <= 0x9f ? 1 : LONG_ARRAY_HEADER_BYTES.get(format);
   if (first === undefined) return null;
   try {
-    const walk = new FormatWalk(body, BODY_VALUES_MAX);
-    const second = walk.skipValue(first, 1);
-    return [first, second, walk.skipValue(second, 1)];
+    const scanner = new FormatScanner(body, BODY_VALUES_MAX);
+    const second = scanner.skipValue(first, 1);
+    return [first, second, scanner.skipValue(second, 1)];
   } catch (error) {
     if (error instanceof DecodeError) return null;
     throw error;
   }
 }
 
-class FormatWalk {
+class FormatScanner {
   readonly #body: Uint8Array;
   readonly #valuesMax: number;
   #valuesLeft: number;
@@ -60,7 +60,7 @@ class FormatWalk {
     if (format < 0x80 || format >= 0xe0) return at + 1;
     if (format < 0x90) return this.#skipMap(at + 1, format & 0x0f, depth);
     if (format < 0xa0) return this.#skipArray(at + 1, format & 0x0f, depth);
-    if (format < 0xc0) return this.#within(at + 1 + (format & 0x1f));
+    if (format < 0xc0) return this.#checkBounds(at + 1 + (format & 0x1f));
     return this.#skipLongFormat(format, at + 1, depth);
   }
 
@@ -72,27 +72,27 @@ class FormatWalk {
         return at;
       case 0xcc: // uint 8
       case 0xd0: // int 8
-        return this.#within(at + 1);
+        return this.#checkBounds(at + 1);
       case 0xcd: // uint 16
       case 0xd1: // int 16
-        return this.#within(at + 2);
+        return this.#checkBounds(at + 2);
       case 0xca: // float 32
       case 0xce: // uint 32
       case 0xd2: // int 32
-        return this.#within(at + 4);
+        return this.#checkBounds(at + 4);
       case 0xcb: // float 64
       case 0xcf: // uint 64
       case 0xd3: // int 64
-        return this.#within(at + 8);
+        return this.#checkBounds(at + 8);
       case 0xc4: // bin 8
       case 0xd9: // str 8
-        return this.#within(at + 1 + this.#length(at, 1));
+        return this.#checkBounds(at + 1 + this.#length(at, 1));
       case 0xc5: // bin 16
       case 0xda: // str 16
-        return this.#within(at + 2 + this.#length(at, 2));
+        return this.#checkBounds(at + 2 + this.#length(at, 2));
       case 0xc6: // bin 32
       case 0xdb: // str 32
-        return this.#within(at + 4 + this.#length(at, 4));
+        return this.#checkBounds(at + 4 + this.#length(at, 4));
       case 0xdc: // array 16
         return this.#skipArray(at + 2, this.#length(at, 2), depth);
       case 0xdd: // array 32
@@ -142,7 +142,7 @@ class FormatWalk {
     return length;
   }
 
-  #within(end: number): number {
+  #checkBounds(end: number): number {
     if (end > this.#body.length) throw truncated();
     return end;
   }

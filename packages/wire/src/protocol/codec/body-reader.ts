@@ -8,7 +8,7 @@ import type { Fields } from "./schema.ts";
 const unpackr = new Unpackr({ useRecords: false, int64AsType: "number" });
 
 /** Bounds the memory that {@link lastView} keeps alive. */
-const KEPT_VIEW_MAX_BYTES: number = 256 * 1024;
+const CACHED_VIEW_MAX_BYTES: number = 256 * 1024;
 let lastView: Uint8Array = new Uint8Array(0);
 
 /**
@@ -38,6 +38,6 @@ export function unpackHead(body: Uint8Array): Fields {
 function unpack(body: Uint8Array, start: number, end: number): unknown {
   const { buffer, byteOffset } = body;
   const view = buffer === lastView.buffer ? lastView : new Uint8Array(buffer);
-  if (view.length <= KEPT_VIEW_MAX_BYTES) lastView = view;
+  if (view.length <= CACHED_VIEW_MAX_BYTES) lastView = view;
   return unpackr.unpack(view, { start: byteOffset + start, end: byteOffset + end });
 }

@@ -35,7 +35,7 @@ renewArena();
  * Receives the immutable bytes in [`start`, `end`). Creating a view would cost as much as packing
  * them.
  */
-export type TakePart = (bytes: Uint8Array, start: number, end: number) => void;
+export type PartSink = (bytes: Uint8Array, start: number, end: number) => void;
 
 /**
  * The frame of `fields`, length prefix included. The caller owns its bytes.
@@ -67,12 +67,14 @@ export function packFrame(fields: readonly unknown[], bodyMaxBytes: number): Uin
 export function packFrameParts(
   fields: readonly unknown[],
   bodyMaxBytes: number,
-  take: TakePart,
+  take: PartSink,
 ): number {
   const at = fields.findLastIndex((field) => isShared(field) || field instanceof PackedField);
   const shared = at === -1 ? null : fields[at];
-  if (shared instanceof PackedField) return packBeside(fields, at, shared, { bodyMaxBytes, take });
-  if (isShared(shared)) return packAround(fields, at, shared, { bodyMaxBytes, take });
+  if (shared instanceof PackedField) {
+    return packWithPackedField(fields, at, shared, { bodyMaxBytes, take });
+  }
+  if (isShared(shared)) return packWithSharedBytes(fields, at, shared, { bodyMaxBytes, take });
   const arena = pack(fields);
   const { start, end } = arena;
   arena.writeUInt32BE(checkedBodyBytes(fields, end - start, bodyMaxBytes), start);
@@ -95,16 +97,16 @@ export function packView(value: unknown): Uint8Array {
 }
 
 /** Packs the length of `shared` in its place. A uint and the header of a bin differ only in their first byte. */
-function packAround(
+function packWithSharedBytes(
   fields: readonly unknown[],
   at: number,
   shared: Uint8Array | ByteParts,
-  { bodyMaxBytes, take }: { readonly bodyMaxBytes: number; readonly take: TakePart },
+  { bodyMaxBytes, take }: { readonly bodyMaxBytes: number; readonly take: PartSink },
 ): number {
   const { byteLength } = shared;
   const packed = fields.with(at, byteLength);
   // The fields before it are measured, because those after it may hold thousands of values.
-  const headBytes = at === fields.length - 1 ? null : headBytesOf(packed, at + 1);
+  const headBytes = at === fields.length - 1 ? null : measureHead(packed, at + 1);
   const arena = pack(packed);
   const { start, end } = arena;
   const frameBytes = end - start + byteLength;
@@ -120,14 +122,17 @@ function packAround(
   return frameBytes;
 }
 
-/** Packs a nil in place of `packed`, and leaves that byte out. */
-function packBeside(
+/**
+ * Packs a nil in place of the already packed field, and sends that field's bytes instead of the
+ * nil.
+ */
+function packWithPackedField(
   fields: readonly unknown[],
   at: number,
   { bytes }: PackedField,
-  { bodyMaxBytes, take }: { readonly bodyMaxBytes: number; readonly take: TakePart },
+  { bodyMaxBytes, take }: { readonly bodyMaxBytes: number; readonly take: PartSink },
 ): number {
-  const tailBytes = packedBytesOf(fields.slice(at + 1));
+  const tailBytes = measureFields(fields.slice(at + 1));
   const arena = pack(fields.with(at, null));
   const { start, end } = arena;
   const frameBytes = end - start - 1 + bytes.length;
@@ -139,13 +144,13 @@ function packBeside(
 }
 
 /** The size of the frame of `fields`, up to the end of the first `count` of them. */
-function headBytesOf(fields: readonly unknown[], count: number): number {
+function measureHead(fields: readonly unknown[], count: number): number {
   const { start, end } = pack(fields.map((field, at) => (at < count ? field : null)));
   // Each nil takes one byte.
   return end - start - (fields.length - count);
 }
 
-function packedBytesOf(fields: readonly unknown[]): number {
+function measureFields(fields: readonly unknown[]): number {
   let bytes = 0;
   for (const field of fields) {
     const { start, end } = pack(field);

@@ -95,7 +95,7 @@ export function asName(value: unknown, field: string): string {
 }
 
 /** A member of the enumeration `words`. */
-export function asWord<T extends string>(value: unknown, field: string, words: readonly T[]): T {
+export function asEnum<T extends string>(value: unknown, field: string, words: readonly T[]): T {
   const word = words.find((candidate) => candidate === value);
   if (word === undefined) throw badField(field, `one of ${words.join(", ")}`);
   return word;
@@ -126,6 +126,6 @@ export function orNull<T>(check: Check<T>): Check<T | null> {
 }
 
 /** Truncates human-readable text to the length that the receiver accepts. */
-export function cutText(text: string): string {
+export function truncateText(text: string): string {
   return text.length <= TEXT_MAX_UNITS ? text : text.slice(0, TEXT_MAX_UNITS);
 }

@@ -13,14 +13,14 @@ let lastRecords: Uint8Array = NO_RECORDS;
 /** The records of `entries`. They are shared with later callers: do not modify or keep them. */
 export function recordsOf(entries: readonly LogEntry[]): Uint8Array {
   if (entries.length === 0) return NO_RECORDS; // a heartbeat between two sends of one run
-  if (!isSameRun(entries, lastEntries)) {
+  if (!areSameEntries(entries, lastEntries)) {
     lastRecords = encodeEntries(entries);
     lastEntries = entries.slice();
   }
   return lastRecords;
 }
 
-function isSameRun(a: readonly LogEntry[], b: readonly LogEntry[]): boolean {
+function areSameEntries(a: readonly LogEntry[], b: readonly LogEntry[]): boolean {
   if (a.length !== b.length) return false;
   for (let offset = 0; offset < a.length; offset += 1) {
     if (a[offset] !== b[offset]) return false;

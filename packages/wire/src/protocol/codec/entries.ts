@@ -42,14 +42,14 @@ function checksumOf(bytes: Uint8Array, before = 0): number {
  * Cached checksums of large entries. Entries are immutable, so a node computes each checksum once,
  * not again for its disk and for each follower.
  */
-const knownChecksums = new WeakMap<LogEntry, number>();
+const checksumCache = new WeakMap<LogEntry, number>();
 /** Below this size, computing a checksum is cheaper than caching it. */
-const KNOWN_FROM_BYTES = 4096;
+const CHECKSUM_CACHE_MIN_BYTES = 4096;
 /** Below this size, a copy is cheaper than an extra buffer in a write. */
-const APART_FROM_BYTES = 8192;
+const ZERO_COPY_MIN_BYTES = 8192;
 
-function noteChecksum(entry: LogEntry, checksum: number): number {
-  if (entry.data.length >= KNOWN_FROM_BYTES) knownChecksums.set(entry, checksum);
+function cacheChecksum(entry: LogEntry, checksum: number): number {
+  if (entry.data.length >= CHECKSUM_CACHE_MIN_BYTES) checksumCache.set(entry, checksum);
   return checksum;
 }
 
@@ -102,15 +102,15 @@ export function encodeEntriesInto(
 export function recordPartsOf(entries: readonly LogEntry[]): ByteParts | null {
   let dataBytes = 0;
   for (const { data } of entries) dataBytes += data.length;
-  if (dataBytes <= entries.length * APART_FROM_BYTES) return null;
+  if (dataBytes <= entries.length * ZERO_COPY_MIN_BYTES) return null;
   const parts: Uint8Array[] = [];
   for (const entry of entries) {
     const header = Buffer.allocUnsafe(HEADER_BYTES);
     const view = new DataView(header.buffer, header.byteOffset, HEADER_BYTES);
     writeHeader(view, 0, entry);
     const checksum =
-      knownChecksums.get(entry) ??
-      noteChecksum(entry, checksumOf(entry.data, checksumOf(header.subarray(CHECKED_FROM))));
+      checksumCache.get(entry) ??
+      cacheChecksum(entry, checksumOf(entry.data, checksumOf(header.subarray(CHECKED_FROM))));
     view.setUint32(CHECKSUM_AT, checksum);
     parts.push(header);
     if (entry.data.length > 0) parts.push(entry.data);
@@ -213,13 +213,13 @@ export function decodeKeptEntries(bytes: Uint8Array, isChecked = false): LogEntr
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const entries = decodeEntries(bytes, isChecked);
   const hasLarge = entries.some(({ data }) => data.length >= LASTING_MIN_BYTES);
-  const together = hasLarge ? null : toLasting(bytes);
+  const sharedCopy = hasLarge ? null : toLasting(bytes);
   let at = 0;
   return entries.map(({ index, term, kind, data }) => {
     const end = at + HEADER_BYTES + data.length;
-    const kept = together?.subarray(at + HEADER_BYTES, end) ?? toLasting(data);
-    const entry = { index, term, kind, data: kept };
-    noteChecksum(entry, view.getUint32(at + CHECKSUM_AT));
+    const ownedData = sharedCopy?.subarray(at + HEADER_BYTES, end) ?? toLasting(data);
+    const entry = { index, term, kind, data: ownedData };
+    cacheChecksum(entry, view.getUint32(at + CHECKSUM_AT));
     at = end;
     return entry;
   });
@@ -245,8 +245,8 @@ function writeRecord(bytes: Uint8Array, view: DataView, at: number, entry: LogEn
   const end = writeHeader(view, at, entry);
   copyShared(entry.data, bytes, at + HEADER_BYTES);
   const checksum =
-    knownChecksums.get(entry) ??
-    noteChecksum(entry, checksumOf(bytes.subarray(at + CHECKED_FROM, end)));
+    checksumCache.get(entry) ??
+    cacheChecksum(entry, checksumOf(bytes.subarray(at + CHECKED_FROM, end)));
   view.setUint32(at + CHECKSUM_AT, checksum);
   return end;
 }

@@ -6,7 +6,7 @@ import { CLIENT_REQUESTS, type ClientReply, type ClientRequest } from "../reques
 import { CONNECTION_CODECS, type MessageType, type WireMessage } from "../wire-message.ts";
 import { unpackFields, unpackHead } from "./body-reader.ts";
 import { valuesMaxOf } from "./body-values.ts";
-import { packFrame, packFrameParts, type TakePart } from "./body-writer.ts";
+import { packFrame, packFrameParts, type PartSink } from "./body-writer.ts";
 import * as t from "./schema.ts";
 
 const DEFINITIONS = Object.values(CLIENT_REQUESTS);
@@ -69,7 +69,7 @@ export function encodeFrameFor(request: ClientRequest, requestLevel: number): Ui
  *
  * @throws EncodeError like {@link encodeFrame}.
  */
-export function encodeFrameParts(message: WireMessage, take: TakePart, requestLevel = 0): number {
+export function encodeFrameParts(message: WireMessage, take: PartSink, requestLevel = 0): number {
   return packFrameParts(fieldsOf(message, requestLevel), FRAME_BODY_MAX_BYTES, take);
 }
 

@@ -35,7 +35,7 @@ export function asLeaseId(value: unknown, field: string): LeaseId {
 }
 
 /** A member of the enumeration `words`, encoded as its index. */
-export function asWordAt<T extends string>(words: readonly T[]): Check<T> {
+export function asEnumIndex<T extends string>(words: readonly T[]): Check<T> {
   return (value, field) => {
     const word = typeof value === "number" ? words[value] : undefined;
     if (word === undefined) throw badField(field, `a number below ${words.length}`);
@@ -44,8 +44,8 @@ export function asWordAt<T extends string>(words: readonly T[]): Check<T> {
 }
 
 export const asLeaseIdOrNull: Check<LeaseId | null> = orNull(asLeaseId);
-const asSortOrder = asWordAt(SORT_ORDERS);
-const asSortTarget = asWordAt(SORT_TARGETS);
+const asSortOrder = asEnumIndex(SORT_ORDERS);
+const asSortTarget = asEnumIndex(SORT_TARGETS);
 
 /** A record is an array: key, createRevision, modRevision, version, value, lease|nil. */
 export function recordFields(record: KeyRecord): unknown[] {
@@ -69,7 +69,10 @@ export function asRecords(value: unknown, field: string): KeyRecord[] {
   return asArray(value, field, asRecord);
 }
 
-/** By hand, like the other parts of a transaction or an event: one message may have thousands. */
+/**
+ * A hand-written codec, like those of the other parts of a transaction or an event, because one
+ * message may have thousands.
+ */
 export const RECORD = t.custom("record", asRecord, recordFields);
 
 /** An event is an array: 0 for a put or 1 for a delete, the record, the previous record|nil. */
@@ -80,7 +83,7 @@ function eventFields({ type, kv, prevKv }: WatchEvent): unknown[] {
 function asEvent(value: unknown, field: string): WatchEvent {
   const fields = asFields(value, field);
   return {
-    type: asWordAt(["put", "delete"] as const)(fields[0], `${field}.type`),
+    type: asEnumIndex(["put", "delete"] as const)(fields[0], `${field}.type`),
     kv: asRecord(fields[1], `${field}.kv`),
     prevKv: orNull(asRecord)(fields[2], `${field}.prevKv`),
   };

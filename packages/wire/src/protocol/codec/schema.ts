@@ -3,7 +3,7 @@
  * validating decoder and the layout in the protocol pages. Import this module as `t`.
  */
 import * as checks from "./checks.ts";
-import { asArray, asFields, asMap, asText, asWord, badField } from "./checks.ts";
+import { asArray, asFields, asMap, asText, asEnum, badField } from "./checks.ts";
 
 /** A message as the MessagePack array in its frame, with the type code first. */
 export type Fields = readonly unknown[];
@@ -99,7 +99,7 @@ export const address = custom("address", checks.asAddress);
 export const string = custom("str", checks.asString);
 export const text = custom("text", textUpTo(checks.TEXT_MAX_UNITS).decode);
 /** Text that the sender truncates to the length that the receiver accepts. */
-export const cutText = custom("text", text.decode, checks.cutText);
+export const truncatedText = custom("text", text.decode, checks.truncateText);
 
 export function textUpTo(unitsMax: number): Field<string> {
   return custom(`str of at most ${unitsMax} UTF-16 code units`, (value, name) =>
@@ -111,7 +111,7 @@ export function word<const T extends string>(
   words: readonly T[],
   label = words.map((one) => `\`${one}\``).join(" / "),
 ): Field<T> {
-  return custom(label, (value, name) => asWord(value, name, words));
+  return custom(label, (value, name) => asEnum(value, name, words));
 }
 
 export function nullable<T>(field: Field<T>): Field<T | null> {
@@ -197,22 +197,25 @@ export function orEmpty<T>(field: Optional<readonly T[]>): Optional<readonly T[]
   });
 }
 
-/** What an error calls the field `key`, which is at the index `at` of the structure `whole`. */
-type Naming = (whole: string, key: string, at: number) => string;
-const BY_KEY: Naming = (whole, key) => `${whole}.${key}`;
-export const AS_WHOLE: Naming = (whole) => whole;
+/**
+ * Builds the name under which errors report the field `key`, at the index `at` of the structure
+ * named `parent`.
+ */
+type FieldNamer = (parent: string, key: string, at: number) => string;
+const BY_KEY: FieldNamer = (parent, key) => `${parent}.${key}`;
+export const PARENT_NAME: FieldNamer = (parent) => parent;
 
 /** An object that is sent as the array of its fields. Further elements are ignored. */
 export function tuple<S extends Schema>(label: string, schema: S, naming = BY_KEY): Structure<S> {
-  const parts = partsOf(schema);
+  const compiled = compileSchema(schema);
   return {
     label,
     layouts: [{ name: label, form: "array", schema }],
-    encode: (value) => append([], parts, value),
+    encode: (value) => append([], compiled, value),
     decode: (value, name) => {
       const fields = asFields(value, name);
       const result = {};
-      for (const { key, at, decode } of parts) {
+      for (const { key, at, decode } of compiled) {
         set(result, key, decode(fields[at], naming(name, key, at), result));
       }
       return result as never;
@@ -222,19 +225,19 @@ export function tuple<S extends Schema>(label: string, schema: S, naming = BY_KE
 
 /** An object that is sent as it is, so its fields' encoders do not run. Unknown keys are dropped. */
 export function map<S extends Schema>(label: string, schema: S): Structure<S> {
-  const parts = partsOf(schema);
+  const compiled = compileSchema(schema);
   return {
-    ...custom<ObjectOf<S>>(label, (value, name) => readMap(parts, asMap(value, name), name)),
+    ...custom<ObjectOf<S>>(label, (value, name) => readMap(compiled, asMap(value, name), name)),
     layouts: [{ name: label, form: "map", schema }],
   };
 }
 
 /** A {@link map} with any subset of its fields. */
 export function partial<T>({ label, layouts = [] }: Field<T>): Field<Partial<T>> {
-  const parts = layouts.flatMap(({ schema }) => partsOf(schema));
+  const compiled = layouts.flatMap(({ schema }) => compileSchema(schema));
   return custom(`part of a ${label}`, (value, name) => {
     const values = asMap(value, name);
-    const present = parts.filter(({ key }) => Object.hasOwn(values, key));
+    const present = compiled.filter(({ key }) => Object.hasOwn(values, key));
     return readMap(present, values, name);
   });
 }
@@ -257,7 +260,7 @@ export function variants<V extends Readonly<Record<string, Schema>>>(
     encode: (value) => fieldOf((value as Values)["kind"]).encode(value as never),
     decode: (value, name) => {
       const kind = form === "map" ? asMap(value, name)["kind"] : asFields(value, name)[0];
-      return fieldOf(asWord(kind, `${name}.kind`, kinds)).decode(value, name);
+      return fieldOf(asEnum(kind, `${name}.kind`, kinds)).decode(value, name);
     },
   };
 }
@@ -268,15 +271,15 @@ export function message<const Type extends string, S extends Schema>(
   code: number,
   schema: S,
 ): Message<Type, S> {
-  const parts = partsOf(schema, type);
+  const compiled = compileSchema(schema, type);
   return {
     type,
     code,
     schema,
-    toFields: (value) => append([code], parts, value),
+    toFields: (value) => append([code], compiled, value),
     fromFields: (fields) => {
       const result: Record<string, unknown> = { type };
-      for (const { key, at, name, decode } of parts) {
+      for (const { key, at, name, decode } of compiled) {
         set(result, key, decode(fields[at + 1], name, result));
       }
       return result as never;
@@ -324,10 +327,10 @@ export function byType<Cs extends readonly Codec<unknown>[]>(...codecs: Cs): ByT
   return Object.fromEntries(codecs.map((codec) => [codec.type, codec])) as never;
 }
 
-type Part = ReturnType<typeof partsOf>[number];
+type CompiledField = ReturnType<typeof compileSchema>[number];
 
-/** All parts have one shape, which keeps the loops over them fast. */
-function partsOf(schema: Schema, type = "") {
+/** All compiled fields have the same object shape, which keeps the loops over them fast. */
+function compileSchema(schema: Schema, type = "") {
   return Object.entries(schema).map(([key, field], at) => {
     const { encode, decode, absent } = field;
     return {
@@ -342,10 +345,10 @@ function partsOf(schema: Schema, type = "") {
   });
 }
 
-/** Leaves out the last fields while they say no more than their absence. */
-function append(fields: unknown[], parts: readonly Part[], values: Values): unknown[] {
+/** Appends the encoded values, and omits trailing fields that equal their `absent` default. */
+function append(fields: unknown[], compiled: readonly CompiledField[], values: Values): unknown[] {
   let length = fields.length;
-  for (const { key, encode, absent, isRequired } of parts) {
+  for (const { key, encode, absent, isRequired } of compiled) {
     const value = values[key];
     const field = value === undefined ? absent : encode(value);
     fields.push(field);
@@ -355,9 +358,9 @@ function append(fields: unknown[], parts: readonly Part[], values: Values): unkn
   return fields;
 }
 
-function readMap<T>(parts: readonly Part[], values: Values, name: string): T {
+function readMap<T>(compiled: readonly CompiledField[], values: Values, name: string): T {
   const result = {};
-  for (const { key, decode } of parts) {
+  for (const { key, decode } of compiled) {
     set(result, key, decode(values[key], `${name}.${key}`, result));
   }
   return result as T;

@@ -28,7 +28,7 @@ import {
   asLeaseIdOrNull,
   asRecord,
   asRecords,
-  asWordAt,
+  asEnumIndex,
   recordFields,
   selectionAt,
   selectionFields,
@@ -40,8 +40,8 @@ const RANGE = 1;
 const DELETE_RANGE = 2;
 const TXN = 3;
 const COMPARE_TARGETS = ["version", "create", "mod", "value", "lease"] as const;
-const asCompareTarget = asWordAt(COMPARE_TARGETS);
-const asCompareResult = asWordAt(COMPARE_RESULTS);
+const asCompareTarget = asEnumIndex(COMPARE_TARGETS);
+const asCompareResult = asEnumIndex(COMPARE_RESULTS);
 /** A transaction that is nested deeper would exceed the limit on operations anyway. */
 export const NESTED_MAX: number = transactionDepth.value + 2;
 
@@ -87,7 +87,7 @@ function addOperation(steps: unknown[][], operation: Operation): void {
 }
 
 /** A cursor over the steps. */
-class Steps {
+class StepReader {
   readonly field: string;
   readonly #steps: Fields;
   #next = 0;
@@ -117,13 +117,13 @@ class Steps {
 }
 
 export function asTransaction(value: unknown, field: string): Transaction {
-  const steps = new Steps(value, field);
+  const steps = new StepReader(value, field);
   const transaction = readTransaction(steps, steps.take(), 0);
   steps.end();
   return transaction;
 }
 
-function readTransaction(steps: Steps, fields: Fields, depth: number): Transaction {
+function readTransaction(steps: StepReader, fields: Fields, depth: number): Transaction {
   if (fields[0] !== TXN || depth > NESTED_MAX) throw badField(steps.field, "a transaction");
   const operation = (): Operation => readOperation(steps, depth);
   return {
@@ -133,24 +133,24 @@ function readTransaction(steps: Steps, fields: Fields, depth: number): Transacti
   };
 }
 
-function readCompare(steps: Steps): Compare {
+function readCompare(steps: StepReader): Compare {
   const { field } = steps;
   const fields = steps.take();
   const target = asCompareTarget(fields[0], `${field}.target`);
   const result = asCompareResult(fields[1], `${field}.result`);
   const { key, rangeEnd } = asKeyRange(fields[2], fields[3], field);
   const operand = fields[4];
-  const where = `${field}.operand`;
+  const operandField = `${field}.operand`;
   if (target === "value") {
-    return { key, rangeEnd, result, target, operand: asBytes(operand, where) };
+    return { key, rangeEnd, result, target, operand: asBytes(operand, operandField) };
   }
   if (target === "lease") {
-    return { key, rangeEnd, result, target, operand: asLeaseIdOrNull(operand, where) };
+    return { key, rangeEnd, result, target, operand: asLeaseIdOrNull(operand, operandField) };
   }
-  return { key, rangeEnd, result, target, operand: asInteger(operand, where) };
+  return { key, rangeEnd, result, target, operand: asInteger(operand, operandField) };
 }
 
-function readOperation(steps: Steps, depth: number): Operation {
+function readOperation(steps: StepReader, depth: number): Operation {
   const { field } = steps;
   const fields = steps.take();
   switch (fields[0]) {
@@ -209,13 +209,13 @@ function addAnswer(steps: unknown[][], { succeeded, responses }: TransactionAnsw
 }
 
 export function asTransactionAnswer(value: unknown, field: string): TransactionAnswer {
-  const steps = new Steps(value, field);
+  const steps = new StepReader(value, field);
   const answer = readAnswer(steps, steps.take(), 0);
   steps.end();
   return answer;
 }
 
-function readAnswer(steps: Steps, fields: Fields, depth: number): TransactionAnswer {
+function readAnswer(steps: StepReader, fields: Fields, depth: number): TransactionAnswer {
   if (fields[0] !== TXN || depth > NESTED_MAX) {
     throw badField(steps.field, "a transaction's response");
   }
@@ -225,7 +225,7 @@ function readAnswer(steps: Steps, fields: Fields, depth: number): TransactionAns
   };
 }
 
-function readResponse(steps: Steps, depth: number): OperationAnswer {
+function readResponse(steps: StepReader, depth: number): OperationAnswer {
   const { field } = steps;
   const fields = steps.take();
   switch (fields[0]) {

@@ -36,7 +36,7 @@ export const Authenticate = define(
 export type AuthenticateRequest = RequestOf<typeof Authenticate>;
 export type AuthenticateReply = ReplyOf<typeof Authenticate>;
 
-/** A member that forwards names the caller of the connection's later requests. */
+/** Sent by a forwarding member: the connection's later requests are made on behalf of this caller. */
 export const ActAs = define(
   { ...RULES, answeredBy: "session", permission: "member" },
   message("ActAs", 0x73, {
@@ -44,7 +44,10 @@ export const ActAs = define(
     principal: t.nullable(PRINCIPAL),
     /** The `host:port` of the caller's connection, for audit events. */
     address: t.address,
-    /** When the caller's certificate was issued, if only a restore's period makes it valid. */
+    /**
+     * When the caller's certificate was issued. Present if the store has no record of it, and
+     * accepts it only because it was issued in a period that a restore allows.
+     */
     issuedAtMs: t.optional<number | undefined>(t.integer, null),
   }),
   Authenticate.replies.AuthenticateReply,

@@ -4,7 +4,7 @@ import { BACKUP_CAPABILITY, LARGE_REVISIONS_CAPABILITY } from "../hello.ts";
 import { STAMP_RANGE, type StampRange } from "../log-entry.ts";
 import { define, message, type ReplyOf, type RequestOf } from "./definition.ts";
 
-// A repeat arrives on a new connection, where a handle is refused.
+// These are safe to retry: a retry arrives on a new connection, which rejects the old handle.
 const RULES = {
   answeredBy: "anyMember",
   permission: "backup",
@@ -73,9 +73,15 @@ const POSITION = t.map("position", {
 /** What an archiver must know of a reply, without decoding its commands. */
 export interface EntrySummary extends t.Of<typeof SUMMARY> {}
 const SUMMARY = t.map("summary", {
-  /** The reply's `timeMs` is from the clock that stamps commands. */
+  /**
+   * Whether the node is the leader, so that the reply's `timeMs` is from the clock that timestamps
+   * commands.
+   */
   isLeader: t.boolean,
-  /** The revision is still that of the request, and the entries only renew leases and sessions or keep house. */
+  /**
+   * The revision is still that of the request, and the entries are only lease and session renewals
+   * or housekeeping.
+   */
   isRoutine: t.boolean,
   /** Null if there are no commands. */
   stamps: t.nullable<StampRange>(STAMP_RANGE),

@@ -45,7 +45,10 @@ export const History = define(
   }),
   message("HistoryReply", 0x7b, {
     revision: t.integer,
-    /** Of the changes before it, only the values that were still current at it are listed. 0: none. */
+    /**
+     * Changes before this revision are listed only if their value was still current at it. 0:
+     * nothing is compacted.
+     */
     compactRevision: t.integer,
     /** May be empty although there is a `rest`. */
     changes: t.list<RecordedChange>(CHANGE),

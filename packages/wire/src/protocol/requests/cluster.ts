@@ -130,7 +130,7 @@ export const ChangeMembers = define(
      * Describes for the operator what was done, what continues automatically, or what a dry run would
      * do.
      */
-    steps: t.list(t.cutText),
+    steps: t.list(t.truncatedText),
   }),
 );
 export type ChangeMembersRequest = RequestOf<typeof ChangeMembers>;

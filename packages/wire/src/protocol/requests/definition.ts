@@ -82,12 +82,19 @@ export function define<
   Request,
   Replies extends readonly t.Codec<unknown>[],
 >(
-  { answeredBy, permission, effect, ...gate }: RequestRules<By, Who>,
+  { answeredBy, permission, effect, ...optionalRules }: RequestRules<By, Who>,
   request: Request,
   ...replies: Replies
 ): RequestDefinition<By, Who, Request, Replies[number]> {
   // One order of properties, or every read of a rule would be megamorphic.
-  return { answeredBy, permission, effect, request, replies: t.byType(...replies), ...gate };
+  return {
+    answeredBy,
+    permission,
+    effect,
+    request,
+    replies: t.byType(...replies),
+    ...optionalRules,
+  };
 }
 
 /** A request or a reply. Its first field is the id of the request. */

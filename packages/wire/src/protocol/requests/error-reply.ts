@@ -6,7 +6,7 @@ import {
   REQUEST_ERROR_CODES,
   type RequestErrorCode,
 } from "../error-codes.ts";
-import { olderErrorFields } from "../older-texts.ts";
+import { inferErrorFields } from "../older-texts.ts";
 import { message } from "./definition.ts";
 
 /** Whether a failed request may have taken effect. Only `notApplied` is always safe to retry. */
@@ -26,7 +26,7 @@ export interface ErrorReply extends t.Of<typeof REPLY> {}
 const REPLY = message("ErrorReply", 0x3f, {
   code: t.word<RequestErrorCode>(REQUEST_ERROR_CODES, "word"),
   outcome: t.word<Outcome>(["notApplied", "unknown"]),
-  message: t.cutText,
+  message: t.truncatedText,
   leaderId: t.nullable(t.identifier),
   /** The leader's `host:port`, if known. */
   leaderAddress: t.nullable(t.address),
@@ -43,7 +43,7 @@ export const ERROR_REPLY = t.converted(
   REPLY,
   (reply): ErrorReply =>
     reply.reason === undefined
-      ? { ...reply, ...olderErrorFields(reply.code, reply.message) }
+      ? { ...reply, ...inferErrorFields(reply.code, reply.message) }
       : reply,
   (reply) => reply,
 );

@@ -1,4 +1,4 @@
-/* The requests that found, join, restore and recover a cluster. */
+/* The requests that bootstrap ("found"), join, restore and recover a cluster. */
 import * as t from "../codec/schema.ts";
 import { FOUNDING_CAPABILITY, RESERVATION, RESTORE_CAPABILITY } from "../founding.ts";
 import { FOUNDERS } from "../log-entry.ts";
@@ -24,7 +24,8 @@ export const Found = define(
      */
     step: t.word(["reserve", "create"]),
     ...RESERVATION,
-    // As pairs, in the same position. Only a status has them as maps.
+    // Overrides the field of `RESERVATION` in place: a request encodes founders as pairs, and only
+    // a status as maps.
     founders: FOUNDERS,
   }),
   message("FoundReply", 0x88, {}),
@@ -36,7 +37,7 @@ export type FoundReply = ReplyOf<typeof Found>;
 export const Upload = define(
   { ...STEP, capability: RESTORE_CAPABILITY },
   message("Upload", 0x82, {
-    /** Of the reservation. Send this request only once every founder has accepted it. */
+    /** The reservation's ballot. Send this request only once every founder has accepted it. */
     ballot: t.integer,
     /** Position in the backup file. The node ignores a chunk that is not the next one. */
     offset: t.integer,
@@ -62,16 +63,16 @@ export const Join = define(
     /** The node's name with its suffix. */
     id: t.identifier,
     address: t.address,
-    /** Whether it may replace a silent member of the same name. */
+    /** Whether it may replace an unresponsive member of the same name. */
     mayReplace: t.boolean,
-    /** What the reply that admitted it said. False until then. */
+    /** Echoes `staysLearner` of the reply that admitted the node. False until then. */
     staysLearner: t.boolean,
   }),
   message("JoinReply", 0x89, {
     state: t.word(["waiting", "admitted", "done", "retired"]),
     /** It takes the place of a learner that was not meant to vote. */
     staysLearner: t.boolean,
-    /** What holds it up, for the operator. Empty if nothing does. */
+    /** What blocks the join, for the operator. Empty if nothing does. */
     obstacle: t.text,
     /** The obstacle stays until an operator acts. Absent means false. */
     needsOperator: needsOperatorBeside("obstacle"),

@@ -35,7 +35,7 @@ export type SetFaultsReply = ReplyOf<typeof SetFaults>;
 export const AimFault = define(
   { ...LAB, permission: "faults" },
   message("AimFault", 0x5a, {
-    /** Null removes all aimed faults. */
+    /** Null removes all faults that AimFault has injected. */
     fault: t.nullable(AIMED_FAULT),
     /** The fault expires after this time, at most `FAULTS_TTL_MAX_MS`. 0 removes it now. */
     ttlMs: t.number,

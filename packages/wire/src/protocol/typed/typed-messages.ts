@@ -1,7 +1,7 @@
 /**
- * The bytes of a typed application. A call is a name, and then nothing, a space and JSON, or the mark and
- * a packed value. A reply is the mark, a status and a packed value. In the log, a command that the
- * leader rejected is replaced by its reply.
+ * The encoding of a typed application's calls and replies. A call is a name, optionally followed by
+ * either a space and JSON, or `MAGIC` and a packed value. A reply is `MAGIC`, a status and a packed
+ * value. In the log, a command that the leader rejected is replaced by its reply.
  */
 import { inspect } from "node:util";
 import { unpackFields } from "../codec/body-reader.ts";
@@ -10,13 +10,16 @@ import { FRAME_PREFIX_BYTES } from "../limits.ts";
 import { flatten, type FlattenOptions, unflatten } from "./value-cells.ts";
 
 /** Neither UTF-8 nor MessagePack uses 0xc1, so other applications' bytes are not mistaken for these. */
-const MARK = Buffer.from("\u00C1QTA1", "latin1");
+const MAGIC = Buffer.from("\u00C1QTA1", "latin1");
 const STATUSES = ["ok", "refused", "invalid", "failed"] as const;
 const NAME = /^[\w.:/-]{1,64}/u;
 const FRAME_CELLS = 1024;
 const DESCRIBED_MAX_BYTES = 4096;
 
-/** The key of a typed application's method that returns what to log for a command. No other application has it. */
+/**
+ * The key of the method by which a typed application validates a command and returns the bytes to
+ * log. No other application has it.
+ */
 export const SCREEN_COMMAND: unique symbol = Symbol.for("quorate.screenCommand");
 
 /** With `refused`, the value is the refusal's name and message. With the last two, it is a message. */
@@ -51,7 +54,7 @@ export function isCallName(name: unknown): boolean {
 export function encodeTypedCall(name: string, input: unknown): Uint8Array {
   return Buffer.concat([
     Buffer.from(name),
-    ...(input === undefined ? [] : [MARK, packData(input)]),
+    ...(input === undefined ? [] : [MAGIC, packData(input)]),
   ]);
 }
 
@@ -65,7 +68,7 @@ export function readCallInput(call: Uint8Array, name: string): unknown {
   const rest = asBuffer(call).subarray(name.length);
   if (rest.length === 0) return undefined;
   try {
-    return isMarked(rest) ? unpackData(rest.subarray(MARK.length)) : JSON.parse(rest.toString());
+    return hasMagic(rest) ? unpackData(rest.subarray(MAGIC.length)) : JSON.parse(rest.toString());
   } catch (cause) {
     throw new Error("it is neither JSON nor a typed client's encoding", { cause });
   }
@@ -75,7 +78,7 @@ export function readCallInput(call: Uint8Array, name: string): unknown {
 export function describeTypedCall(call: Uint8Array): string | null {
   if (readReplyStatus(call) !== null) return "(invalid call)";
   const name = readCallName(call);
-  if (!isMarked(call.subarray(name.length))) return null;
+  if (!hasMagic(call.subarray(name.length))) return null;
   if (call.length > DESCRIBED_MAX_BYTES) return `${name} (${call.length} bytes)`;
   try {
     const layout = { breakLength: Infinity, compact: true, depth: 1, maxArrayLength: 6 };
@@ -90,20 +93,20 @@ export function encodeTypedReply(
   value: unknown,
   options?: FlattenOptions,
 ): Uint8Array {
-  return Buffer.concat([MARK, Uint8Array.of(STATUSES.indexOf(status)), packData(value, options)]);
+  return Buffer.concat([MAGIC, Uint8Array.of(STATUSES.indexOf(status)), packData(value, options)]);
 }
 
 /** Null if the reply is not from a typed application. */
 export function readReplyStatus(reply: Uint8Array): TypedStatus | null {
-  return isMarked(reply) ? (STATUSES[reply[MARK.length] ?? -1] ?? null) : null;
+  return hasMagic(reply) ? (STATUSES[reply[MAGIC.length] ?? -1] ?? null) : null;
 }
 
 export function readReplyValue(reply: Uint8Array): unknown {
-  return unpackData(reply.subarray(MARK.length + 1));
+  return unpackData(reply.subarray(MAGIC.length + 1));
 }
 
-function isMarked(bytes: Uint8Array): boolean {
-  return MARK.every((byte, at) => bytes[at] === byte);
+function hasMagic(bytes: Uint8Array): boolean {
+  return MAGIC.every((byte, at) => bytes[at] === byte);
 }
 
 function asBuffer(bytes: Uint8Array): Buffer {

@@ -36,7 +36,10 @@ export interface FlattenOptions {
   readonly isChecked?: boolean;
 }
 
-/** Null for anything but plain data. It goes by names, because a test runner's sandbox has its own classes. */
+/**
+ * Null for anything but plain data. It compares constructor names, because a test runner's sandbox
+ * has its own classes.
+ */
 export function dataKind(value: object): DataKind | null {
   const prototype = Object.getPrototypeOf(value) as object | null;
   if (prototype === Object.prototype) return "Object";
@@ -88,12 +91,12 @@ export function checkDataKey<Key>(key: Key): Key {
 /** @throws TypeError if the value is not plain data. */
 export function flatten(root: unknown, options: FlattenOptions = {}): unknown[] {
   const ids = new Map<object, number>();
-  const toCell = (given: unknown, key?: unknown): unknown => {
-    if (isScalar(given)) return scalarCell(given);
-    if (typeof given !== "object") throw notDataError(`a ${typeof given}`, key);
-    const original = options.originals?.get(given);
+  const toCell = (input: unknown, key?: unknown): unknown => {
+    if (isScalar(input)) return scalarCell(input);
+    if (typeof input !== "object") throw notDataError(`a ${typeof input}`, key);
+    const original = options.originals?.get(input);
     if (original !== undefined && options.keepsOriginal?.(original) === true) return () => original;
-    const value = original ?? (given as object);
+    const value = original ?? (input as object);
     const id = ids.get(value);
     if (id !== undefined) return tagged("reference", id);
     const kind = dataKind(value);

@@ -4,7 +4,7 @@ import type { EtcdError } from "@quorate/wire/etcd";
 import type { Caller } from "../../../service/request-context.ts";
 import type { UnaryRequest } from "../../../service/request-router.ts";
 import { traitsOf } from "../../../service/request-traits.ts";
-import { kindOf, RefusedError, timedOut } from "../errors.ts";
+import { refusalKind, RefusedError, timedOut } from "../errors.ts";
 import type { NodeParts } from "../node-parts.ts";
 import type { Call } from "../rpc.ts";
 
@@ -50,21 +50,22 @@ export class Retries {
   }
 
   /** Resolves when the request is to be sent again. @throws EtcdError if it is not. */
-  async after(reply: ErrorReply): Promise<void> {
+  async awaitRetry(reply: ErrorReply): Promise<void> {
     const { clock } = this.#parts;
     const isWrite = CLIENT_REQUESTS[this.#request.type].effect === "write";
-    // Such a refusal is `unknown` only because of earlier copies, and those are known here.
+    // `unauthenticated` has the outcome `unknown` only because of possible earlier attempts, which
+    // are tracked here.
     if (isWrite && reply.outcome === "unknown" && reply.code !== "unauthenticated") {
       this.#isInDoubt = true;
     }
     const isLate = clock.nowMs() + this.#pauseMs >= this.#giveUpMs;
-    if (isLate || !this.#allowsRetry(reply)) throw this.#errorOf(reply);
+    if (isLate || !this.#allowsRetry(reply)) throw this.#toEtcdError(reply);
     await new Promise<void>((resolve) => void clock.after(this.#pauseMs, resolve));
     this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MAX_MS);
     const { isEnded, halfClosedAfterMs, needsOutcome = false } = this.#call;
     // A client that has given up may have made newer writes elsewhere, which this one would overwrite.
     const mayBeGone = isEnded || (isWrite && halfClosedAfterMs !== null);
-    if (mayBeGone && !(needsOutcome && this.#isInDoubt)) throw this.#errorOf(reply);
+    if (mayBeGone && !(needsOutcome && this.#isInDoubt)) throw this.#toEtcdError(reply);
   }
 
   #allowsRetry({ code, reason }: ErrorReply): boolean {
@@ -79,12 +80,12 @@ export class Retries {
     // The write itself may be what has filled the store.
     if (code === "storageFull") return this.#isInDoubt;
     // Unlike other overloads, the limit of leases does not clear when the load has passed.
-    return kindOf(code) === "transient" && reason !== "tooManyLeases";
+    return refusalKind(code) === "transient" && reason !== "tooManyLeases";
   }
 
   /** Clients take any error but a timeout to mean that nothing was written. */
-  #errorOf(reply: ErrorReply): EtcdError {
-    const isDecided = kindOf(reply.code) === "recorded" && reply.outcome === "notApplied";
+  #toEtcdError(reply: ErrorReply): EtcdError {
+    const isDecided = refusalKind(reply.code) === "recorded" && reply.outcome === "notApplied";
     return this.#isInDoubt && !isDecided ? timedOut() : new RefusedError(reply, this.#caller);
   }
 }

@@ -5,7 +5,7 @@ import type { UnaryRequest } from "../../../service/request-router.ts";
 import { RefusedError, timedOut } from "../errors.ts";
 import type { NodeParts } from "../node-parts.ts";
 import type { ClientConnection } from "../rpc.ts";
-import { contextFor, type Lane } from "./lane.ts";
+import { contextFor, type PrincipalChannel } from "./principal-channel.ts";
 import { type CallDeadline, Retries } from "./retries.ts";
 import type { Slot } from "./session-pool.ts";
 import { traitsOf } from "../../../service/request-traits.ts";
@@ -18,7 +18,7 @@ import { checkPermission } from "../../../service/access/permission-check.ts";
 const HALF_CLOSED_WAIT_MS = 500;
 
 /** One request, through all of its attempts. */
-interface Sending {
+interface PendingRequest {
   readonly request: UnaryRequest;
   readonly call: CallDeadline;
   /** Every attempt at a write has the same session and serial. */
@@ -29,7 +29,7 @@ export interface SenderOptions {
   readonly parts: NodeParts;
   readonly caller: Caller;
   readonly connection: Pick<ClientConnection, "whenWritable" | "noteRead">;
-  readonly lane: Lane;
+  readonly channel: PrincipalChannel;
   /** The leader has replied at this revision, which this node may not have applied yet. */
   readonly onRevision: (revision: number) => void;
 }
@@ -56,30 +56,30 @@ export class Sender {
     request: Request,
     call: CallDeadline,
   ): Promise<ReplyTo<Request["type"]>> {
-    const { parts, caller, lane, onRevision } = this.#options;
-    const sending: Sending = { request, call, slot: null };
+    const { parts, caller, channel, onRevision } = this.#options;
+    const pending: PendingRequest = { request, call, slot: null };
     let retries: Retries | null = null;
-    lane.enter();
+    channel.retain();
     try {
       for (;;) {
         // Awaited even if the call ends, so that cancelled calls cannot pile up writes in the log.
-        const reply = await this.#attempt(sending);
+        const reply = await this.#attempt(pending);
         if (reply.type !== "ErrorReply") {
-          this.#releaseSlot(sending, true);
+          this.#releaseSlot(pending, true);
           const { usesLeadersStore } = traitsOf(request.type);
           if (usesLeadersStore && "revision" in reply) onRevision(reply.revision);
           return reply as never;
         }
-        if (reply.code === "sessionExpired" && sending.slot !== null) {
-          lane.sessions.forget(sending.slot.session);
-          this.#releaseSlot(sending, false);
+        if (reply.code === "sessionExpired" && pending.slot !== null) {
+          channel.sessions.forget(pending.slot.session);
+          this.#releaseSlot(pending, false);
         }
         retries ??= new Retries(parts, request, caller, call);
-        await retries.after(reply);
+        await retries.awaitRetry(reply);
       }
     } finally {
-      this.#releaseSlot(sending, false);
-      lane.leave();
+      this.#releaseSlot(pending, false);
+      channel.release();
     }
   }
 
@@ -87,42 +87,44 @@ export class Sender {
   async authorize(request: ClientRequest): Promise<void> {
     const { parts, caller } = this.#options;
     if (parts.service.access.policy.judge(request, caller) === null) return;
-    const refusal = await this.#refuse(request);
+    const refusal = await this.#checkAccess(request);
     if (refusal !== null) throw new RefusedError(refusal, caller);
   }
 
-  async #refuse(request: ClientRequest): Promise<ErrorReply | null> {
+  async #checkAccess(request: ClientRequest): Promise<ErrorReply | null> {
     const { parts, caller } = this.#options;
     const denial = await checkPermission(parts.service.access, request, caller);
     return denial === null ? null : parts.service.refuse(request.requestId, denial);
   }
 
-  #attempt(sending: Sending): Promise<ClientReply> {
+  #attempt(pending: PendingRequest): Promise<ClientReply> {
     const { parts, caller } = this.#options;
-    const { request } = sending;
-    if (parts.service.access.policy.judge(request, caller) === null) return this.#submit(sending);
-    return this.#refuse(request).then<ClientReply>((refusal) => refusal ?? this.#submit(sending));
+    const { request } = pending;
+    if (parts.service.access.policy.judge(request, caller) === null) return this.#submit(pending);
+    return this.#checkAccess(request).then<ClientReply>(
+      (refusal) => refusal ?? this.#submit(pending),
+    );
   }
 
-  #submit(sending: Sending): Promise<ClientReply> {
-    const { parts, caller, connection, lane } = this.#options;
-    let { request } = sending;
-    if (this.#isAbandoned(sending)) throw timedOut();
+  #submit(pending: PendingRequest): Promise<ClientReply> {
+    const { parts, caller, connection, channel } = this.#options;
+    let { request } = pending;
+    if (this.#isAbandoned(pending)) throw timedOut();
     if ("session" in request) {
-      const slot = (sending.slot ??= lane.sessions.take());
-      if (slot === null) return this.#submitWithSlot(sending);
+      const slot = (pending.slot ??= channel.sessions.take());
+      if (slot === null) return this.#submitWithSlot(pending);
       request = { ...request, session: slot.session.operation(slot.serial) };
     }
     return new Promise((resolve) => {
-      if (traitsOf(request.type).usesLeadersStore) return lane.handle(request, caller, resolve);
+      if (traitsOf(request.type).usesLeadersStore) return channel.handle(request, caller, resolve);
       parts.service.handle(request, this.context, (reply) => {
-        if (reply.type === "RangeReply") connection.noteRead(bytesOf(reply));
+        if (reply.type === "RangeReply") connection.noteRead(replySizeBytes(reply));
         resolve(reply);
       });
     });
   }
 
-  #isAbandoned({ request, call }: Sending): boolean {
+  #isAbandoned({ request, call }: PendingRequest): boolean {
     const { isEnded, halfClosedAfterMs, needsOutcome } = call;
     if (!isEnded && halfClosedAfterMs === null) return false;
     if (needsOutcome === true || CLIENT_REQUESTS[request.type].effect !== "write") return false;
@@ -130,21 +132,21 @@ export class Sender {
     return isEnded || nowMs - (halfClosedAfterMs ?? nowMs) > HALF_CLOSED_WAIT_MS;
   }
 
-  async #submitWithSlot(sending: Sending): Promise<ClientReply> {
-    const taken = await this.#options.lane.sessions.wait(sending.call);
-    if (taken === null) throw timedOut();
-    if ("type" in taken) return taken;
-    sending.slot = taken;
-    return await this.#submit(sending);
+  async #submitWithSlot(pending: PendingRequest): Promise<ClientReply> {
+    const slotOrError = await this.#options.channel.sessions.wait(pending.call);
+    if (slotOrError === null) throw timedOut();
+    if ("type" in slotOrError) return slotOrError;
+    pending.slot = slotOrError;
+    return await this.#submit(pending);
   }
 
-  #releaseSlot(sending: Sending, isAnswered: boolean): void {
-    if (sending.slot !== null) this.#options.lane.sessions.release(sending.slot, isAnswered);
-    sending.slot = null;
+  #releaseSlot(pending: PendingRequest, isAnswered: boolean): void {
+    if (pending.slot !== null) this.#options.channel.sessions.release(pending.slot, isAnswered);
+    pending.slot = null;
   }
 }
 
-function bytesOf({ kvs, packed }: RangeReply): number {
+function replySizeBytes({ kvs, packed }: RangeReply): number {
   let bytes = packed?.bytes.length ?? 0;
   for (const { key, value } of kvs) bytes += key.length + value.length;
   return bytes;

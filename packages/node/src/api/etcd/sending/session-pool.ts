@@ -13,7 +13,7 @@ export interface Slot {
 }
 
 /** Sends OpenSession once. */
-type Open = (reply: (reply: ClientReply) => void) => void;
+type OpenSession = (reply: (reply: ClientReply) => void) => void;
 
 type Waiter = (result: Slot | ErrorReply | null) => void;
 
@@ -23,12 +23,12 @@ type Waiter = (result: Slot | ErrorReply | null) => void;
  */
 export class SessionPool {
   readonly #clock: Pick<Clock, "nowMs">;
-  readonly #open: Open;
+  readonly #open: OpenSession;
   readonly #waiters = new Set<Waiter>();
   #sessions: Session[] = [];
   #isOpening = false;
 
-  constructor(clock: Pick<Clock, "nowMs">, open: Open) {
+  constructor(clock: Pick<Clock, "nowMs">, open: OpenSession) {
     this.#clock = clock;
     this.#open = open;
   }
@@ -56,7 +56,7 @@ export class SessionPool {
     const stopListening = call.onEnd(() => {
       if (this.#waiters.delete(resolve)) resolve(null);
     });
-    this.#serve();
+    this.#serveWaiters();
     return promise.finally(stopListening);
   }
 
@@ -64,7 +64,7 @@ export class SessionPool {
   release({ session, serial }: Slot, isAnswered: boolean): void {
     session.end(serial);
     if (isAnswered) session.activeMs = this.#clock.nowMs();
-    if (this.#waiters.size > 0) this.#serve();
+    if (this.#waiters.size > 0) this.#serveWaiters();
   }
 
   /** No further write gets a slot in `session`. */
@@ -72,7 +72,7 @@ export class SessionPool {
     this.#sessions = this.#sessions.filter((other) => other !== session);
   }
 
-  #serve(): void {
+  #serveWaiters(): void {
     for (const waiter of this.#waiters) {
       const slot = this.take();
       if (slot === null) break;
@@ -83,14 +83,14 @@ export class SessionPool {
     if (this.#sessions.length >= SESSIONS_MAX) return;
     this.#isOpening = true;
     // The reply may arrive while the driver applies entries, where nothing may be proposed.
-    void new Promise<ClientReply>(this.#open).then((reply) => this.#opened(reply));
+    void new Promise<ClientReply>(this.#open).then((reply) => this.#onOpenReply(reply));
   }
 
-  #opened(reply: ClientReply): void {
+  #onOpenReply(reply: ClientReply): void {
     this.#isOpening = false;
     if (reply.type === "SessionReply") {
       this.#sessions.push(new Session(reply.sessionId, reply.ttlMs, this.#clock.nowMs()));
-      this.#serve();
+      this.#serveWaiters();
     } else if (reply.type === "ErrorReply") {
       // None of these writes was sent, whatever became of the request for a session.
       for (const waiter of this.#waiters) waiter({ ...reply, outcome: "notApplied" });

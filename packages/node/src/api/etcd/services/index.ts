@@ -1,5 +1,5 @@
 import type { Backend } from "../backend.ts";
-import { fromFirstRevision } from "../first-revision.ts";
+import { delayUntilFirstRevision } from "../first-revision.ts";
 import type { Handlers } from "../rpc.ts";
 import { loginHandlers } from "./auth/login.ts";
 import { roleHandlers, userHandlers } from "./auth/users.ts";
@@ -15,7 +15,7 @@ import { watchHandlers } from "./watch.ts";
 /** The handler of each method. A method without one is `Unimplemented`. */
 export function createHandlers(backend: Backend): Partial<Handlers> {
   const reads = new RangeReads(backend);
-  const ofStore = fromFirstRevision(backend.parts, {
+  const ofStore = delayUntilFirstRevision(backend.parts, {
     ...watchHandlers(backend),
     ...kvHandlers(backend, reads),
     ...leaseHandlers(backend),

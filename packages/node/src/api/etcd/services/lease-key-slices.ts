@@ -30,18 +30,18 @@ export async function sendKeysInSlices(
 
 /** Concatenated protobuf messages are one message, with the items of all their lists. */
 function grpcSlice(head: Head, keys: readonly Uint8Array[], from: number): Buffer {
-  const some = LeaseTimeToLiveResponse.frame({ keys: keys.slice(from, from + SLICE_KEYS) });
-  if (from > 0) return some.subarray(PREFIX_BYTES);
+  const frame = LeaseTimeToLiveResponse.frame({ keys: keys.slice(from, from + SLICE_KEYS) });
+  if (from > 0) return frame.subarray(PREFIX_BYTES);
   const first = LeaseTimeToLiveResponse.frame(head);
   // Each key follows its tag, and a length of one or two bytes.
   const keysBytes = keys.reduce((sum, { length }) => sum + (length < 128 ? 2 : 3) + length, 0);
   first.writeUInt32BE(first.length - PREFIX_BYTES + keysBytes, 1);
-  return Buffer.concat([first, some.subarray(PREFIX_BYTES)]);
+  return Buffer.concat([first, frame.subarray(PREFIX_BYTES)]);
 }
 
 function jsonSlice(head: Head, keys: readonly Uint8Array[], from: number): Buffer {
-  const some = keys.slice(from, from + SLICE_KEYS);
-  const items = JSON.stringify(toJson(LeaseTimeToLiveResponse, { keys: some })["keys"]);
+  const batch = keys.slice(from, from + SLICE_KEYS);
+  const items = JSON.stringify(toJson(LeaseTimeToLiveResponse, { keys: batch })["keys"]);
   const fields = JSON.stringify(toJson(LeaseTimeToLiveResponse, head)).slice(0, -1);
   const before = from === 0 ? `${fields},"keys":[` : ",";
   return Buffer.from(before + items.slice(1, -1) + (from + SLICE_KEYS < keys.length ? "" : "]}"));

@@ -21,7 +21,7 @@ const WHOLE_MAX_BYTES: number = 4 * 1024 * 1024;
 
 type KeepAliveResponse = etcd.Init<etcd.LeaseKeepAliveResponse>;
 
-interface Pending {
+interface PendingKeepAlive {
   result: KeepAliveResponse | EtcdError | null;
   readonly memory: RequestMemory | undefined;
 }
@@ -32,7 +32,7 @@ export function leaseHandlers(
   return {
     LeaseGrant: async (request, call) => {
       const { revision, leaseId, ttlMs } = await grant(backend, request, call);
-      return { header: backend.header(revision), id: leaseId, ttl: secondsOf(ttlMs) };
+      return { header: backend.header(revision), id: leaseId, ttl: toSeconds(ttlMs) };
     },
     LeaseRevoke: async ({ id }, call) => {
       if (id === null) {
@@ -77,11 +77,14 @@ function randomLeaseId({ parts: { random } }: Backend): LeaseId {
   return leaseIdOf(words) ?? "1";
 }
 
-function secondsOf(durationMs: number): number {
+function toSeconds(durationMs: number): number {
   return Math.floor(durationMs / 1000);
 }
 
-/** No lease has the id 0, and no native request can name it. Any user may learn that. */
+/**
+ * Checks only that the caller is a valid user. For lease id 0, which never exists and which no
+ * native request can carry.
+ */
 function authorize(sender: Sender): Promise<void> {
   return sender.authorize({ type: "LeaseTimeToLive", requestId: 1, leaseId: "1", keys: false });
 }
@@ -108,8 +111,8 @@ async function timeToLive(
     const bytes = keys.reduce((sum, { length }) => sum + ITEM_BYTES + 2 * length, 0);
     if (!fits(bytes)) return null;
     if (page.hasMoreKeys === true) continue;
-    const ttl = secondsOf(page.ttlMs);
-    const head = { header, id, ttl, grantedTtl: secondsOf(page.grantedTtlMs) };
+    const ttl = toSeconds(page.ttlMs);
+    const head = { header, id, ttl, grantedTtl: toSeconds(page.grantedTtlMs) };
     if (bytes <= WHOLE_MAX_BYTES) return { ...head, keys };
     await sendKeysInSlices(call, backend.parts.clock, head, keys);
     return {};
@@ -125,7 +128,7 @@ class KeepAlives implements RequestStream<etcd.LeaseRef> {
   readonly #call: Call;
   readonly #sender: Sender;
   readonly #responses: ResponseStream<etcd.LeaseKeepAliveResponse>;
-  readonly #queue: Pending[] = [];
+  readonly #queue: PendingKeepAlive[] = [];
   #isHalfClosed = false;
 
   constructor(
@@ -144,7 +147,7 @@ class KeepAlives implements RequestStream<etcd.LeaseRef> {
   }
 
   onRequest({ id }: etcd.LeaseRef, memory?: RequestMemory): void {
-    const pending: Pending = { result: null, memory };
+    const pending: PendingKeepAlive = { result: null, memory };
     if (this.#queue.push(pending) >= KEEP_ALIVES_MAX) this.#responses.setPaused(true);
     void this.#keepAlive(id).then((result) => {
       pending.result = result;
@@ -164,7 +167,7 @@ class KeepAlives implements RequestStream<etcd.LeaseRef> {
         return {};
       }
       const request = { type: "LeaseKeepAlive", requestId: 1, leaseId: id } as const;
-      return { id, ttl: secondsOf((await this.#sender.send(request, this.#call)).ttlMs) };
+      return { id, ttl: toSeconds((await this.#sender.send(request, this.#call)).ttlMs) };
     } catch (error) {
       if (error instanceof EtcdError) return error;
       throw error;

@@ -32,14 +32,14 @@ export interface ParsedToken {
   /** DER, from the leaf upwards. */
   readonly chain: readonly Buffer[];
   /** The claims, if the holder of `publicKey` has signed them. */
-  claimsBy(publicKey: KeyObject): Claims | null;
+  verifyClaims(publicKey: KeyObject): Claims | null;
 }
 
 export function signToken(claims: Claims, { cert, key }: TlsCredentials): string {
   const { user, version, origin, expiresAtMs } = claims;
   const text = Buffer.from(JSON.stringify([user, version, origin, expiresAtMs]));
   const privateKey = createPrivateKey(key);
-  const signature = sign(digestFor(privateKey), signed(text), privateKey);
+  const signature = sign(digestFor(privateKey), signedPayload(text), privateKey);
   const chain = (pemBlocks(cert, "CERTIFICATE") ?? []).map((pem) =>
     Buffer.from(pem.replaceAll(/-----[^-]+-----/gu, ""), "base64"),
   );
@@ -52,8 +52,8 @@ export function parseToken(token: string): ParsedToken | null {
   if (parts.length < 3 || parts.length > 2 + CHAIN_MAX) return null;
   const [text, signature, ...chain] = parts.map((part) => Buffer.from(part, "base64url"));
   if (text === undefined || signature === undefined) return null;
-  const claimsBy = (publicKey: KeyObject): Claims | null => {
-    if (!verify(digestFor(publicKey), signed(text), publicKey, signature)) return null;
+  const verifyClaims = (publicKey: KeyObject): Claims | null => {
+    if (!verify(digestFor(publicKey), signedPayload(text), publicKey, signature)) return null;
     const [user, version, origin, expiresAtMs] = JSON.parse(text.toString()) as [
       string,
       number,
@@ -62,10 +62,10 @@ export function parseToken(token: string): ParsedToken | null {
     ];
     return { user, version, origin, expiresAtMs };
   };
-  return { chain, claimsBy };
+  return { chain, verifyClaims };
 }
 
-function signed(claims: Buffer): Buffer {
+function signedPayload(claims: Buffer): Buffer {
   return Buffer.concat([Buffer.from(SIGNED_PREFIX), claims]);
 }
 

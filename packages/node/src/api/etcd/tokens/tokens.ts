@@ -11,7 +11,7 @@ import { parseToken, signToken } from "./token-format.ts";
 export const TOKEN_LIFETIME_MS: number = 2 * 3_600_000;
 /** As in etcd, use prolongs a token on the node that sees it. Some clients never log in again. */
 export const TOKEN_IDLE_MS = 300_000;
-/** By their digests, so the cache takes about 2 MiB however long they are. */
+/** Tokens are cached by digest, so the cache takes about 2 MiB however long they are. */
 const CACHED_MAX = 4096;
 
 export interface TokensOptions {
@@ -23,7 +23,7 @@ export interface TokensOptions {
   readonly wallMs: () => number;
 }
 
-interface Verified extends Claims {
+interface VerifiedToken extends Claims {
   readonly principal: Principal;
   /** The name of the node that signed it. */
   readonly issuer: string;
@@ -43,7 +43,7 @@ interface Verified extends Claims {
 export class Tokens {
   readonly #options: TokensOptions;
   /** Roughly in the order of last use. */
-  readonly #cache = new Map<string, Verified>();
+  readonly #cache = new Map<string, VerifiedToken>();
   readonly #checks = new WeakMap<TlsCredentials, TrustCheck>();
   /** Each call looks up its token several times in a row. */
   #last = { token: "", digest: "" };
@@ -69,24 +69,26 @@ export class Tokens {
     const nowMs = wallMs();
     const digest = this.#digestOf(token);
     const cached = this.#cache.get(digest);
-    const found =
+    const verified =
       cached !== undefined && this.#isCurrent(cached, nowMs) ? cached : this.#verify(token, nowMs);
     const isInUse = cached !== undefined && nowMs - cached.usedAtMs < TOKEN_IDLE_MS;
     const isValid =
-      found !== null &&
-      (nowMs < found.expiresAtMs || isInUse) &&
-      nowMs < found.chainExpiresAtMs &&
-      found.origin === origin() &&
-      members().some((id) => id === found.issuer || nameOfMember(id) === found.issuer);
+      verified !== null &&
+      (nowMs < verified.expiresAtMs || isInUse) &&
+      nowMs < verified.chainExpiresAtMs &&
+      verified.origin === origin() &&
+      members().some((id) => id === verified.issuer || nameOfMember(id) === verified.issuer);
     if (!isValid) {
       this.#cache.delete(digest);
       return null;
     }
-    if (found !== cached || nowMs - found.usedAtMs > 1000) this.#remember(digest, found, nowMs);
-    return found.principal;
+    if (verified !== cached || nowMs - verified.usedAtMs > 1000) {
+      this.#remember(digest, verified, nowMs);
+    }
+    return verified.principal;
   }
 
-  #isCurrent(cached: Verified | undefined, nowMs: number): boolean {
+  #isCurrent(cached: VerifiedToken | undefined, nowMs: number): boolean {
     return cached?.trust === this.#options.tls.current && nowMs < cached.recheckAtMs;
   }
 
@@ -95,33 +97,33 @@ export class Tokens {
     return this.#last.digest;
   }
 
-  #remember(digest: string, found: Verified, nowMs: number): void {
-    found.usedAtMs = nowMs;
+  #remember(digest: string, verified: VerifiedToken, nowMs: number): void {
+    verified.usedAtMs = nowMs;
     this.#cache.delete(digest);
-    this.#cache.set(digest, found);
+    this.#cache.set(digest, verified);
     if (this.#cache.size <= CACHED_MAX) return;
     const [oldest = ""] = this.#cache.keys();
     this.#cache.delete(oldest);
   }
 
-  #verify(token: string, nowMs: number): Verified | null {
+  #verify(token: string, nowMs: number): VerifiedToken | null {
     const { tls, clusterId } = this.#options;
     const parsed = parseToken(token);
     if (parsed === null) return null;
     const trust = tls.current;
     try {
-      const links = parsed.chain.map((der) => new X509Certificate(der));
-      const [leaf] = links;
+      const certificates = parsed.chain.map((der) => new X509Certificate(der));
+      const [leaf] = certificates;
       const issuer = leaf === undefined ? null : nodeNamedBy(leaf, clusterId);
       if (leaf === undefined || issuer === null) return null;
-      if (links.some(({ validFrom }) => nowMs < Date.parse(validFrom))) return null;
-      const check = this.#checkOf(trust);
+      if (certificates.some(({ validFrom }) => nowMs < Date.parse(validFrom))) return null;
+      const check = this.#trustCheckFor(trust);
       if (!check.accepts(parsed.chain, nowMs)) return null;
-      const claims = parsed.claimsBy(leaf.publicKey);
+      const claims = parsed.verifyClaims(leaf.publicKey);
       if (claims === null) return null;
       const credential = { kind: "password", version: claims.version } as const;
       const principal = { kind: "user", name: claims.user, credential } as const;
-      const chainExpiresAtMs = Math.min(...links.map(({ validTo }) => Date.parse(validTo)));
+      const chainExpiresAtMs = Math.min(...certificates.map(({ validTo }) => Date.parse(validTo)));
       const times = { chainExpiresAtMs, recheckAtMs: check.nextChangeMs(nowMs), usedAtMs: nowMs };
       return { ...claims, principal, issuer, trust, ...times };
     } catch {
@@ -130,7 +132,7 @@ export class Tokens {
     }
   }
 
-  #checkOf(trust: TlsCredentials): TrustCheck {
+  #trustCheckFor(trust: TlsCredentials): TrustCheck {
     const check = this.#checks.get(trust) ?? new TrustCheck(trust);
     this.#checks.set(trust, check);
     return check;
@@ -140,6 +142,6 @@ export class Tokens {
 /** As in a handshake, a certificate needs exactly one `quorate://` name. */
 function nodeNamedBy({ subjectAltName = "" }: X509Certificate, clusterId: string): string | null {
   const uris = subjectAltName.split(", ").filter((name) => /^URI:"?quorate:/iu.test(name));
-  const named = uris.length === 1 ? parseIdentityUri(uris[0]?.slice(4) ?? "") : null;
-  return named?.kind === "node" && named.clusterId === clusterId ? named.name : null;
+  const identity = uris.length === 1 ? parseIdentityUri(uris[0]?.slice(4) ?? "") : null;
+  return identity?.kind === "node" && identity.clusterId === clusterId ? identity.name : null;
 }

@@ -4,11 +4,11 @@ import type { Account } from "../../../budget/account.ts";
 import type { MemoryBudget } from "../../../budget/memory-budget.ts";
 import type { Owner } from "../../../budget/shares.ts";
 import type { Clock } from "../../../ports/clock.ts";
-import { sourceOf } from "../../../service/access/source-of.ts";
+import { sourceKey } from "../../../service/access/source-key.ts";
 import type { Caller } from "../../../service/request-context.ts";
 import type { ReplyScheduler, ReplySource } from "../../shared/reply-scheduler.ts";
 import type { ClientConnection } from "../rpc.ts";
-import { CONNECTION_BYTES, streamsWithin } from "./calls/call-costs.ts";
+import { CONNECTION_BYTES, maxStreamsFor } from "./calls/call-costs.ts";
 import type { ClientSocket } from "./client-socket.ts";
 import { ConnectionAccounts } from "./connection-accounts.ts";
 import {
@@ -20,25 +20,28 @@ import {
   OVERHEAD,
   SATURATED_BYTES,
 } from "./limits.ts";
-import type { LoginDeadlines, Stranger } from "./login-deadlines.ts";
+import type { LoginDeadlines, UnauthenticatedConnection } from "./login-deadlines.ts";
 import { Overhead, type OverheadPoll } from "./overhead.ts";
 import { Semaphore } from "./semaphore.ts";
 import type { SessionLimits } from "./session-limits.ts";
-import type { Job, JobQueue, Turns } from "./turns.ts";
+import type { Job, JobQueue, JobScheduler } from "./job-scheduler.ts";
 
 /** What all connections of the port share. */
 export interface SharedBudgets {
   readonly budget: MemoryBudget;
   readonly clock: Clock;
   readonly scheduler: ReplyScheduler;
-  /** Strangers have their own, so that however many they are, they take little time from users. */
-  readonly turns: { readonly users: Turns; readonly strangers: Turns };
+  /**
+   * Unauthenticated clients ("strangers") are scheduled separately, so that any number of them
+   * takes little time from users.
+   */
+  readonly turns: { readonly users: JobScheduler; readonly strangers: JobScheduler };
   readonly deadlines: LoginDeadlines;
   readonly polls: { readonly users: OverheadPoll; readonly strangers: OverheadPoll };
 }
 
 /** The unsent reply of a unary call, or the unsent responses of a stream. */
-type Unsent = "reply" | "stream";
+type UnsentKind = "reply" | "stream";
 
 interface ConnectionCall {
   readonly name: MethodName;
@@ -49,8 +52,11 @@ interface ConnectionCall {
   onWritable(): void;
 }
 
-/** One client's connection: its standing, its turns, and the backpressure on its calls. */
-export class ApiConnection implements ClientConnection, ReplySource, Stranger {
+/**
+ * One client's connection: its authentication state, its scheduling, and the backpressure on its
+ * calls.
+ */
+export class ApiConnection implements ClientConnection, ReplySource, UnauthenticatedConnection {
   readonly address: string;
   readonly source: string;
   readonly isEncrypted: boolean;
@@ -81,7 +87,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
   /** The streams that found the connection saturated, in that order. */
   readonly #blocked = new Set<ConnectionCall>();
   #closeListeners: (() => void)[] | null = [];
-  readonly #unsentBytes: Record<Unsent, number> = { reply: 0, stream: 0 };
+  readonly #unsentBytes: Record<UnsentKind, number> = { reply: 0, stream: 0 };
   #isUsed = false;
   #readBytes = 0;
   #frames = 0;
@@ -94,7 +100,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
     ownerOf: (caller: Caller) => Owner,
   ) {
     this.address = socket.remoteAddress;
-    this.source = `host ${sourceOf(this.address)}`;
+    this.source = `host ${sourceKey(this.address)}`;
     this.isEncrypted = socket.isEncrypted;
     this.identity = socket.remoteIdentity;
     this.socket = socket;
@@ -126,14 +132,14 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
   }
 
   get callsMax(): number {
-    return this.socket.isKnown ? CALLS_MAX : ANONYMOUS_CALLS_MAX;
+    return this.socket.isAuthenticated ? CALLS_MAX : ANONYMOUS_CALLS_MAX;
   }
 
   get sender(): string {
-    return this.socket.isKnown ? this.account.owner.name : "strangers";
+    return this.socket.isAuthenticated ? this.account.owner.name : "strangers";
   }
 
-  get activity(): Stranger["activity"] {
+  get activity(): UnauthenticatedConnection["activity"] {
     for (const call of this.calls) if (call.awaitsNode) return "served";
     return this.calls.size > 0 ? "open" : "idle";
   }
@@ -147,7 +153,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
     const known = this.#accounts.get(caller);
     if (known !== undefined) return known;
     const account = this.#accounts.add(caller);
-    this.review();
+    this.updateOwner();
     return account;
   }
 
@@ -156,28 +162,28 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
   }
 
   /** Charges the connection to its user. Call at first, and whenever users may have changed. */
-  review(): void {
+  updateOwner(): void {
     if (this.isClosed) return;
     const { deadlines, polls } = this.#shared;
     const accounts = this.#accounts;
-    const user = accounts.review();
+    const user = accounts.updateOwners();
     const shortfall = user === null || this.refusal !== null ? null : accounts.chargeTo(user);
-    // The client is told why, as a stranger.
+    // The client is treated as unauthenticated, and its calls fail with the reason.
     if (shortfall !== null) {
       this.refusal = new EtcdError(Code.unavailable, `quorate: ${shortfall.message}`);
     }
-    const isKnown = user !== null && this.refusal === null;
-    this.socket.isKnown = isKnown;
-    polls[isKnown ? "strangers" : "users"].remove(this);
-    polls[isKnown ? "users" : "strangers"].add(this);
-    if (isKnown) {
+    const isAuthenticated = user !== null && this.refusal === null;
+    this.socket.isAuthenticated = isAuthenticated;
+    polls[isAuthenticated ? "strangers" : "users"].remove(this);
+    polls[isAuthenticated ? "users" : "strangers"].add(this);
+    if (isAuthenticated) {
       this.socket.isAdmitted = true;
       deadlines.remove(this);
       this.limits?.raiseCallsMax(CALLS_MAX);
     } else {
       deadlines.add(this);
       if (!this.isAdmitted) this.tryAdmit();
-      else if (!deadlines.findRoom(this)) this.evict();
+      else if (!deadlines.admitOrEvictOthers(this)) this.evict();
     }
   }
 
@@ -187,11 +193,13 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
 
   /** Whether `job` may take one step now. If not, it is resumed in its turn. */
   allows(job: Job): boolean {
-    return !this.isClosed && this.#turns().allows(job, this.#jobs);
+    return !this.isClosed && this.#jobScheduler().allows(job, this.#jobs);
   }
 
   noteCall(): void {
-    if (!this.#isUsed && !this.isAdmitted && !this.isClosed) this.#shared.deadlines.findRoom(this);
+    if (!this.#isUsed && !this.isAdmitted && !this.isClosed) {
+      this.#shared.deadlines.admitOrEvictOthers(this);
+    }
     this.#isUsed = true;
     this.overhead.credit(OVERHEAD.callBytes);
     this.#noteFrames(FRAMES.call);
@@ -203,8 +211,8 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
     this.#noteFrames(1);
   }
 
-  /** If it has no room for a stream's response, `call` is told once it has. */
-  hasRoomFor(call: ConnectionCall): boolean {
+  /** Whether a stream's response can be buffered now. If not, `call` is notified once it can. */
+  hasCapacityFor(call: ConnectionCall): boolean {
     if (!this.#isSaturated()) return true;
     this.#blocked.add(call);
     return false;
@@ -229,7 +237,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
   }
 
   whenWritable(read: () => void): void {
-    if (this.isClosed || (this.#reads.size === 0 && this.#takesReplies() && this.#hasBudget())) {
+    if (this.isClosed || (this.#reads.size === 0 && this.#canSendReplies() && this.#hasBudget())) {
       read();
     } else {
       this.#reads.add(read);
@@ -244,7 +252,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
 
   sendNext(): number {
     const [read] = this.#reads;
-    if (read === undefined || !(this.isClosed || this.#takesReplies())) return 0;
+    if (read === undefined || !(this.isClosed || this.#canSendReplies())) return 0;
     this.#reads.delete(read);
     const before = this.#readBytes;
     read();
@@ -253,7 +261,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
   }
 
   /** Counts bytes that wait for the client, or takes them back. */
-  noteUnsent(bytes: number, kind: Unsent): void {
+  noteUnsent(bytes: number, kind: UnsentKind): void {
     this.#unsentBytes[kind] += bytes;
     if (this.isClosed || bytes > 0) return;
     if (kind === "stream") this.#unblock();
@@ -261,7 +269,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
   }
 
   evict(): void {
-    if (!this.socket.isKnown) this.sendGoaway?.();
+    if (!this.socket.isAuthenticated) this.sendGoaway?.();
     this.disconnect();
   }
 
@@ -285,24 +293,24 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
 
   #countOpenEnded(change: number): void {
     this.openEndedCount += change;
-    this.limits?.setOpenEnded(this.openEndedCount, streamsWithin(this.account.largestBytes));
+    this.limits?.setOpenEnded(this.openEndedCount, maxStreamsFor(this.account.largestBytes));
   }
 
   /** Node.js parses all that a socket has ready, and cannot be paused. A flood ends the connection. */
   #noteFrames(count: number): void {
-    const turns = this.#turns();
-    if (this.#framesIteration !== turns.iteration) this.#frames = 0;
-    this.#framesIteration = turns.iteration;
+    const jobs = this.#jobScheduler();
+    if (this.#framesIteration !== jobs.iteration) this.#frames = 0;
+    this.#framesIteration = jobs.iteration;
     this.#frames += count;
-    turns.noteFrames(count);
-    const isCrowded = turns.frames > FRAMES.strangersMax;
-    const strangerMax = isCrowded ? FRAMES.crowdedMax : FRAMES.strangersMax;
+    jobs.noteFrames(count);
+    const isOverloaded = jobs.frames > FRAMES.strangersMax;
+    const anonymousMax = isOverloaded ? FRAMES.crowdedMax : FRAMES.strangersMax;
     const userMax = FRAMES.perStream * (this.limits?.streamsMax ?? CALLS_MAX);
-    if (this.#frames > (this.socket.isKnown ? userMax : strangerMax)) this.disconnect();
+    if (this.#frames > (this.socket.isAuthenticated ? userMax : anonymousMax)) this.disconnect();
   }
 
-  #turns(): Turns {
-    return this.#shared.turns[this.socket.isKnown ? "users" : "strangers"];
+  #jobScheduler(): JobScheduler {
+    return this.#shared.turns[this.socket.isAuthenticated ? "users" : "strangers"];
   }
 
   /** Streams that are not read must leave the user enough of the budget for other calls. */
@@ -319,7 +327,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Stranger {
   }
 
   /** A stream that the client does not read must not hold up its other calls, so it does not count. */
-  #takesReplies(): boolean {
+  #canSendReplies(): boolean {
     return this.#unsentBytes.reply < CONGESTED_BYTES;
   }
 

@@ -13,7 +13,7 @@ import { AuthorityFilter } from "./encoding/authority-filter.ts";
 import { ByteQueue } from "./encoding/byte-queue.ts";
 
 /** More than flow control lets a client send before it has seen the server's settings. */
-const HELD_MAX_BYTES = 128 * 1024;
+const BUFFERED_MAX_BYTES = 128 * 1024;
 /** A request waits this long for the client to acknowledge our settings. */
 const ACK_WAIT_MS = 1000;
 
@@ -28,41 +28,41 @@ export function repairAuthority(
   ackWaitMs: number = ACK_WAIT_MS,
 ): () => void {
   const filter = new AuthorityFilter();
-  const held = new ByteQueue();
+  const buffered = new ByteQueue();
   let deadline: { cancel(): void } | null = null;
-  let hasGreeted = false;
+  let hasSentSettings = false;
   let isDone = false;
 
   const handOver = (): void => {
     if (isDone || socket.destroyed) return;
     isDone = true;
     deadline?.cancel();
-    socket.off("data", take).pause();
-    const first = held.buffer.subarray(held.start, held.end);
-    held.skip(held.length);
+    socket.off("data", onData).pause();
+    const first = buffered.buffer.subarray(buffered.start, buffered.end);
+    buffered.skip(buffered.length);
     if (filter.need !== "once" || filter.isAckDue) return ready(relay(socket, filter, first));
     socket.unshift(Buffer.concat([first, filter.rest()]));
     ready(socket);
   };
 
-  const take = (chunk: Buffer): void => {
-    held.push(filter.take(chunk));
-    if (filter.need === "always" || held.length > HELD_MAX_BYTES) {
+  const onData = (chunk: Buffer): void => {
+    buffered.push(filter.process(chunk));
+    if (filter.need === "always" || buffered.length > BUFFERED_MAX_BYTES) {
       handOver();
     } else if (filter.need === "once") {
       if (filter.isAckDue) deadline ??= systemStack.after(ackWaitMs, handOver);
       else handOver();
-    } else if (filter.hasSettings && !hasGreeted) {
+    } else if (filter.hasSettings && !hasSentSettings) {
       // Go sends no request before it has the server's settings.
-      hasGreeted = true;
+      hasSentSettings = true;
       filter.isAckDue = true;
       socket.write(settingsFrame(callsMax));
     }
   };
 
   socket.once("close", () => deadline?.cancel());
-  take((socket.read() as Buffer | null) ?? Buffer.alloc(0));
-  if (!isDone) socket.on("data", take).resume();
+  onData((socket.read() as Buffer | null) ?? Buffer.alloc(0));
+  if (!isDone) socket.on("data", onData).resume();
   return handOver;
 }
 
@@ -93,8 +93,8 @@ function relay(socket: Socket, filter: AuthorityFilter, first: Buffer): Duplex {
     },
   });
   socket.on("data", (chunk: Buffer) => {
-    const passed = filter.take(chunk);
-    if (passed.length > 0 && !stream.push(passed)) socket.pause();
+    const filtered = filter.process(chunk);
+    if (filtered.length > 0 && !stream.push(filtered)) socket.pause();
   });
   socket.once("close", () => stream.destroy());
   stream.push(first);

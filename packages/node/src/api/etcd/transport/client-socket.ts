@@ -14,10 +14,13 @@ export class ClientSocket implements TrackedConnection {
   readonly remoteIdentity: Identity | null;
   readonly remoteChain: readonly Uint8Array[];
   /** Whether it has a valid user. */
-  isKnown = false;
-  /** Whether it has got its room in the memory budget. Until then, the listener limits such sockets. */
+  isAuthenticated = false;
+  /**
+   * Whether the memory budget has admitted it. Until then, the listener limits the number of such
+   * sockets.
+   */
   isAdmitted = false;
-  /** The user that the connection counts against. Its `ApiConnection` knows. */
+  /** The user that the connection counts against. Set by its `ApiConnection`. */
   owner: () => Owner = () => ({ kind: "stranger", name: "" });
   /** Whether one of its calls waits for the node, as a login does. */
   isServed: () => boolean = () => false;

@@ -2,14 +2,14 @@ import type { Account, Shortfall } from "../../../budget/account.ts";
 import type { MemoryBudget } from "../../../budget/memory-budget.ts";
 import type { Owner } from "../../../budget/shares.ts";
 import type { Caller } from "../../../service/request-context.ts";
-import { Holding } from "../holding.ts";
+import { MemoryCharge } from "../memory-charge.ts";
 import { CALLER_BYTES } from "./calls/call-costs.ts";
 
 export interface ConnectionAccountsOptions {
   readonly budget: MemoryBudget;
-  /** The client's host, as a stranger. */
+  /** The client's host, which is charged while the connection is unauthenticated. */
   readonly host: Owner;
-  /** What the connection itself takes. */
+  /** The memory of the connection itself. */
   readonly bytes: number;
   readonly ownerOf: (caller: Caller) => Owner;
   readonly onEvicted: () => void;
@@ -23,7 +23,7 @@ export class ConnectionAccounts {
   readonly own: Account;
   readonly #options: ConnectionAccountsOptions;
   readonly #byCaller = new Map<Caller, Account>();
-  readonly #holding = new Holding();
+  readonly #memory = new MemoryCharge();
 
   constructor(options: ConnectionAccountsOptions) {
     this.#options = options;
@@ -43,8 +43,11 @@ export class ConnectionAccounts {
     return account;
   }
 
-  /** Follows the policy. Returns the first valid user, if there is one. */
-  review(): Owner | null {
+  /**
+   * Reassigns each caller's account under the current access policy. Returns the first valid user,
+   * if there is one.
+   */
+  updateOwners(): Owner | null {
     let first: Owner | null = null;
     for (const [caller, account] of this.#byCaller) {
       account.assign(this.#options.ownerOf(caller));
@@ -53,28 +56,31 @@ export class ConnectionAccounts {
     return first;
   }
 
-  /** Returns false if the strangers have no room for the connection. Nobody is charged then. */
+  /**
+   * Returns false if the budget for unauthenticated clients cannot hold the connection. Nobody is
+   * charged then.
+   */
   chargeToHost(): boolean {
     const { own } = this;
     const { host, bytes } = this.#options;
-    if (own.owner.kind !== "stranger") this.#holding.release();
+    if (own.owner.kind !== "stranger") this.#memory.release();
     own.assign(host);
-    if (own.hasRoom("connections", bytes)) this.#holding.set(own, "connections", bytes);
-    return this.#holding.bytes > 0;
+    if (own.hasRoom("connections", bytes)) this.#memory.set(own, "connections", bytes);
+    return this.#memory.bytes > 0;
   }
 
   /** Nobody is charged for the connection if this is refused. */
   chargeTo(owner: Owner): Shortfall | null {
     const { own } = this;
     const isSame = own.owner.kind === owner.kind && own.owner.name === owner.name;
-    if (isSame && this.#holding.bytes > 0) return null;
-    this.#holding.release();
+    if (isSame && this.#memory.bytes > 0) return null;
+    this.#memory.release();
     own.assign(owner);
     const { bytes } = this.#options;
     const { connections, watches, waiters } = own.user.usage;
     // Requests in progress pass soon, and must not keep out a user that is within its share.
     const isWithinShare = connections + watches + waiters + bytes <= own.largestBytes;
-    return this.#holding.trySet(own, "connections", bytes, isWithinShare);
+    return this.#memory.trySet(own, "connections", bytes, isWithinShare);
   }
 
   close(): void {

@@ -20,7 +20,7 @@ const HTTP2_START = "PRI";
 /** The kernel probes a silent client after this long, so that one that has vanished loses its watches. */
 const KEEP_ALIVE_MS = 30_000;
 
-/** Beyond the limit on connections, this many sockets may be open to show whose they are. */
+/** This many sockets may exceed the limit on connections while their users are being identified. */
 const SPARE_SOCKETS = 32;
 
 /** The reply to Quorate's own client. Released clients know its code, and print its text. */
@@ -48,12 +48,12 @@ export interface EtcdListenerOptions {
 export class EtcdListener implements Listener {
   host = "";
   port = 0;
-  /** It has none of the native protocol. */
+  /** Always empty: this port has no connections of the native protocol. */
   readonly connections: Listener["connections"] = new Set();
   readonly #options: EtcdListenerOptions;
   readonly #servers: StreamServer[] = [];
   readonly #sockets = new Set<ByteStream>();
-  readonly #strangers: UnauthenticatedSockets;
+  readonly #unauthenticated: UnauthenticatedSockets;
   readonly #clients: PortClients;
   #released: Promise<unknown> | null = null;
 
@@ -62,10 +62,11 @@ export class EtcdListener implements Listener {
     this.#options = options;
     this.#clients = new PortClients(connectionsMax);
     const { hasCertificate } = security();
-    // Sockets without an account may take as much again as the strangers' pool, with the same share for a host.
+    // Sockets without an account may take as much memory again as the pool for unauthenticated
+    // clients, with the same share per host.
     const bytes = CONNECTION_BYTES[hasCertificate ? "encrypted" : "plain"];
     const totalMax = Math.max(64, Math.floor(budget.strangers.capacityBytes / bytes));
-    this.#strangers = new UnauthenticatedSockets({
+    this.#unauthenticated = new UnauthenticatedSockets({
       limits: { totalMax, perAddressMax: hasCertificate ? (5 / 8) * totalMax : Infinity },
       helloTimeoutMs: options.greetingTimeoutMs,
       stack: systemStack,
@@ -119,7 +120,7 @@ export class EtcdListener implements Listener {
       },
       {
         onSocket: (socket) => this.#track(socket),
-        onTlsOffered: (socket, start) => this.#strangers.queueTls(socket, start),
+        onTlsOffered: (socket, start) => this.#unauthenticated.queueTls(socket, start),
         onStream: (stream, socket = stream) => this.#admit(stream, socket),
         onHandshakeFailed: (error, socket) =>
           this.#reject(connectionErrorFrom(error, addressOf(socket))),
@@ -131,11 +132,11 @@ export class EtcdListener implements Listener {
   #track(socket: ByteStream): void {
     this.#sockets.add(socket);
     socket.once("close", () => this.#sockets.delete(socket));
-    this.#strangers.add(socket);
+    this.#unauthenticated.add(socket);
   }
 
-  #count(client: ClientSocket): void {
-    const counted = {
+  #register(client: ClientSocket): void {
+    const portClient = {
       owner: () => client.owner(),
       disconnect: () => {
         const message = "the port is full, and this user holds the most connections";
@@ -143,8 +144,8 @@ export class EtcdListener implements Listener {
         client.close();
       },
     };
-    client.onceClosed(() => this.#clients.remove(counted));
-    this.#clients.add(counted);
+    client.onceClosed(() => this.#clients.remove(portClient));
+    this.#clients.add(portClient);
   }
 
   #admit(stream: ByteStream, socket: ByteStream): void {
@@ -153,13 +154,13 @@ export class EtcdListener implements Listener {
     if (this.#released !== null || stream.destroyed) return void stream.destroy();
     const client = new ClientSocket(stream);
     client.stream.setNoDelay(true).setKeepAlive(true, KEEP_ALIVE_MS);
-    this.#strangers.awaitHello(socket);
+    this.#unauthenticated.awaitHello(socket);
     this.#sniff(client, (isHttp2) => {
       const security = this.#options.security();
       const refusal = security.admitClient(client, stream.remoteCertificate);
       this.#options.onClient(client, isHttp2, refusal);
-      this.#strangers.established(socket, () => client.isAdmitted, client.isServed);
-      if (!stream.destroyed) this.#count(client);
+      this.#unauthenticated.established(socket, () => client.isAdmitted, client.isServed);
+      if (!stream.destroyed) this.#register(client);
     });
   }
 

@@ -2,7 +2,7 @@ import type { HelloRefused } from "@quorate/wire";
 import { Code, EtcdError } from "@quorate/wire/etcd";
 import { TLS_REQUIRED } from "@quorate/wire/net";
 import type { MemoryBudget } from "../../../budget/memory-budget.ts";
-import type { Phase } from "../../../monitoring/monitored-node.ts";
+import type { NodePhase } from "../../../monitoring/monitored-node.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import { assert } from "../../../raft/index.ts";
 import type { Log } from "../../../reports/log.ts";
@@ -15,7 +15,7 @@ import type { NodeParts } from "../node-parts.ts";
 import { createHandlers } from "../services/index.ts";
 import { ApiConnection, type SharedBudgets } from "./api-connection.ts";
 import { CallGate } from "./calls/call-gate.ts";
-import { statusOf } from "./calls/call-outcome.ts";
+import { toEtcdError } from "./calls/call-outcome.ts";
 import { CallRouter } from "./calls/call-router.ts";
 import type { ClientSocket } from "./client-socket.ts";
 import { EtcdListener } from "./etcd-listener.ts";
@@ -28,7 +28,7 @@ import { LoginDeadlines } from "./login-deadlines.ts";
 import { OpenCalls, STOPPED } from "./calls/open-calls.ts";
 import { OverheadPoll } from "./overhead.ts";
 import { StatusPages } from "./status-pages.ts";
-import { Turns } from "./turns.ts";
+import { JobScheduler } from "./job-scheduler.ts";
 
 const GATEWAY_PATH = /^\/v3(?:beta)?\/(?<path>.*)$/u;
 
@@ -48,7 +48,7 @@ export interface EtcdPortOptions {
   readonly meter: Meter | undefined;
 }
 
-interface Serving {
+interface ServingState {
   readonly router: CallRouter;
   readonly calls: OpenCalls;
   readonly callers: Callers;
@@ -57,7 +57,7 @@ interface Serving {
 /** The port of etcd's API. It answers probes from the start, and calls once the node serves. */
 export class EtcdPort {
   /** The owner keeps it up to date. */
-  phase: Phase = { kind: "loading" };
+  phase: NodePhase = { kind: "loading" };
   /** The owner makes it listen. */
   readonly listener: EtcdListener;
   readonly #options: EtcdPortOptions;
@@ -66,7 +66,7 @@ export class EtcdPort {
   readonly #budgets: SharedBudgets;
   readonly #connections = new Set<ApiConnection>();
   #security: PortSecurity;
-  #serving: Serving | null = null;
+  #serving: ServingState | null = null;
 
   constructor(options: EtcdPortOptions) {
     this.#options = options;
@@ -78,8 +78,8 @@ export class EtcdPort {
       clock,
       scheduler: new ReplyScheduler(clock),
       turns: {
-        users: new Turns(clock, TURN_MS.users),
-        strangers: new Turns(clock, TURN_MS.strangers),
+        users: new JobScheduler(clock, TURN_MS.users),
+        strangers: new JobScheduler(clock, TURN_MS.strangers),
       },
       deadlines: new LoginDeadlines(clock),
       polls: {
@@ -102,7 +102,7 @@ export class EtcdPort {
     this.listener = new EtcdListener({
       ...options,
       security: () => this.#security,
-      // A prober that speaks both gets the one that works in this phase.
+      // A health probe that supports both protocols gets the one that works in this phase.
       protocols: () => (this.#serving === null ? ["http/1.1", "h2"] : ["h2", "http/1.1"]),
       onClient: (...client) => this.#accept(...client),
     });
@@ -125,7 +125,7 @@ export class EtcdPort {
     this.#security = security;
     this.#serving = { calls, callers, router: new CallRouter(createHandlers(backend), context) };
     parts.service.access.addListener(() => {
-      for (const connection of this.#connections) connection.review();
+      for (const connection of this.#connections) connection.updateOwner();
     });
   }
 
@@ -160,8 +160,8 @@ export class EtcdPort {
     });
     this.#connections.add(connection);
     connection.onClose(() => this.#connections.delete(connection));
-    if (callers === undefined || refusal !== null) connection.review();
-    else connection.noteLogin(callers.ownOf(connection));
+    if (callers === undefined || refusal !== null) connection.updateOwner();
+    else connection.noteLogin(callers.defaultCallerFor(connection));
     if (connection.isClosed) return;
     if (isHttp2) this.#servers.serveHttp2(connection);
     else this.#servers.serveHttp1(connection);
@@ -181,7 +181,7 @@ export class EtcdPort {
     } else if (path === undefined) {
       this.#pages
         .serve(exchange, url)
-        .catch((error: unknown) => refuseJson(exchange, statusOf(error, this.#options)));
+        .catch((error: unknown) => refuseJson(exchange, toEtcdError(error, this.#options)));
     } else if (this.#serving === null) {
       const text = `quorate: the node is ${this.phase.kind}; /readyz says why`;
       refuseJson(exchange, new EtcdError(Code.unavailable, text));

@@ -10,7 +10,7 @@ import { CALL_BYTES, RESPONSE_BYTES } from "./calls/call-costs.ts";
 import type { Exchange } from "./exchange.ts";
 import { isGone } from "./calls/grpc-wire.ts";
 import { CALLS_MAX, HEADERS_MAX_BYTES, PIPELINED_MAX, WINDOWS } from "./limits.ts";
-import { bytesOf } from "./encoding/metadata.ts";
+import { headerMemoryBytes } from "./encoding/metadata.ts";
 import { SessionLimits } from "./session-limits.ts";
 
 /** What a connection buffers in addition if its bytes pass through JavaScript: one read of its socket. */
@@ -38,7 +38,7 @@ function http2Options(budgetBytes: number): ServerOptions {
 }
 
 /** The calls of the gateway that wait for other clients. */
-const WAITING: ReadonlySet<MethodName> = new Set(["Watch", "Lock", "Campaign", "Observe"]);
+const WAITING_METHODS: ReadonlySet<MethodName> = new Set(["Watch", "Lock", "Campaign", "Observe"]);
 
 export interface HttpHandlers {
   onGrpc(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, from: ApiConnection): void;
@@ -75,7 +75,9 @@ export class HttpServers {
     stream.allowHalfOpen = true;
     stream.once("end", () => {
       connection.isHalfClosed = true;
-      for (const { name } of connection.calls) if (WAITING.has(name)) connection.disconnect();
+      for (const { name } of connection.calls) {
+        if (WAITING_METHODS.has(name)) connection.disconnect();
+      }
     });
     this.#clients.set(stream, client);
     this.#http1.emit("connection", stream);
@@ -125,10 +127,10 @@ export class HttpServers {
       if (headers["content-type"]?.startsWith("application/grpc") === true) {
         this.#handlers.onGrpc(stream, headers, connection);
       } else {
-        this.#handlers.onExchange(exchangeOf(stream, headers), connection);
+        this.#handlers.onExchange(http2Exchange(stream, headers), connection);
       }
       if (connection.calls.size === callCount) {
-        chargeOther({ headers, input: stream, output: stream }, connection);
+        chargeNonCall({ headers, input: stream, output: stream }, connection);
       }
     });
     connection.drain = () => session.close();
@@ -161,13 +163,16 @@ export class HttpServers {
         if (client.isDraining) connection.drain();
       });
       const { method = "", url: target = "", headers } = request;
-      const respond: Exchange["respond"] = (status, sent) => {
-        response.writeHead(status, client.isDraining ? { ...sent, connection: "close" } : sent);
+      const respond: Exchange["respond"] = (status, responseHeaders) => {
+        response.writeHead(
+          status,
+          client.isDraining ? { ...responseHeaders, connection: "close" } : responseHeaders,
+        );
       };
       const exchange = { method, target, headers, input: request, output: response, respond };
       const callCount = connection.calls.size;
       this.#handlers.onExchange(exchange, connection);
-      if (connection.calls.size === callCount) chargeOther(exchange, connection);
+      if (connection.calls.size === callCount) chargeNonCall(exchange, connection);
     });
   }
 }
@@ -179,26 +184,26 @@ interface Http1Client {
 }
 
 /** For a request that has started no call: a status page, or a refusal. Its body is discarded. */
-function chargeOther(
+function chargeNonCall(
   { headers, input, output }: Pick<Exchange, "headers" | "input" | "output">,
   connection: ApiConnection,
 ): void {
   const { account } = connection;
-  const bytes = CALL_BYTES + RESPONSE_BYTES + bytesOf(headers);
+  const bytes = CALL_BYTES + RESPONSE_BYTES + headerMemoryBytes(headers);
   account.charge("requests", bytes);
   output.once("close", () => account.release("requests", bytes));
   input.on("data", (chunk: Buffer) => connection.notePart(chunk.length));
 }
 
-function exchangeOf(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): Exchange {
+function http2Exchange(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): Exchange {
   return {
     method: String(headers[":method"]),
     target: String(headers[":path"]),
     headers,
     input: stream,
     output: stream,
-    respond: (status, sent) => {
-      if (!isGone(stream)) stream.respond({ ...sent, ":status": status });
+    respond: (status, responseHeaders) => {
+      if (!isGone(stream)) stream.respond({ ...responseHeaders, ":status": status });
     },
   };
 }

@@ -53,20 +53,26 @@ export const FRAMES = {
   crowdedMax: 24,
 } as const;
 
-/** The bytes of a connection that are no request bodies. */
+/** Limits on the bytes of a connection that are not request bodies. */
 export const OVERHEAD = {
-  /** `maxBytes` is for one connection, beyond its credit. `sharedMaxBytes` is for a user's, except its loudest. */
+  /**
+   * `maxBytes` is for one connection, beyond its credit. `sharedMaxBytes` is for all of a user's
+   * connections but the busiest.
+   */
   users: { maxBytes: (8 * MIB) as number, sharedMaxBytes: (64 * MIB) as number, pollMs: 200 },
-  /** All strangers count as one user. */
+  /** All unauthenticated clients count as one user. */
   strangers: { maxBytes: (128 * 1024) as number, sharedMaxBytes: (2 * MIB) as number, pollMs: 20 },
   /** After this time, bytes count half against `sharedMaxBytes`. */
   halfLifeMs: 500,
-  /** A call explains its headers, and the window of its stream, which may be in flight when it is refused. */
+  /**
+   * The credit per call: its headers, and the window of its stream, which may be in flight when it
+   * is refused.
+   */
   callBytes: (HEADERS_MAX_BYTES + 64 * 1024) as number,
   /** The framing of one part of a body. */
   partBytes: 64,
   /** For the pings of an idle client. */
   bytesPerMs: 4,
-  /** All the calls of a stranger may be refused before their bodies arrive. */
+  /** All calls of an unauthenticated client may be refused before their bodies arrive. */
   creditMaxBytes: (ANONYMOUS_CALLS_MAX * (HEADERS_MAX_BYTES + 64 * 1024)) as number,
 } as const;

@@ -8,7 +8,7 @@ const GRACE_MS = 1000;
 /** A login that waits for a busy node is not late by its client's fault, and has this long. */
 const SERVED_MAX_MS = 60_000;
 
-export interface Stranger {
+export interface UnauthenticatedConnection {
   /** The name of its host. */
   readonly source: string;
   /** `served` if a call waits for the node, as a login does. `open` if its calls only wait for the client. */
@@ -28,55 +28,59 @@ export interface Stranger {
 export class LoginDeadlines {
   readonly #clock: Clock;
   /** Ordered by age. */
-  readonly #waiting = new Map<Stranger, { readonly sinceMs: number; timer: Timer }>();
+  readonly #waiting = new Map<
+    UnauthenticatedConnection,
+    { readonly sinceMs: number; timer: Timer }
+  >();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  add(stranger: Stranger): void {
-    if (this.#waiting.has(stranger)) return;
+  add(connection: UnauthenticatedConnection): void {
+    if (this.#waiting.has(connection)) return;
     const clock = this.#clock;
     const expire = (): void => {
-      const isSpared =
-        stranger.activity === "served" && clock.nowMs() < entry.sinceMs + SERVED_MAX_MS;
-      if (isSpared) entry.timer = clock.after(NOTICE_MS, expire);
-      else stranger.disconnect();
+      const isExempt =
+        connection.activity === "served" && clock.nowMs() < entry.sinceMs + SERVED_MAX_MS;
+      if (isExempt) entry.timer = clock.after(NOTICE_MS, expire);
+      else connection.disconnect();
     };
     const notify = (): void => {
       entry.timer = clock.after(NOTICE_MS, expire);
-      stranger.retire();
+      connection.retire();
     };
     const entry = {
       sinceMs: clock.nowMs(),
       timer: clock.after(LIMITS.loginMs.value - NOTICE_MS, notify),
     };
-    this.#waiting.set(stranger, entry);
+    this.#waiting.set(connection, entry);
   }
 
-  remove(stranger: Stranger): void {
-    this.#waiting.get(stranger)?.timer.cancel();
-    this.#waiting.delete(stranger);
+  remove(connection: UnauthenticatedConnection): void {
+    this.#waiting.get(connection)?.timer.cancel();
+    this.#waiting.delete(connection);
   }
 
   /**
-   * Admits `stranger`, if necessary in the place of others. Only for a connection that is in use: an
+   * Admits `connection`, and evicts others if necessary. Only for a connection that is in use: an
    * evicted client reconnects at once, so unused ones would evict each other without end.
    */
-  findRoom(stranger: Stranger): boolean {
-    while (!stranger.tryAdmit()) if (!this.#evictIdlest(stranger.source)) return false;
+  admitOrEvictOthers(connection: UnauthenticatedConnection): boolean {
+    while (!connection.tryAdmit()) if (!this.#evictIdlest(connection.source)) return false;
     return true;
   }
 
   /**
-   * Takes the oldest of the idlest, from `source` if that has any connections, because its own share may
-   * be what is full. Returns false if all are too new, or are being served.
+   * Evicts the oldest of the least active connections. It chooses among those of `source` if there
+   * are any, because that host's share may be what is full. Returns false if all are too new, or
+   * are being served.
    */
   #evictIdlest(source: string): boolean {
     const staleMs = this.#clock.nowMs() - GRACE_MS;
     const all = [...this.#waiting].filter(([one]) => one.isAdmitted);
-    const own = all.filter(([one]) => one.source === source);
-    const stale = (own.length > 0 ? own : all).flatMap(([one, { sinceMs }]) =>
+    const sameSource = all.filter(([one]) => one.source === source);
+    const stale = (sameSource.length > 0 ? sameSource : all).flatMap(([one, { sinceMs }]) =>
       sinceMs <= staleMs ? [one] : [],
     );
     const victim =

@@ -6,12 +6,12 @@ import type { Socket } from "node:net";
 import type { Clock, Timer } from "../../../ports/clock.ts";
 import { OVERHEAD } from "./limits.ts";
 
-/** The bytes that one connection has sent beyond what its calls and our responses explain. */
+/** The bytes that one connection has sent beyond what its calls and our responses account for. */
 export class Overhead {
   /** What it has lately sent besides the bodies that we saw. No credit reduces this. */
   recentBytes = 0;
   readonly #socket: Pick<Socket, "bytesRead" | "bytesWritten">;
-  #explainedBytes = 0;
+  #allowedBytes = 0;
   /** What had been read at the last check, and the bodies since. */
   #countedBytes = 0;
   #checkedMs: number;
@@ -21,33 +21,33 @@ export class Overhead {
     this.#checkedMs = nowMs;
   }
 
-  /** For bytes that have arrived. */
+  /** Records request body bytes that have arrived. */
   explain(bytes: number): void {
-    this.#explainedBytes += bytes;
+    this.#allowedBytes += bytes;
     this.#countedBytes += bytes;
   }
 
-  /** For bytes that may arrive unseen. The client can send anything in their place. */
+  /** Allows for bytes that may arrive without an event. The client can send anything in their place. */
   credit(bytes: number): void {
-    this.#explainedBytes += bytes;
+    this.#allowedBytes += bytes;
   }
 
   /** Negative while the connection has credit. */
   measure(nowMs: number): number {
     const { bytesRead, bytesWritten } = this.#socket;
-    const keptBytes = this.recentBytes / 2 ** ((nowMs - this.#checkedMs) / OVERHEAD.halfLifeMs);
-    this.recentBytes = Math.max(0, keptBytes + bytesRead - this.#countedBytes);
+    const decayedBytes = this.recentBytes / 2 ** ((nowMs - this.#checkedMs) / OVERHEAD.halfLifeMs);
+    this.recentBytes = Math.max(0, decayedBytes + bytesRead - this.#countedBytes);
     this.#countedBytes = bytesRead;
     // A client acknowledges what it reads, with window updates and pings.
     const netBytes = bytesRead - bytesWritten;
-    const explainedBytes = this.#explainedBytes + (nowMs - this.#checkedMs) * OVERHEAD.bytesPerMs;
-    this.#explainedBytes = Math.min(explainedBytes, netBytes + OVERHEAD.creditMaxBytes);
+    const allowedBytes = this.#allowedBytes + (nowMs - this.#checkedMs) * OVERHEAD.bytesPerMs;
+    this.#allowedBytes = Math.min(allowedBytes, netBytes + OVERHEAD.creditMaxBytes);
     this.#checkedMs = nowMs;
-    return netBytes - this.#explainedBytes;
+    return netBytes - this.#allowedBytes;
   }
 }
 
-interface Polled {
+interface PolledConnection {
   readonly overhead: Overhead;
   /** Connections with the same name share a limit. */
   readonly sender: string;
@@ -63,7 +63,7 @@ type PollLimits = Readonly<Record<"maxBytes" | "sharedMaxBytes" | "pollMs", numb
 export class OverheadPoll {
   readonly #clock: Clock;
   readonly #limits: PollLimits;
-  readonly #connections = new Set<Polled>();
+  readonly #connections = new Set<PolledConnection>();
   #timer: Timer | null = null;
 
   constructor(clock: Clock, limits: PollLimits) {
@@ -71,12 +71,12 @@ export class OverheadPoll {
     this.#limits = limits;
   }
 
-  add(connection: Polled): void {
+  add(connection: PolledConnection): void {
     this.#connections.add(connection);
     this.#timer ??= this.#clock.after(this.#limits.pollMs, () => this.#poll());
   }
 
-  remove(connection: Polled): void {
+  remove(connection: PolledConnection): void {
     this.#connections.delete(connection);
     if (this.#connections.size > 0) return;
     this.#timer?.cancel();

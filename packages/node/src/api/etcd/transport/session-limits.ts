@@ -1,6 +1,7 @@
 /*
- * What an HTTP/2 client may send unasked: how many calls, and how much of each. node:http2 has no window
- * for a single stream and always refills the connection's, so both are steered with SETTINGS.
+ * Limits what an HTTP/2 client may send: how many calls, and how much of each. node:http2 has no
+ * window for a single stream and always refills the connection's, so both are controlled with
+ * SETTINGS.
  */
 import type { Http2Session } from "node:http2";
 import type { Account } from "../../../budget/account.ts";
@@ -32,7 +33,7 @@ export class SessionLimits {
   #extraStreams = 0;
   /** The open-ended calls at the last step. */
   #openEnded = 0;
-  #lowering: Timer | null = null;
+  #lowerTimer: Timer | null = null;
   #wide: WideWindows | null = null;
   #isStale = false;
   #unacknowledged = 0;
@@ -66,7 +67,7 @@ export class SessionLimits {
     const step = STEP * this.#callsMax;
     if (Math.abs(count - this.#openEnded) < step) return;
     this.#openEnded = count;
-    this.#lowering?.cancel();
+    this.#lowerTimer?.cancel();
     // Node.js counts a cancelled stream until the next iteration, so there is room to replace them all.
     const wanted = count + Math.max(0, count - this.#callsMax / 2);
     const extraStreams = Math.max(0, Math.min(wanted, ceiling - this.#callsMax));
@@ -75,7 +76,7 @@ export class SessionLimits {
       this.#update();
     };
     if (extraStreams >= this.#extraStreams) apply();
-    else this.#lowering = this.#clock.after(LOWER_AFTER_MS, apply);
+    else this.#lowerTimer = this.#clock.after(LOWER_AFTER_MS, apply);
   }
 
   /** A large request of `account` has got its memory. Widens the windows, if its user has plenty. */
@@ -87,7 +88,7 @@ export class SessionLimits {
     }
     const { user } = account;
     const count = (wideCounts.get(user) ?? 0) + 1;
-    if (count * WINDOWS.wideBytes > account.largestBytes / 8 || isShort(account)) return;
+    if (count * WINDOWS.wideBytes > account.largestBytes / 8 || isLowOnMemory(account)) return;
     // The client has not yet seen the last change, which may have narrowed them.
     if (this.#unacknowledged > 1) return;
     const repay = account.borrow(WINDOWS.wideBytes, () => this.narrow());
@@ -99,7 +100,7 @@ export class SessionLimits {
 
   /** A request of `account` is buffered while it waits. */
   noteBuffered(account: Account): void {
-    if (this.#wide !== null && isShort(account)) this.narrow();
+    if (this.#wide !== null && isLowOnMemory(account)) this.narrow();
   }
 
   /** Until the client sees this, it can send the connection's window. The released charge makes room for that. */
@@ -115,7 +116,7 @@ export class SessionLimits {
 
   /** Call once the connection's calls have ended. */
   close(): void {
-    this.#lowering?.cancel();
+    this.#lowerTimer?.cancel();
     this.narrow();
   }
 
@@ -143,7 +144,7 @@ export class SessionLimits {
   }
 }
 
-function isShort(account: Account): boolean {
+function isLowOnMemory(account: Account): boolean {
   return (
     account.user.usage.requests > account.largestBytes / 4 ||
     !account.hasRoom("connections", 2 * WINDOWS.wideBytes)

@@ -1,4 +1,4 @@
-import type { Phase } from "../../../monitoring/monitored-node.ts";
+import type { NodePhase } from "../../../monitoring/monitored-node.ts";
 import { PROBE_PATH, Probes } from "../../../monitoring/probes.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import { ETCD_MINOR_VERSION, ETCD_VERSION } from "../version.ts";
@@ -18,9 +18,9 @@ const NOT_FOUND =
 /** The paths that need no credentials, and that are served before the node has data. */
 export class StatusPages {
   readonly #probes: Probes;
-  readonly #phase: () => Phase;
+  readonly #phase: () => NodePhase;
 
-  constructor(clock: Clock, phase: () => Phase) {
+  constructor(clock: Clock, phase: () => NodePhase) {
     this.#probes = new Probes(clock, phase);
     this.#phase = phase;
   }

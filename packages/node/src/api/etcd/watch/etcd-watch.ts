@@ -3,10 +3,10 @@ import type { WatchCreateRequest, WatchId } from "@quorate/wire/etcd";
 import { FilterType } from "@quorate/wire/etcd";
 import type { GuardedWatch } from "../../../service/node-service.ts";
 import type { Refusal } from "../../../service/refusal.ts";
-import type { WatchStanding } from "../../../service/watch/watch-hub.ts";
+import type { WatchSyncState } from "../../../service/watch/watch-hub.ts";
 import type { Call } from "../rpc.ts";
-import { encodePart, eventOf, type Events } from "./event-parts.ts";
-import { encodedBytesOf, type EventRoom } from "./event-room.ts";
+import { encodePart, toEtcdEvent, type Events } from "./event-parts.ts";
+import { estimateEncodedBytes, type EventMemory } from "./event-memory.ts";
 
 /** With `fragment`, messages are cut between events at this size, which every gRPC client accepts. */
 const FRAGMENT_MAX_BYTES: number = 1536 * 1024;
@@ -33,7 +33,7 @@ export interface Delivery {
 }
 
 /** The native request for an etcd watch. A negative start is left to the caller to cancel. */
-export function nativeWatchOf(
+export function toNativeWatch(
   { key, rangeEnd, startRevision, prevKv, filters }: WatchCreateRequest,
   requestId: number,
   minRevision: number,
@@ -53,11 +53,12 @@ export function nativeWatchOf(
 }
 
 /**
- * One watch of a stream. The store hands out a large revision in parts, and this joins them: etcd's
+ * One watch of a stream. The store returns a large revision in parts, and this joins them: etcd's
  * clients resume after the last revision that they have seen, and would lose the rest.
  *
- * It never waits for memory while it holds events. If a revision stops fitting, it drops them and only
- * measures the rest. Then it goes back in the history, and waits for the whole need.
+ * It never waits for memory while it holds events. If a revision stops fitting, it drops them and
+ * only measures the rest. Then it rewinds in the history, and waits for memory for the whole
+ * revision.
  */
 export class EtcdWatch {
   readonly id: WatchId;
@@ -122,10 +123,10 @@ export class EtcdWatch {
 
   /** The encoded response takes the place of the events. */
   get #responseBytes(): number {
-    return Math.max(HELD_EVENT_BYTES * this.#count, encodedBytesOf(this.#dataBytes));
+    return Math.max(HELD_EVENT_BYTES * this.#count, estimateEncodedBytes(this.#dataBytes));
   }
 
-  standing(): WatchStanding {
+  standing(): WatchSyncState {
     return this.#revocation === null ? this.source.standing() : "behind";
   }
 
@@ -138,40 +139,43 @@ export class EtcdWatch {
    * Takes one step. Returns null if that yields nothing to send, and `noRoom` if it holds nothing and
    * must wait for {@link neededBytes}. A refusal ends the watch.
    */
-  pull(room: EventRoom, encoding: Call["encoding"]): Delivery | Refusal | "noRoom" | null {
+  pull(memory: EventMemory, encoding: Call["encoding"]): Delivery | Refusal | "noRoom" | null {
     this.pulledBytes = 0;
     if (this.#revocation !== null) return this.#revocation;
-    if (this.#count === 0 && !room.has(this.neededBytes)) return "noRoom";
-    return this.#allowsFragments ? this.#pullFragment(room) : this.#pullWhole(room, encoding);
+    if (this.#count === 0 && !memory.has(this.neededBytes)) return "noRoom";
+    return this.#allowsFragments ? this.#pullFragment(memory) : this.#pullWhole(memory, encoding);
   }
 
-  /** Without room for more, the fragment is a smaller one. */
-  #pullFragment(room: EventRoom): Delivery | Refusal | null {
+  /** If memory is short, the fragment is smaller. */
+  #pullFragment(memory: EventMemory): Delivery | Refusal | null {
     while (this.#dataBytes <= FRAGMENT_MAX_BYTES && (this.#isPart || this.#count === 0)) {
-      if (this.#count > 0 && !room.has(this.#responseBytes + BATCH_BYTES)) break;
+      if (this.#count > 0 && !memory.has(this.#responseBytes + BATCH_BYTES)) break;
       const message = this.source.next();
       if (message === null || "code" in message) return message;
       this.#add(message);
       if (this.#count === 0) break;
     }
-    return this.#take(this.#dataBytes > FRAGMENT_MAX_BYTES ? this.#fitting() : this.#count);
+    return this.#take(this.#dataBytes > FRAGMENT_MAX_BYTES ? this.#fragmentLength() : this.#count);
   }
 
-  #pullWhole(room: EventRoom, encoding: Call["encoding"]): Delivery | Refusal | "noRoom" | null {
+  #pullWhole(
+    memory: EventMemory,
+    encoding: Call["encoding"],
+  ): Delivery | Refusal | "noRoom" | null {
     const message = this.source.next();
     if (message === null || "code" in message) return message;
     this.#add(message);
-    if (this.#dataBytes > MESSAGE_MAX_BYTES || this.#responseBytes > room.largestBytes) {
+    if (this.#dataBytes > MESSAGE_MAX_BYTES || this.#responseBytes > memory.largestBytes) {
       const text = `the events of revision ${this.#revision} are too large for one response of this node: watch with fragment, or without prev_kv`;
       return { code: "tooLarge", message: text };
     }
-    if (this.#isDropped || !room.has(this.#responseBytes)) this.#drop();
+    if (this.#isDropped || !memory.has(this.#responseBytes)) this.#drop();
     if (this.#held.length > 0) {
       this.#parts.push(encodePart(message.events, encoding));
       this.#held = [];
     }
     if (this.#isPart) return null;
-    return this.#isDropped ? this.#rewind(room) : this.#takeWhole();
+    return this.#isDropped ? this.#rewind(memory) : this.#takeWhole();
   }
 
   #takeWhole(): Delivery | null {
@@ -189,13 +193,13 @@ export class EtcdWatch {
     this.#parts = [];
   }
 
-  #rewind(room: EventRoom): "noRoom" | null {
+  #rewind(memory: EventMemory): "noRoom" | null {
     this.source.rewind(this.#firstRevision);
     this.#measured = { revision: this.#firstRevision, bytes: this.#responseBytes };
     this.#isDropped = false;
     this.#count = 0;
     this.#dataBytes = 0;
-    return room.has(this.neededBytes) ? null : "noRoom";
+    return memory.has(this.neededBytes) ? null : "noRoom";
   }
 
   #add({ revision, isPart, events }: WatchEvents): void {
@@ -212,7 +216,7 @@ export class EtcdWatch {
   }
 
   /** How many of the held events make a fragment. An event is never cut. */
-  #fitting(): number {
+  #fragmentLength(): number {
     let bytes = 0;
     const count = this.#held.findIndex((event) => (bytes += sizeOf(event)) > FRAGMENT_MAX_BYTES);
     return Math.max(1, count);
@@ -225,7 +229,11 @@ export class EtcdWatch {
     for (const event of taken) this.#dataBytes -= sizeOf(event);
     this.#isFragmented = this.isMidRevision;
     this.isQuiet = false;
-    return { revision: this.#revision, fragment: this.#isFragmented, events: taken.map(eventOf) };
+    return {
+      revision: this.#revision,
+      fragment: this.#isFragmented,
+      events: taken.map(toEtcdEvent),
+    };
   }
 }
 

@@ -3,7 +3,7 @@ import type { WatchEvent } from "@quorate/wire";
 import type { Init } from "@quorate/wire/etcd";
 import { EventType, GRPC_PREFIX_BYTES, WatchResponse } from "@quorate/wire/etcd";
 import type { Call } from "../rpc.ts";
-import { owned } from "../transport/encoding/byte-queue.ts";
+import { copyIfView } from "../transport/encoding/byte-queue.ts";
 import { toJson } from "../transport/encoding/json-codec.ts";
 
 export type Events = NonNullable<Init<WatchResponse>["events"]>;
@@ -14,20 +14,20 @@ const JOINED_MAX_BYTES: number = 64 * 1024;
 /** Watches that are due the same events get the same array from the store. */
 const ENCODED = { grpc: new WeakMap<object, Buffer>(), json: new WeakMap<object, Buffer>() };
 
-export function eventOf({ type, kv, prevKv }: WatchEvent): Events[number] {
+export function toEtcdEvent({ type, kv, prevKv }: WatchEvent): Events[number] {
   return { type: type === "put" ? EventType.PUT : EventType.DELETE, kv, prevKv };
 }
 
 /** The result may be shared, and must not be changed. */
 export function encodePart(events: readonly WatchEvent[], encoding: Call["encoding"]): Buffer {
-  const part = ENCODED[encoding].get(events) ?? encode(events.map(eventOf), encoding);
+  const part = ENCODED[encoding].get(events) ?? encode(events.map(toEtcdEvent), encoding);
   ENCODED[encoding].set(events, part);
   return part;
 }
 
 function encode(events: Events, encoding: Call["encoding"]): Buffer {
   if (encoding === "grpc") {
-    return owned(WatchResponse.frame({ events }).subarray(GRPC_PREFIX_BYTES));
+    return copyIfView(WatchResponse.frame({ events }).subarray(GRPC_PREFIX_BYTES));
   }
   const list = JSON.stringify(toJson(WatchResponse, { events })["events"]);
   return Buffer.from(`,${list.slice(1, -1)}`);
@@ -39,7 +39,7 @@ export function joinParts(
   parts: readonly Buffer[],
   encoding: Call["encoding"],
 ): Buffer[] {
-  const pieces = piecesOf(fields, parts, encoding);
+  const pieces = frameParts(fields, parts, encoding);
   const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
   if (length > JOINED_MAX_BYTES) return pieces;
   const whole = Buffer.allocUnsafeSlow(length);
@@ -47,7 +47,7 @@ export function joinParts(
   return [whole];
 }
 
-function piecesOf(
+function frameParts(
   fields: Init<WatchResponse>,
   parts: readonly Buffer[],
   encoding: Call["encoding"],

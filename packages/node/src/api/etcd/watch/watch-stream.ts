@@ -15,11 +15,11 @@ import type { Refusal } from "../../../service/refusal.ts";
 import { describeRefusal } from "../../../service/refusal.ts";
 import type { RequestContext } from "../../../service/request-context.ts";
 import type { ReplyScheduler, ReplySource } from "../../shared/reply-scheduler.ts";
-import { statusOf } from "../errors.ts";
+import { toGrpcStatus } from "../errors.ts";
 import type { RequestMemory, RequestStream, ResponseStream } from "../rpc.ts";
-import { type EtcdWatch, nativeWatchOf } from "./etcd-watch.ts";
+import { type EtcdWatch, toNativeWatch } from "./etcd-watch.ts";
 import { joinParts } from "./event-parts.ts";
-import { EventRoom } from "./event-room.ts";
+import { EventMemory } from "./event-memory.ts";
 import { type Rejection, type WatchCount, WatchTable } from "./watch-table.ts";
 import { PermissionCheck } from "../../../service/access/permission-check.ts";
 
@@ -33,7 +33,7 @@ const CHECK_BYTES = 16;
 const WAITING_MAX = 16;
 /** How often a progress request checks whether the store has reached the revision that it needs. */
 const PROGRESS_POLL_MS = 20;
-/** With `progress_notify`, a watch hears from the node this often even if the store is idle, as in etcd. */
+/** With `progress_notify`, a watch gets a response this often even if the store is idle, as in etcd. */
 const QUIET_MAX_MS: number = 10 * 60 * 1000;
 
 /** etcd gives no reason here, which leaves the npm client `etcd3` with an empty error message. */
@@ -68,10 +68,10 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
   readonly #options: WatchStreamOptions;
   readonly #table: WatchTable;
   readonly #requests: { request: WatchRequest; memory: RequestMemory | undefined }[] = [];
-  readonly #room: EventRoom;
+  readonly #memory: EventMemory;
   /** The watch that is in the middle of a revision or waits for memory, and so keeps its turn. */
   #current: EtcdWatch | null = null;
-  /** For the first of the requests. */
+  /** The permission check of the first queued request. */
   readonly #check: PermissionCheck;
   #isCatchingUp = false;
   /** The lowest revision that can answer the pending progress request. Null if there is none. */
@@ -83,7 +83,7 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
   constructor(options: WatchStreamOptions) {
     const { service, responses, clock } = options;
     this.#options = options;
-    this.#room = new EventRoom(options.account, clock, this.#wake);
+    this.#memory = new EventMemory(options.account, clock, this.#wake);
     this.#check = new PermissionCheck(service.access, () => this.#holdRequests());
     this.#table = new WatchTable({ ...options, onReady: this.#wake });
     this.#quietTimer = clock.after(QUIET_MAX_MS, () => this.#notifyQuiet());
@@ -106,7 +106,7 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     this.#isClosed = true;
     for (const { id } of this.#table.all()) this.#table.close(id);
     for (const { memory } of this.#requests.splice(0)) memory?.release();
-    this.#room.hold(0);
+    this.#memory.hold(0);
     this.#progressTimer?.cancel();
     this.#quietTimer.cancel();
     this.#options.service.access.removeListener(this.#recheck);
@@ -121,7 +121,7 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
       this.#serveRequest();
     } else {
       const watch = this.#current ?? this.#table.takeReady();
-      // The room wakes the stream.
+      // `#memory` wakes the stream once the wait for memory ends.
       if (watch !== null && !this.#pull(watch)) return bytes + watch.pulledBytes;
       bytes += watch?.pulledBytes ?? 0;
     }
@@ -144,7 +144,7 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     const request = this.#requests[0]?.request;
     if (request === undefined) return;
     const { createRequest, cancelRequest, progressRequest } = request;
-    if (createRequest !== null && this.#waitsForRights(createRequest)) return;
+    if (createRequest !== null && this.#awaitsPermissionCheck(createRequest)) return;
     this.#requests.shift()?.memory?.release();
     this.#check.reset();
     if (createRequest !== null) this.#create(createRequest);
@@ -153,9 +153,9 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     if (this.#requests.length === 0) responses.setPaused(false);
   }
 
-  /** A refusal is left to the service, which judges the watch again when it is opened. */
-  #waitsForRights(request: WatchCreateRequest): boolean {
-    return this.#check.judge(nativeWatchOf(request, 0, 0), this.#options.context.caller) === "wait";
+  /** A refusal is left to the service, which checks the watch again when it is opened. */
+  #awaitsPermissionCheck(request: WatchCreateRequest): boolean {
+    return this.#check.judge(toNativeWatch(request, 0, 0), this.#options.context.caller) === "wait";
   }
 
   #holdRequests(): () => void {
@@ -186,7 +186,7 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
   #reject(rejection: Rejection): void {
     const isText = typeof rejection === "string";
     if (!isText && this.#endsStream(rejection)) return;
-    const cancelReason = isText ? rejection : this.#reasonOf(rejection);
+    const cancelReason = isText ? rejection : this.#formatReason(rejection);
     this.#send({ watchId: NO_WATCH, created: true, canceled: true, cancelReason });
   }
 
@@ -198,14 +198,14 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
   }
 
   #endUnavailable(refusal: Refusal): void {
-    this.#options.responses.end(new EtcdError(Code.unavailable, this.#reasonOf(refusal)));
+    this.#options.responses.end(new EtcdError(Code.unavailable, this.#formatReason(refusal)));
     this.close();
   }
 
   #cancel(watchId: WatchId, fields: Init<WatchResponse>): void {
     if (this.#current?.id === watchId) {
       this.#current = null;
-      this.#room.hold(0);
+      this.#memory.hold(0);
     }
     if (this.#table.close(watchId)) this.#send({ watchId, canceled: true, ...fields });
   }
@@ -213,7 +213,7 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
   #fail(watch: EtcdWatch, refusal: Refusal): void {
     if (this.#endsStream(refusal)) return;
     const { compactRevision } = refusal;
-    const cancelReason = compactRevision === undefined ? this.#reasonOf(refusal) : COMPACTED;
+    const cancelReason = compactRevision === undefined ? this.#formatReason(refusal) : COMPACTED;
     this.#cancel(watch.id, { compactRevision: compactRevision ?? 0, cancelReason });
   }
 
@@ -222,14 +222,14 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     const { backend, responses } = this.#options;
     const { encoding } = responses;
     this.#current = watch;
-    const next = watch.pull(this.#room, encoding);
-    if (next === "noRoom") return this.#waitForRoom(watch);
+    const next = watch.pull(this.#memory, encoding);
+    if (next === "noRoom") return this.#waitForMemory(watch);
     if (next !== null && "code" in next) {
       this.#fail(watch, next);
       return true;
     }
     if (!watch.keepsTurn) this.#current = null;
-    this.#room.hold(watch.memoryBytes);
+    this.#memory.hold(watch.memoryBytes);
     if (next !== null) {
       // Not the store's revision, as in etcd: some clients resume after the header's.
       const { revision, fragment, events, parts } = next;
@@ -240,15 +240,15 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     return true;
   }
 
-  /** Returns false if it waits. A watch must not go silent, so a wait that is in vain ends it. */
-  #waitForRoom(watch: EtcdWatch): boolean {
-    const noRoom = this.#room.wait(watch.neededBytes);
-    if (noRoom === null) return false;
-    if (noRoom.isLasting && watch.hasLargeRevision) {
-      const message = `a large revision does not fit beside the open connections and watches, so watch with fragment, or without prev_kv: ${noRoom.shortfall.message}`;
+  /** Returns false if it waits. A watch must not go silent, so it ends if the wait fails. */
+  #waitForMemory(watch: EtcdWatch): boolean {
+    const failure = this.#memory.wait(watch.neededBytes);
+    if (failure === null) return false;
+    if (failure.isLasting && watch.hasLargeRevision) {
+      const message = `a large revision does not fit beside the open connections and watches, so watch with fragment, or without prev_kv: ${failure.shortfall.message}`;
       this.#fail(watch, { code: "tooLarge", message });
     } else {
-      this.#endUnavailable(noRoom.shortfall);
+      this.#endUnavailable(failure.shortfall);
     }
     return true;
   }
@@ -291,7 +291,8 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     for (const watch of this.#table.all()) {
       const refusal = watch.source.recheck();
       if (refusal === null) continue;
-      // Its turn tells the client, because no response may come between another watch's fragments.
+      // The client is notified when the watch is next served, because no response may come between
+      // another watch's fragments.
       watch.revoke(refusal);
       this.#table.ready(watch.source);
     }
@@ -302,9 +303,9 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     responses.send({ header: backend.header(revision), ...fields });
   }
 
-  #reasonOf({ code, message = describeRefusal(code, null) }: Refusal): string {
+  #formatReason({ code, message = describeRefusal(code, null) }: Refusal): string {
     if (code !== "unauthenticated" && code !== "permissionDenied") return `quorate: ${message}`;
-    const [status, text] = statusOf({ code, message }, this.#options.context.caller);
+    const [status, text] = toGrpcStatus({ code, message }, this.#options.context.caller);
     return `rpc error: code = ${CODE_NAMES[status]} desc = ${text}`;
   }
 }

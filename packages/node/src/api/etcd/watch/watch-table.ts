@@ -8,7 +8,7 @@ import type { NodeService } from "../../../service/node-service.ts";
 import type { Refusal } from "../../../service/refusal.ts";
 import type { RequestContext } from "../../../service/request-context.ts";
 import type { Watcher, WatchSink } from "../../../service/watch/watch-hub.ts";
-import { EtcdWatch, nativeWatchOf } from "./etcd-watch.ts";
+import { EtcdWatch, toNativeWatch } from "./etcd-watch.ts";
 
 /** A watch, apart from its keys, as measured on Node.js 26. */
 const WATCH_BYTES = 2304;
@@ -76,7 +76,7 @@ export class WatchTable implements WatchSink {
   /** Without a start revision, the watch begins after `minRevision` at the earliest. */
   open(request: WatchCreateRequest, id: WatchId, minRevision: number): EtcdWatch | Rejection {
     const { service, context, count, account } = this.#options;
-    const given = nativeWatchOf(request, this.#nextRequestId++, minRevision);
+    const given = toNativeWatch(request, this.#nextRequestId++, minRevision);
     if (isEmptyRange(given)) return "mvcc: watcher range is empty";
     const native = { ...given, ...withLegalBounds(given) };
     if (this.#watches.has(id)) return "mvcc: duplicate watch ID provided on the WatchStream";
@@ -84,11 +84,11 @@ export class WatchTable implements WatchSink {
       const message = `a connection can have at most ${LIMITS.watches.value} watches`;
       return { code: "overloaded", message };
     }
-    const shortfall = account.tryCharge("watches", bytesOf(native));
+    const shortfall = account.tryCharge("watches", watchBytes(native));
     if (shortfall !== null) return shortfall;
     const source = service.watch(native, context, this);
     if ("code" in source) {
-      account.release("watches", bytesOf(native));
+      account.release("watches", watchBytes(native));
       return source;
     }
     const watch = new EtcdWatch(id, source, request);
@@ -103,7 +103,7 @@ export class WatchTable implements WatchSink {
     const watch = this.#watches.get(id);
     if (watch === undefined) return false;
     watch.source.close();
-    this.#options.account.release("watches", bytesOf(watch.source.request));
+    this.#options.account.release("watches", watchBytes(watch.source.request));
     this.#watches.delete(id);
     this.#byRequest.delete(watch.source.request.requestId);
     this.#ready.delete(watch.source.request.requestId);
@@ -140,7 +140,7 @@ export class WatchTable implements WatchSink {
   }
 }
 
-function bytesOf({ key, rangeEnd }: KeyRange): number {
+function watchBytes({ key, rangeEnd }: KeyRange): number {
   return WATCH_BYTES + key.length + rangeEnd.length;
 }
 

@@ -3,18 +3,18 @@ import { test } from "node:test";
 import type { AppendEntriesReply, NodeId } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
 import type { Output } from "../../../../src/raft/index.ts";
-import { ExpectedReplies } from "../../../../src/sim/checkers/steps/expected-replies.ts";
-import { ReadRules } from "../../../../src/sim/checkers/steps/read-rules.ts";
-import { RetirementRules } from "../../../../src/sim/checkers/steps/retirement-rules.ts";
+import { ExpectedReplies } from "../../../../src/model/checkers/steps/expected-replies.ts";
+import { ReadRules } from "../../../../src/model/checkers/steps/read-rules.ts";
+import { RetirementRules } from "../../../../src/model/checkers/steps/retirement-rules.ts";
 import {
   checkReceivedStep,
   checkTakenStep,
   ExpectedChunks,
   expectedChunkReply,
   expectedStoredReply,
-} from "../../../../src/sim/checkers/steps/snapshot-rules.ts";
-import type { Step } from "../../../../src/sim/checkers/steps/step.ts";
-import { TransferRules } from "../../../../src/sim/checkers/steps/transfer-rules.ts";
+} from "../../../../src/model/checkers/steps/snapshot-rules.ts";
+import type { Step } from "../../../../src/model/checkers/steps/step.ts";
+import { TransferRules } from "../../../../src/model/checkers/steps/transfer-rules.ts";
 import { appendReply, outputOf } from "../../../harness/hand-driven/server-under-test.ts";
 import { entryOf, peerOf, viewOf } from "../view-of.ts";
 import { assertViolates } from "../violates.ts";
@@ -26,8 +26,8 @@ const SNAPSHOT = installSnapshot();
 
 test("expected replies: a reply that matches both an optional and a required reply counts as required (Figure 2)", () => {
   const answers = new ExpectedReplies("n1", 0);
-  answers.expect({ ...VOTE, to: "n2", isOwed: false });
-  answers.expect({ ...VOTE, to: "n2", isOwed: true });
+  answers.expect({ ...VOTE, to: "n2", isRequired: false });
+  answers.expect({ ...VOTE, to: "n2", isRequired: true });
   answers.outputTaken(
     outputOf({ ...WRITES, messagesAfterPersist: [{ to: "n2", message: VOTE, afterSequence: 1 }] }),
   );
@@ -35,7 +35,7 @@ test("expected replies: a reply that matches both an optional and a required rep
 
 test("expected replies: catches an unexpected, wrong or missing reply (Figure 2)", () => {
   const answers = new ExpectedReplies("n1", 0);
-  answers.expect({ ...VOTE, to: "n2", isOwed: true });
+  answers.expect({ ...VOTE, to: "n2", isRequired: true });
   answers.outputTaken(outputOf({}));
   answers.outputTaken(
     outputOf({ messagesAfterPersist: [{ to: "n2", message: VOTE, afterSequence: 1 }] }),
@@ -48,7 +48,7 @@ test("expected replies: catches an unexpected, wrong or missing reply (Figure 2)
       answers.outputTaken(outputOf({ messages: [{ to, message }] }));
     });
   }
-  answers.expect({ ...VOTE, to: "n2", isOwed: true });
+  answers.expect({ ...VOTE, to: "n2", isRequired: true });
   for (const wrong of [
     { ...VOTE, voteGranted: false },
     { ...VOTE, term: 3 },
@@ -62,7 +62,7 @@ test("expected replies: catches an unexpected, wrong or missing reply (Figure 2)
 
 test("expected replies: catches an optional reply that is emitted after its disk write was issued", () => {
   const answers = new ExpectedReplies("n1", 0);
-  answers.expect({ ...VOTE, to: "n2", isOwed: false });
+  answers.expect({ ...VOTE, to: "n2", isRequired: false });
   answers.outputTaken(outputOf(WRITES));
   assertViolates("Rules Of A Step", () => {
     answers.outputTaken(outputOf({ messages: [{ to: "n2", message: VOTE }] }));
@@ -77,7 +77,7 @@ test("expected replies: truncated entries may be acknowledged only if they were 
     const persist = { sequence: 1, hardState: null, entries: [entryOf(3, 1)] };
     answers.outputTaken(outputOf({ persist }));
     for (const index of indexes) {
-      answers.expect({ ...stored(index), to: "n2", conflictIndexMax: 0, isOwed: false });
+      answers.expect({ ...stored(index), to: "n2", conflictIndexMax: 0, isRequired: false });
     }
     return answers;
   };
@@ -95,16 +95,17 @@ test("expected replies: truncated entries may be acknowledged only if they were 
   again.cut(2);
   give(again, 3);
   assertViolates("Rules Of A Step", () => give(again, 4));
-  again.expect({ ...stored(2), to: "n2", conflictIndexMax: 0, isOwed: false });
+  again.expect({ ...stored(2), to: "n2", conflictIndexMax: 0, isRequired: false });
   again.cut(2);
   assertViolates("Rules Of A Step", () => give(again, 2));
   const replaced = holding(4);
   replaced.startedAfter(9);
   assertViolates("Rules Of A Step", () => give(replaced, 4));
-  replaced.expect({ ...stored(9), to: "n2", conflictIndexMax: 0, isOwed: false });
+  replaced.expect({ ...stored(9), to: "n2", conflictIndexMax: 0, isRequired: false });
   replaced.cut(9);
   give(replaced, 9);
-  // What the disk had when it was asked may be said, however often the log is cut since.
+  // Entries that were on disk when the request arrived may be acknowledged, despite any later
+  // truncations.
   const twice = holding(3);
   twice.cut(3);
   twice.cut(2);
@@ -124,8 +125,14 @@ test("reads: catches a leader that serves a read before a quorum confirms a late
   });
   const asked = (from: NodeId | null): ReadRules => {
     const reads = new ReadRules("n1", new Set());
-    if (from === null) reads.asked(1, viewOf(leads));
-    else reads.askedBy(from, { type: "ReadIndex", term: 1, requestId: 1 }, viewOf(leads));
+    if (from === null) reads.localReadRequested(1, viewOf(leads));
+    else {
+      reads.followerReadRequested(
+        from,
+        { type: "ReadIndex", term: 1, requestId: 1 },
+        viewOf(leads),
+      );
+    }
     return reads;
   };
   const answer = (from: NodeId | null, readIndex: number): Output => {
@@ -137,7 +144,8 @@ test("reads: catches a leader that serves a read before a quorum confirms a late
     const right = asked(from);
     right.stepped(echo(5));
     right.outputTaken(answer(from, 7));
-    // Of before the question, of an earlier term or reign, or of a round that was never sent.
+    // Replies from before the request, from an earlier term or leadership, or for a round that was
+    // never sent.
     for (const step of [
       stepOf(leads),
       echo(4),
@@ -168,11 +176,11 @@ test("reads: catches a read confirmed by a request or heartbeat reply from an ea
   const echoed = new ReadRules("n1", new Set());
   echoed.stepped(echo);
   changed(echoed);
-  echoed.asked(1, { ...leads, round: 3 });
+  echoed.localReadRequested(1, { ...leads, round: 3 });
   echoed.stepped(stepOf(leads));
   assertViolates("Rules Of A Step", () => echoed.outputTaken(answered));
   const asked = new ReadRules("n1", new Set());
-  asked.asked(1, { ...leads, round: 3 });
+  asked.localReadRequested(1, { ...leads, round: 3 });
   changed(asked);
   asked.stepped(echo);
   assertViolates("Rules Of A Step", () => asked.outputTaken(answered));
@@ -184,9 +192,9 @@ test("reads: each duplicate of a ReadIndex request needs its own confirmation (D
   const message = { type: "ReadIndexReply", term: 1, requestId: 1, readIndex: 7 } as const;
   const answered = outputOf({ messages: [{ to: "n3", message }] });
   for (const round of [4, 5, 6]) {
-    reads.askedBy("n3", question, viewOf({ role: "leader", round, commitIndex: 7 }));
+    reads.followerReadRequested("n3", question, viewOf({ role: "leader", round, commitIndex: 7 }));
   }
-  reads.askedBy("n3", { ...question, term: 0 }, viewOf({ role: "leader", round: 9 }));
+  reads.followerReadRequested("n3", { ...question, term: 0 }, viewOf({ role: "leader", round: 9 }));
   const leads = stepOf({ role: "leader", round: 6, commitIndex: 7 });
   const input = { kind: "message", from: "n2", message: refusal({ success: true, round: 6 }) };
   reads.stepped({ ...leads, input } as Step);
@@ -215,15 +223,17 @@ test("reads: catches a read that survives a leader change, completes twice or re
   const used = new Set<number>();
   const reads = new ReadRules("n1", used);
   const followed = viewOf({ leaderId: "n2" });
-  reads.asked(7, followed);
+  reads.localReadRequested(7, followed);
   reads.outputTaken(outputOf({}));
   reads.changed(followed, followed);
   reads.outputTaken(outputOf({ readStates: [{ requestId: 7, readIndex: 1 }] }));
   assertViolates("Rules Of A Step", () => reads.outputTaken(outputOf({ abortedReads: [7] })));
-  assertViolates("Rules Of A Step", () => new ReadRules("n1", used).asked(7, followed));
-  reads.asked(8, followed);
+  assertViolates("Rules Of A Step", () =>
+    new ReadRules("n1", used).localReadRequested(7, followed),
+  );
+  reads.localReadRequested(8, followed);
   reads.changed(followed, viewOf({ leaderId: "n2", currentTerm: 2 }));
-  reads.asked(9, followed);
+  reads.localReadRequested(9, followed);
   reads.outputTaken(outputOf({ abortedReads: [8] }));
   reads.changed(followed, viewOf({}));
   assertViolates("Rules Of A Step", () => reads.outputTaken(outputOf({})));
@@ -249,7 +259,7 @@ test("retirement: catches a removed leader that sends no TimeoutNow to an active
   retirement.stepped(stepOf(leads, goes));
   retirement.outputTaken(outputOf({ messages: [{ to: "n2", message }] }));
   retirement.stepped(stepOf(leads, goes));
-  // Before it in the same batch, an operator's transfer to one that fell silent.
+  // The same batch first has an operator's transfer to a peer that has stopped responding.
   const both = ["n3", "n2"].map((to) => ({ to, message }));
   retirement.outputTaken(outputOf({ messages: both }));
   for (const messages of [[], [{ to: "n3", message }]]) {
@@ -310,10 +320,10 @@ test("expected replies: catches a wrong or missing reply to a snapshot chunk (Fi
     installed: false,
   } as const;
   const answers = new ExpectedReplies("n1", 0);
-  answers.expect({ ...reply, to: "n2", isOwed: true });
+  answers.expect({ ...reply, to: "n2", isRequired: true });
   answers.outputTaken(outputOf({ messages: [{ to: "n2", message: reply }] }));
   answers.outputTaken(outputOf(WRITES));
-  answers.expect({ ...reply, to: "n2", isOwed: true });
+  answers.expect({ ...reply, to: "n2", isRequired: true });
   for (const wrong of [
     { ...reply, term: 1 },
     { ...reply, lastIncludedIndex: 5 },

@@ -3,20 +3,20 @@ import { test } from "node:test";
 import type { AppendEntriesReply } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
 import type { RaftView } from "../../../../src/raft/index.ts";
-import { checkPersistedStep } from "../../../../src/sim/checkers/steps/commit-rules.ts";
+import { checkPersistedStep } from "../../../../src/model/checkers/steps/commit-rules.ts";
 import {
   checkAppendEntriesStep,
-  checkHeard,
+  checkLeaderContact,
   checkPeerDown,
   checkReplyStep,
   expectedReply,
-} from "../../../../src/sim/checkers/steps/replication-rules.ts";
+} from "../../../../src/model/checkers/steps/replication-rules.ts";
 import { entryOf, peerOf } from "../view-of.ts";
 import { assertViolates } from "../violates.ts";
 import { appendEntries, refusal, stepOf, WORLD } from "./step-of.ts";
 
 const LOG = { lastLogIndex: 8, lastLogTerm: 1, durableIndex: 4 };
-const ANEW = { leaderId: "n2", electionTicksLeft: 10 };
+const TIMER_RESET = { leaderId: "n2", electionTicksLeft: 10 };
 const LEADER = { ...LOG, role: "leader", leaderId: "n1", votedFor: "n1", round: 3 } as const;
 const none = (): null => null;
 
@@ -62,23 +62,23 @@ test("replication rules: a conflict hint skips the conflicting term, but not com
 });
 
 test("replication rules: catches a follower that does not reset its election timer on leader contact (§5.2)", () => {
-  checkHeard(stepOf(LOG, ANEW), "n2");
-  for (const wrong of [{}, { leaderId: "n2" }, { ...ANEW, leaderId: "n3" }]) {
-    assertViolates("Rules Of A Step", () => checkHeard(stepOf(LOG, wrong), "n2"));
+  checkLeaderContact(stepOf(LOG, TIMER_RESET), "n2");
+  for (const wrong of [{}, { leaderId: "n2" }, { ...TIMER_RESET, leaderId: "n3" }]) {
+    assertViolates("Rules Of A Step", () => checkLeaderContact(stepOf(LOG, wrong), "n2"));
   }
 });
 
 test("replication rules: a follower must commit up to leaderCommit, capped at the last matched entry (§5.3)", () => {
   const request = appendEntries({ leaderCommit: 7 });
-  checkAppendEntriesStep(stepOf(LOG, { ...ANEW, commitIndex: 5 }, 1), "n2", request);
-  checkAppendEntriesStep(stepOf(LOG, ANEW, 3), "n2", request);
+  checkAppendEntriesStep(stepOf(LOG, { ...TIMER_RESET, commitIndex: 5 }, 1), "n2", request);
+  checkAppendEntriesStep(stepOf(LOG, TIMER_RESET, 3), "n2", request);
   for (const [commitIndex, termNamed] of [
     [7, 1],
     [0, 1],
     [5, 3],
   ] as const) {
     assertViolates("Rules Of A Step", () => {
-      const step = stepOf(LOG, { ...ANEW, commitIndex }, termNamed);
+      const step = stepOf(LOG, { ...TIMER_RESET, commitIndex }, termNamed);
       checkAppendEntriesStep(step, "n2", request);
     });
   }

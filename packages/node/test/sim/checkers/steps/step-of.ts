@@ -8,17 +8,20 @@ import type {
 import { configurationOf } from "@quorate/wire";
 import type { RaftConfig, RaftView } from "../../../../src/raft/index.ts";
 import { RAFT_DEFAULTS } from "../../../../src/raft/index.ts";
-import type { Step, StepWorld } from "../../../../src/sim/checkers/steps/step.ts";
+import type { Step, StepWorld } from "../../../../src/model/checkers/steps/step.ts";
 import * as messages from "../../../harness/hand-driven/server-under-test.ts";
 import { viewOf } from "../view-of.ts";
 
 export const CONFIG: RaftConfig = { ...RAFT_DEFAULTS, nodeId: "n1" };
 
-/** A step of n1 that changes nothing, but for `changes`; `termNamed`: of the entry it names. */
+/**
+ * A step of n1 that changes only `changes`. `referencedTerm` is the term of the entry that the step's
+ * message refers to.
+ */
 export function stepOf(
   before: Partial<RaftView>,
   changes: Partial<RaftView> = {},
-  termNamed: number | null = null,
+  referencedTerm: number | null = null,
 ): Step {
   return {
     node: "n1",
@@ -26,7 +29,7 @@ export function stepOf(
     input: { kind: "other" },
     before: viewOf(before),
     after: viewOf({ ...before, ...changes }),
-    termNamed,
+    referencedTerm,
   };
 }
 

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ReadIndexReply } from "@quorate/wire";
 import { decodeConfiguration, encodeConfiguration, configurationOf } from "@quorate/wire";
-import { InvariantViolation } from "../../../../src/sim/checkers/invariant-violation.ts";
+import { InvariantViolation } from "../../../../src/model/checkers/invariant-violation.ts";
 import type { DeferredEnvelope, Output, RaftConfig, RaftView } from "../../../../src/raft/index.ts";
 import { RAFT_DEFAULTS, RaftCore } from "../../../../src/raft/index.ts";
-import { StepMonitor } from "../../../../src/sim/checkers/steps/step-monitor.ts";
+import { StepMonitor } from "../../../../src/model/checkers/steps/step-monitor.ts";
 import {
   appendEntries,
   appendReply,
@@ -19,9 +19,9 @@ import { entryOf, peerOf } from "../view-of.ts";
 import { assertViolates } from "../violates.ts";
 import { CONFIG, requestVote, WORLD } from "./step-of.ts";
 
-type Given = ConstructorParameters<typeof RaftCore>;
+type CoreArguments = ConstructorParameters<typeof RaftCore>;
 
-/** Says no where it said yes. */
+/** A broken core that turns every granted vote into a refusal. */
 class NoVoter extends RaftCore {
   override takeOutput(): Output {
     const output = super.takeOutput();
@@ -34,14 +34,14 @@ class NoVoter extends RaftCore {
   }
 }
 
-/** Campaigns no sooner for having waited. */
-class PatientCore extends RaftCore {
+/** A broken core whose election timer never expires. */
+class NoTimeoutCore extends RaftCore {
   override tick(): void {
     if (this.view().electionTicksLeft > 1) super.tick();
   }
 }
 
-function given(): Given {
+function coreArguments(): CoreArguments {
   const configuration = configurationOf({ voters: ["n1", "n2", "n3"] });
   const recovered = {
     hardState: { currentTerm: 1, votedFor: null, commitIndex: 0 },
@@ -63,31 +63,31 @@ function elect(core: RaftCore): void {
   core.takeOutput();
 }
 
-function waitInVain(core: RaftCore): void {
+function tickPastTimeout(core: RaftCore): void {
   for (let tick = 0; tick < 2 * CONFIG.electionTicks; tick++) core.tick();
 }
 
 test("StepMonitor: reports no violation for a correct Raft core", () => {
-  const core = new RaftCore(...given());
+  const core = new RaftCore(...coreArguments());
   const watch = watched(core);
   elect(core);
-  waitInVain(core);
+  tickPastTimeout(core);
   watch.observed(core.view());
 });
 
 test("StepMonitor: catches a vote refusal that contradicts Figure 2 (§5.2)", () => {
-  const core = new NoVoter(...given());
+  const core = new NoVoter(...coreArguments());
   watched(core);
   assertViolates("Rules Of A Step", () => elect(core));
 });
 
 test("StepMonitor: catches a voter whose election timer never expires (§5.2)", () => {
-  const core = new PatientCore(...given());
+  const core = new NoTimeoutCore(...coreArguments());
   watched(core);
-  assertViolates("Rules Of A Step", () => waitInVain(core));
+  assertViolates("Rules Of A Step", () => tickPastTimeout(core));
 });
 
-/** One input of a right core, and what a wrong one would be like after it. */
+/** One input to a correct core, and the state that a broken core would have after it. */
 interface WrongStep {
   readonly claim: string;
   readonly says: RegExp;
@@ -96,7 +96,7 @@ interface WrongStep {
   readonly wrong: (view: RaftView) => Partial<RaftView>;
 }
 
-const isWaitingOn = (): Partial<RaftView> => ({ electionTicksLeft: 3 });
+const timerNotReset = (): Partial<RaftView> => ({ electionTicksLeft: 3 });
 
 function following(): ServerUnderTest {
   return new ServerUnderTest({ currentTerm: 1 });
@@ -113,20 +113,23 @@ function applied(): ServerUnderTest {
   return server;
 }
 
-function asking(): ServerUnderTest {
+function preCandidate(): ServerUnderTest {
   const server = new ServerUnderTest();
   server.startPreVote();
   return server;
 }
 
-/** One for each kind of input that has rules of its own, beside ticks: without them nobody judges it. */
+/**
+ * One case for each kind of input, other than ticks, that has its own rules. Nothing else checks
+ * these inputs.
+ */
 const WRONG_STEPS: readonly WrongStep[] = [
   {
     claim: "a voter that does not reset its election timer after granting a vote (§5.2)",
     says: /^n1 voted for n2, but did not reset its election timer$/u,
     server: following,
     input: (core) => core.receive("n2", requestVote({ term: 2 })),
-    wrong: isWaitingOn,
+    wrong: timerNotReset,
   },
   {
     claim: "a pre-vote request that changes votedFor (Diss. §9.6)",
@@ -138,7 +141,7 @@ const WRONG_STEPS: readonly WrongStep[] = [
   {
     claim: "a pre-vote counted towards the wrong term (Diss. §9.6)",
     says: /^n1 counted a pre-vote for term 9 towards term 1$/u,
-    server: asking,
+    server: preCandidate,
     input: (core) => {
       core.receive("n2", { type: "PreVoteReply", term: 0, preVoteTerm: 9, voteGranted: true });
     },
@@ -188,7 +191,7 @@ const WRONG_STEPS: readonly WrongStep[] = [
     says: /^n1 heard from its leader n2, but did not reset its election timer$/u,
     server: following,
     input: (core) => core.receive("n2", installSnapshot({ term: 1, lastIncludedIndex: 5 })),
-    wrong: isWaitingOn,
+    wrong: timerNotReset,
   },
   {
     claim: "a leader that still treats an exited peer as active",
@@ -348,16 +351,16 @@ test("StepMonitor: a voter withholds votes for one election timeout after startu
     for (let tick = 0; tick < ticks; tick++) server.core.tick();
   };
   wait(SERVER_CONFIG.electionTicks - 1);
-  assert.equal(watch.isLoyal, true);
+  assert.equal(watch.withholdsVote, true);
   server.core.receive("n2", appendEntries({ term: 1 }));
   wait(SERVER_CONFIG.electionTicks - 1);
-  assert.equal(watch.isLoyal, true);
+  assert.equal(watch.withholdsVote, true);
   wait(1);
-  assert.equal(watch.isLoyal, false);
+  assert.equal(watch.withholdsVote, false);
   const leader = leading();
   const watchOfLeader = watchedServer(leader);
   for (let tick = 0; tick < SERVER_CONFIG.electionTicks; tick++) leader.core.tick();
-  assert.equal(watchOfLeader.isLoyal, true);
+  assert.equal(watchOfLeader.withholdsVote, true);
 });
 
 test("StepMonitor: a rejected AppendEntries does not count as a log truncation (Figure 2)", () => {

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { Configuration, RequestVote } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
 import type { RaftView } from "../../../../src/raft/index.ts";
-import type { StepWorld } from "../../../../src/sim/checkers/steps/step.ts";
+import type { StepWorld } from "../../../../src/model/checkers/steps/step.ts";
 import {
   checkElected,
   checkPreVoteReplyStep,
@@ -12,7 +12,7 @@ import {
   checkVoteStep,
   expectedPreVote,
   expectedVote,
-} from "../../../../src/sim/checkers/steps/vote-rules.ts";
+} from "../../../../src/model/checkers/steps/vote-rules.ts";
 import { assertViolates } from "../violates.ts";
 import { CONFIG, preVote, requestVote, stepOf, WORLD } from "./step-of.ts";
 
@@ -53,12 +53,12 @@ test("vote rules: a voter with a live leader ignores vote requests, except for l
   assert.equal(expectedVote(loyal, "n2", later, 1), null);
   assert.equal(expectedVote(stepOf({ ...LOG, role: "leader" }), "n2", later, NEVER), null);
   const asked = { ...later, leadershipTransfer: true };
-  assert.equal(expectedVote(loyal, "n2", asked, 1)?.isOwed, true);
-  assert.equal(expectedVote(loyal, "n2", later, NEVER)?.isOwed, true);
-  assert.equal(expectedVote(stepOf(LOG), "n2", later, 1)?.isOwed, true);
+  assert.equal(expectedVote(loyal, "n2", asked, 1)?.isRequired, true);
+  assert.equal(expectedVote(loyal, "n2", later, NEVER)?.isRequired, true);
+  assert.equal(expectedVote(stepOf(LOG), "n2", later, 1)?.isRequired, true);
   const leases = { ...stepOf(LOG), config: { ...CONFIG, leaseReads: true } };
   assert.equal(expectedVote(leases, "n2", later, 1), null);
-  assert.equal(expectedVote(leases, "n2", later, NEVER)?.isOwed, true);
+  assert.equal(expectedVote(leases, "n2", later, NEVER)?.isRequired, true);
   // In a term that was learned another way. A candidate that has the vote already gets it again.
   const free = { ...leases, before: { ...leases.before, votedFor: null } };
   const given = { ...leases, before: { ...leases.before, votedFor: "n2" } };

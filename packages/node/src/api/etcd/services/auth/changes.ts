@@ -1,4 +1,4 @@
-/* Sends changes of users and roles, and words their refusals as etcd does. */
+/* Sends changes of users and roles, and translates their errors to etcd's. */
 import type { AccessChange } from "@quorate/wire";
 import { isAccessName } from "@quorate/wire";
 import type { HeaderResponse } from "@quorate/wire/etcd";
@@ -32,21 +32,21 @@ export async function changeAccess(
 ): Promise<HeaderResponse> {
   const request = { type: "ChangeAccess", requestId: 0, changes } as const;
   await requireRoot(backend, call);
-  const misnamed = refuseNames(changes[0]);
-  if (misnamed !== null) throw misnamed;
+  const nameError = checkNames(changes[0]);
+  if (nameError !== null) throw nameError;
   if (carriesPassword(request) && !call.connection.isEncrypted) throw passwordNeedsTls();
   try {
     await backend.send(request, call);
   } catch (error) {
     const isInvalid = error instanceof RefusedError && error.refusal.code === "invalid";
-    throw (isInvalid ? reasonOf(changes[0], backend) : null) ?? error;
+    throw (isInvalid ? translateInvalidChange(changes[0], backend) : null) ?? error;
   }
   await catchUp(backend);
   return { header: backend.header() };
 }
 
 /** A name that Quorate does not allow cannot exist. Only adding one gets the store's explanation. */
-function refuseNames(change: AccessChange): EtcdError | null {
+function checkNames(change: AccessChange): EtcdError | null {
   if (change.kind === "addUser" || change.kind === "addRole") {
     const [kind, name] = "user" in change ? ["user", change.user] : ["role", change.role];
     return name === "" ? etcdError(Code.invalidArgument, `${kind} name is empty`) : null;
@@ -60,7 +60,7 @@ export function notFound(kind: "user" | "role"): EtcdError {
 }
 
 /** etcd's error for a change that the store calls invalid. Null if only Quorate has that rule. */
-function reasonOf(change: AccessChange, { parts }: Backend): EtcdError | null {
+function translateInvalidChange(change: AccessChange, { parts }: Backend): EtcdError | null {
   const { isAuthEnabled } = parts.service.access.policy;
   switch (change.kind) {
     case "deleteUser":

@@ -18,11 +18,11 @@ export function loginHandlers(
     AuthEnable: async (_request, call) => {
       await requireRoot(backend, call);
       const { isAuthEnabled, users } = await backend.send(READ_ACCESS, call);
-      // The cluster key could do without, but an etcd client would lock itself out.
+      // The cluster key needs no root user, but without one an etcd client would lock itself out.
       const root = users.find(({ name }) => name === "root");
       if (!isAuthEnabled && root?.roles.includes("root") !== true) {
-        const lack = root === undefined ? "does not exist" : "does not have root role";
-        throw etcdError(Code.failedPrecondition, `root user ${lack}`);
+        const problem = root === undefined ? "does not exist" : "does not have root role";
+        throw etcdError(Code.failedPrecondition, `root user ${problem}`);
       }
       return await changeAccess(backend, call, { kind: "enableAuth" });
     },
@@ -32,7 +32,7 @@ export function loginHandlers(
         const { isAuthEnabled, accessRevision } = await backend.send(READ_ACCESS, call);
         return { header: backend.header(), enabled: isAuthEnabled, authRevision: accessRevision };
       } catch (error) {
-        // The refusal itself would tell a stranger this much.
+        // This leaks nothing: the error itself would show that authentication is enabled.
         if (!(error instanceof RefusedError) || error.refusal.code !== "unauthenticated") {
           throw error;
         }
@@ -56,7 +56,7 @@ function authenticate(backend: Backend): Handler<"Authenticate"> {
       throw new RefusedError(service.refuse(0, access.deny(request.type, anonymous, refusal)));
     }
     if (!access.policy.isAuthEnabled) await catchUp(backend);
-    // At this text, clients go on without a token.
+    // On this exact message, clients continue without a token.
     if (!access.policy.isAuthEnabled) {
       throw etcdError(Code.failedPrecondition, "authentication is not enabled");
     }

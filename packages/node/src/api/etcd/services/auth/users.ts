@@ -22,12 +22,12 @@ export function userHandlers(backend: Backend): Handlers<UserMethod> {
   return {
     UserAdd: async (request, call) => {
       await requireRoot(backend, call);
-      const password = request.options?.noPassword === true ? null : passwordIn(request);
+      const password = request.options?.noPassword === true ? null : requirePlainPassword(request);
       return await changeAccess(backend, call, { kind: "addUser", user: request.name, password });
     },
     UserChangePassword: async (request, call) => {
       await requireRoot(backend, call);
-      const password = passwordIn(request);
+      const password = requirePlainPassword(request);
       return await changeAccess(backend, call, {
         kind: "setPassword",
         user: request.name,
@@ -35,8 +35,11 @@ export function userHandlers(backend: Backend): Handlers<UserMethod> {
       });
     },
     UserDelete: async ({ name: user }, call) => {
-      const [deletion, ...own] = userDeletion(await backend.send(READ_ACCESS, call), user);
-      return await changeAccess(backend, call, deletion, ...own);
+      const [deletion, ...relatedChanges] = userDeletion(
+        await backend.send(READ_ACCESS, call),
+        user,
+      );
+      return await changeAccess(backend, call, deletion, ...relatedChanges);
     },
     UserGrantRole: ({ user, role }, call) =>
       changeAccess(backend, call, { kind: "grantRole", user, role }),
@@ -72,11 +75,11 @@ export function roleHandlers(backend: Backend): Handlers<RoleMethod> {
       const type = PERMISSION_TYPES[perm.permType];
       if (type === undefined) throw invalidManagement();
       if (role === "root") return { header: backend.header() };
-      const permission = { type, ...rangeOf(perm) };
+      const permission = { type, ...normalizeRange(perm) };
       return await changeAccess(backend, call, { kind: "grantPermission", role, permission });
     },
     RoleRevokePermission: (request, call) => {
-      const range = rangeOf(request);
+      const range = normalizeRange(request);
       return changeAccess(backend, call, { kind: "revokePermission", role: request.role, range });
     },
     RoleGet: async ({ role: name }, call) => {
@@ -106,7 +109,7 @@ export function roleHandlers(backend: Backend): Handlers<RoleMethod> {
   };
 }
 
-function passwordIn(request: {
+function requirePlainPassword(request: {
   readonly password: string;
   readonly hashedPassword: string;
 }): string {
@@ -116,7 +119,7 @@ function passwordIn(request: {
 }
 
 /** Older clients begin the range of all keys at the empty key. No key is empty, so that is a zero byte. */
-function rangeOf({ key, rangeEnd }: KeyRange): KeyRange {
+function normalizeRange({ key, rangeEnd }: KeyRange): KeyRange {
   const first = key.length === 0 && rangeEnd.length > 0 ? new Uint8Array(1) : key;
   return withLegalBounds({ key: first, rangeEnd });
 }

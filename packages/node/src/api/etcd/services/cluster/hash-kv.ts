@@ -6,7 +6,7 @@ import type { Backend } from "../../backend.ts";
 import { RefusedError, timedOut } from "../../errors.ts";
 import type { Call } from "../../rpc.ts";
 import { WHOLE_RANGE } from "../kv/range-reads.ts";
-import { overtaken, withHeldView } from "../kv/held-view.ts";
+import { viewLostError, withHeldView } from "../kv/held-view.ts";
 import type { StepQueue } from "../kv/step-queue.ts";
 
 /**
@@ -16,11 +16,11 @@ import type { StepQueue } from "../kv/step-queue.ts";
 export function hashKeys(
   backend: Backend,
   steps: StepQueue,
-  wanted: number,
+  revision: number,
   call: Call,
 ): Promise<etcd.HashKvResponse> {
   const { store, service } = backend.parts;
-  const selection = { ...WHOLE_RANGE, ...ALL_KEYS, revision: Math.max(0, wanted) };
+  const selection = { ...WHOLE_RANGE, ...ALL_KEYS, revision: Math.max(0, revision) };
   return withHeldView(backend, async (view) => {
     const refusal = view.add([selection]);
     if (refusal !== null) throw new RefusedError(service.refuse(1, refusal));
@@ -38,9 +38,9 @@ export function hashKeys(
       return part.rest;
     };
     for (let rest: KeyRange | null = ALL_KEYS; rest !== null; rest = hashPart(rest)) {
-      await steps.turn(call.connection);
+      await steps.awaitTurn(call.connection);
       if (call.isEnded) throw timedOut();
-      if (view.loss !== null) throw overtaken();
+      if (view.loss !== null) throw viewLostError();
     }
     const hashRevision = view.oldestRevision;
     return { header, hash: hash.digest().readUInt32BE(), compactRevision, hashRevision };

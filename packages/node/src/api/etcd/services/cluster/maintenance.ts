@@ -12,10 +12,10 @@ import { ETCD_MINOR_VERSION, ETCD_VERSION } from "../../version.ts";
 import { catchUp } from "../catch-up.ts";
 import { WHOLE_RANGE } from "../kv/range-reads.ts";
 import type { StepQueue } from "../kv/step-queue.ts";
-import { memberWithId, statusOf } from "./members.ts";
+import { memberWithId, readStatus } from "./members.ts";
 import { hashKeys } from "./hash-kv.ts";
 
-/** These stand for the rights of the roles `operator` and `monitor`. They are never sent. */
+/** Sample requests, used only to check for the permissions of the roles `operator` and `monitor`. */
 const OPERATE = { type: "MoveLeader", requestId: 0, target: null } as const;
 const MONITOR = { type: "Measure", requestId: 0, durationMs: 0 } as const;
 const READ_ALL = {
@@ -43,9 +43,9 @@ export function maintenanceHandlers(
 ): Handlers<MaintenanceMethod> {
   return {
     Status: async (_request, call) => {
-      const status = await statusOf(backend, call);
+      const status = await readStatus(backend, call);
       const { clusterId, nodeId, leaderId, storeBytes = 0, storeMaxBytes = 0 } = status;
-      const alarms = alarmsIn(status).map(alarmText);
+      const alarms = activeAlarms(status).map(alarmText);
       return {
         header: backend.header(),
         version: ETCD_VERSION,
@@ -88,7 +88,7 @@ export function maintenanceHandlers(
     MoveLeader: async ({ targetId }, call) => {
       await backend.senderOf(call).authorize(OPERATE);
       await catchUp(backend);
-      const status = await statusOf(backend, call);
+      const status = await readStatus(backend, call);
       const target = memberWithId(status, targetId);
       if (target?.voter !== true) throw etcdError(Code.failedPrecondition, "bad leader transferee");
       if (target.id !== status.leaderId) {
@@ -118,7 +118,7 @@ function downgrade(backend: Backend): Handler<"Downgrade"> {
 function alarm(backend: Backend): Handler<"Alarm"> {
   return async (request, call) => {
     if (request.action !== AlarmAction.GET) await backend.senderOf(call).authorize(OPERATE);
-    const all = alarmsIn(await statusOf(backend, call));
+    const all = activeAlarms(await readStatus(backend, call));
     const alarms = all.filter((one) => [AlarmType.NONE, one.alarm].includes(request.alarm));
     if (request.action === AlarmAction.GET) return { header: backend.header(), alarms };
     if (request.action !== AlarmAction.DEACTIVATE) {
@@ -130,7 +130,7 @@ function alarm(backend: Backend): Handler<"Alarm"> {
   };
 }
 
-function alarmsIn(status: NodeStatus): AlarmMember[] {
+function activeAlarms(status: NodeStatus): AlarmMember[] {
   const { storeBytes = 0, storeMaxBytes = Infinity, storageState, differsFrom = null } = status;
   const memberId = etcdIdOf(status.clusterId, status.nodeId);
   const isFull = storageState === "full" || storeBytes >= storeMaxBytes;

@@ -18,7 +18,10 @@ import { catchUp } from "../catch-up.ts";
 
 const STATUS = { type: "Status", requestId: 0 } as const;
 const PEER_URL = /^https?:\/\/(?:(?<name>[^@/]+)@)?(?<address>[^@/]+)\/?$/u;
-/** The native protocol, which forwards the change and replicates it, carries no longer address. */
+/**
+ * The longest address that the native protocol, which forwards and replicates the change, can
+ * carry.
+ */
 const ADDRESS_MAX_LENGTH = 259;
 
 export function clusterHandlers(
@@ -28,10 +31,13 @@ export function clusterHandlers(
     MemberList: async ({ linearizable }, call) => {
       // Every user may send it, and it waits for a read barrier.
       if (linearizable) await backend.send({ type: "ReadAccess", requestId: 0 }, call);
-      return { header: headerOf(backend), members: membersIn(await statusOf(backend, call)) };
+      return {
+        header: headerWithoutRevision(backend),
+        members: listMembers(await readStatus(backend, call)),
+      };
     },
     MemberAdd: async ({ peerUrls, isLearner: asLearner }, call) => {
-      const before = await membersToChange(backend, call);
+      const before = await statusBeforeChange(backend, call);
       const { name: id, address } = parsePeerUrls(peerUrls);
       if (before.members.some((one) => one.address === address)) {
         throw etcdError(Code.failedPrecondition, "Peer URLs already exists");
@@ -40,42 +46,45 @@ export function clusterHandlers(
         const message = `quorate: a member needs its name when it is added: put it in the peer URL, as in http://n4@${address}`;
         throw new EtcdError(Code.invalidArgument, message);
       }
-      const members = await change(backend, call, { kind: "add", id, address, asLearner });
-      const member = memberOf(before, { id, address, voter: false, role: "learner" });
-      return { header: headerOf(backend), member, members };
+      const members = await changeMembers(backend, call, { kind: "add", id, address, asLearner });
+      const member = toEtcdMember(before, { id, address, voter: false, role: "learner" });
+      return { header: headerWithoutRevision(backend), member, members };
     },
     MemberRemove: async ({ id: etcdId }, call) => {
-      const before = await membersToChange(backend, call);
+      const before = await statusBeforeChange(backend, call);
       const id = requireMember(before, etcdId);
-      const members = await change(backend, call, { kind: "remove", id });
+      const members = await changeMembers(backend, call, { kind: "remove", id });
       // A voter stays in the configuration until the joint one has ended.
-      return { header: headerOf(backend), members: members.filter(({ name }) => name !== id) };
+      return {
+        header: headerWithoutRevision(backend),
+        members: members.filter(({ name }) => name !== id),
+      };
     },
     MemberUpdate: async ({ id: etcdId, peerUrls }, call) => {
-      const id = requireMember(await membersToChange(backend, call), etcdId);
+      const id = requireMember(await statusBeforeChange(backend, call), etcdId);
       const { address } = parsePeerUrls(peerUrls);
-      const members = await change(backend, call, { kind: "updateAddress", id, address });
-      return { header: headerOf(backend), members };
+      const members = await changeMembers(backend, call, { kind: "updateAddress", id, address });
+      return { header: headerWithoutRevision(backend), members };
     },
     MemberPromote: async ({ id: etcdId }, call) => {
-      const before = await membersToChange(backend, call);
+      const before = await statusBeforeChange(backend, call);
       const id = requireMember(before, etcdId);
       if (before.members.some((one) => one.id === id && one.voter)) {
         throw etcdError(Code.failedPrecondition, "can only promote a learner member");
       }
-      const members = await change(backend, call, { kind: "promote", id });
-      return { header: headerOf(backend), members };
+      const members = await changeMembers(backend, call, { kind: "promote", id });
+      return { header: headerWithoutRevision(backend), members };
     },
   };
 }
 
 /** In etcd, the replies of this service have no revision. */
-function headerOf(backend: Backend): ResponseHeader {
+function headerWithoutRevision(backend: Backend): ResponseHeader {
   return backend.header(0);
 }
 
 /** This node's status, as far as the caller may see it. */
-export async function statusOf(backend: Backend, call: Call): Promise<NodeStatus> {
+export async function readStatus(backend: Backend, call: Call): Promise<NodeStatus> {
   return (await backend.send(STATUS, call)).status;
 }
 
@@ -92,31 +101,35 @@ function requireMember(status: NodeStatus, etcdId: HexId): NodeId {
   return member.id;
 }
 
-/** Checks the caller's right first. The status is current unless there is no leader. */
-async function membersToChange(backend: Backend, call: Call): Promise<NodeStatus> {
+/** Checks the caller's permission first. The status is current unless there is no leader. */
+async function statusBeforeChange(backend: Backend, call: Call): Promise<NodeStatus> {
   await backend.senderOf(call).authorize(requestFor({ kind: "remove", id: backend.parts.nodeId }));
   await catchUp(backend);
-  return await statusOf(backend, call);
+  return await readStatus(backend, call);
 }
 
 /** Returns the members afterwards. */
-async function change(backend: Backend, call: Call, wanted: MembersChange): Promise<Member[]> {
+async function changeMembers(
+  backend: Backend,
+  call: Call,
+  membersChange: MembersChange,
+): Promise<Member[]> {
   // The call's token ends with the change, if the member that issued it is removed.
   const sender = backend.senderOf(call);
   try {
-    await sender.send(requestFor(wanted), call);
+    await sender.send(requestFor(membersChange), call);
   } catch (error) {
     // Clients would retry at `Unavailable`, but this lasts until somebody starts a node.
     if (!(error instanceof RefusedError) || error.refusal.code !== "quorumAtRisk") throw error;
     throw new EtcdError(Code.failedPrecondition, `quorate: ${error.refusal.message}`);
   }
   await catchUp(backend);
-  return membersIn((await sender.send(STATUS, call)).status);
+  return listMembers((await sender.send(STATUS, call)).status);
 }
 
-function requestFor(wanted: MembersChange): ChangeMembersRequest {
-  const plain = { expectedConfigurationIndex: null, force: false, dryRun: false };
-  return { type: "ChangeMembers", requestId: 0, change: wanted, ...plain };
+function requestFor(membersChange: MembersChange): ChangeMembersRequest {
+  const defaults = { expectedConfigurationIndex: null, force: false, dryRun: false };
+  return { type: "ChangeMembers", requestId: 0, change: membersChange, ...defaults };
 }
 
 function parsePeerUrls(urls: readonly string[]): { name: string | undefined; address: string } {
@@ -131,12 +144,12 @@ function parsePeerUrls(urls: readonly string[]): { name: string | undefined; add
 }
 
 /** Sorted by id, as in etcd. All ids have the same length. */
-function membersIn(status: NodeStatus): Member[] {
-  const members = status.members.map((member) => memberOf(status, member));
+function listMembers(status: NodeStatus): Member[] {
+  const members = status.members.map((member) => toEtcdMember(status, member));
   return members.sort((a, b) => ((a.id ?? "") < (b.id ?? "") ? -1 : 1));
 }
 
-function memberOf({ clusterId, security }: NodeStatus, member: MemberStatus): Member {
+function toEtcdMember({ clusterId, security }: NodeStatus, member: MemberStatus): Member {
   const scheme = (security?.mode ?? "plaintext") === "plaintext" ? "http" : "https";
   return {
     id: etcdIdOf(clusterId, member.id),

@@ -5,11 +5,11 @@ import { Code, EtcdError } from "@quorate/wire/etcd";
 import { ReplyScheduler } from "../../../shared/reply-scheduler.ts";
 import type { Backend } from "../../backend.ts";
 import type { Call, Handlers, ResponseStream } from "../../rpc.ts";
-import { EventRoom, encodedBytesOf } from "../../watch/event-room.ts";
+import { EventMemory, estimateEncodedBytes } from "../../watch/event-memory.ts";
 import { checkSize, deleteRange } from "../kv/kv.ts";
 import type { RangeReads } from "../kv/range-reads.ts";
 import type { KeyChanges } from "./key-changes.ts";
-import { deleteOperation, putOperation, Queue } from "./queue.ts";
+import { deleteOperation, putOperation, LockQueue } from "./lock-queue.ts";
 
 const EMPTY = new Uint8Array(0);
 
@@ -19,50 +19,51 @@ const STEP_BYTES = 4096;
 type Methods = "Lock" | "Unlock" | "Campaign" | "Proclaim" | "Leader" | "Observe" | "Resign";
 
 export function concurrencyHandlers(backend: Backend, reads: RangeReads): Handlers<Methods> {
-  const queueOf = (name: Uint8Array, call: Call): Queue => new Queue(backend, reads, name, call);
+  const openQueue = (name: Uint8Array, call: Call): LockQueue =>
+    new LockQueue(backend, reads, name, call);
   const scheduler = new ReplyScheduler(backend.parts.clock);
-  const ifLeads = (leader: etcd.LeaderKey, step: Operation, call: Call): Promise<TxnReply> => {
+  const runIfLeader = (leader: etcd.LeaderKey, step: Operation, call: Call): Promise<TxnReply> => {
     const condition = { key: leader.key, target: "create", operand: leader.rev } as const;
-    return queueOf(leader.name, call).ifRevision(condition, step);
+    return openQueue(leader.name, call).ifRevision(condition, step);
   };
   return {
-    Lock: asRecipe(async ({ name, lease }: etcd.LockRequest, call) => {
-      const { key, revision } = await queueOf(name, call).take(lease, EMPTY);
+    Lock: withRecipeErrors(async ({ name, lease }: etcd.LockRequest, call) => {
+      const { key, revision } = await openQueue(name, call).acquire(lease, EMPTY);
       return { header: backend.header(revision), key };
     }),
-    Unlock: asRecipe(async ({ key }: etcd.UnlockRequest, call) => {
+    Unlock: withRecipeErrors(async ({ key }: etcd.UnlockRequest, call) => {
       const request = { key, rangeEnd: EMPTY, prevKv: false };
       return { header: (await deleteRange(backend, request, call)).header ?? null };
     }),
-    Campaign: asRecipe(async ({ name, lease, value }: etcd.CampaignRequest, call) => {
-      const won = await queueOf(name, call).take(lease, value);
-      const leader = { name, key: won.key, rev: won.createRevision, lease: won.lease };
-      return { header: backend.header(won.revision), leader };
+    Campaign: withRecipeErrors(async ({ name, lease, value }: etcd.CampaignRequest, call) => {
+      const ticket = await openQueue(name, call).acquire(lease, value);
+      const leader = { name, key: ticket.key, rev: ticket.createRevision, lease: ticket.lease };
+      return { header: backend.header(ticket.revision), leader };
     }),
-    Proclaim: asRecipe(async (request: etcd.ProclaimRequest, call) => {
-      const leader = leaderOf(request);
+    Proclaim: withRecipeErrors(async (request: etcd.ProclaimRequest, call) => {
+      const leader = requireLeaderKey(request);
       const put = {
         ...putOperation(leader.key, request.value, leader.lease),
         ignoreLease: leader.lease === null,
       };
-      const reply = leader.rev > 0 ? await ifLeads(leader, put, call) : null;
+      const reply = leader.rev > 0 ? await runIfLeader(leader, put, call) : null;
       if (reply?.answer.succeeded !== true) {
         throw new EtcdError(Code.unknown, "election: not leader");
       }
       return { header: backend.header(reply.revision) };
     }),
-    Resign: asRecipe(async (request: etcd.ResignRequest, call) => {
-      const leader = { ...leaderOf(request), rev: Math.max(0, request.leader?.rev ?? 0) };
-      const { revision } = await ifLeads(leader, deleteOperation(leader.key), call);
+    Resign: withRecipeErrors(async (request: etcd.ResignRequest, call) => {
+      const leader = { ...requireLeaderKey(request), rev: Math.max(0, request.leader?.rev ?? 0) };
+      const { revision } = await runIfLeader(leader, deleteOperation(leader.key), call);
       return { header: backend.header(revision) };
     }),
-    Leader: asRecipe(async ({ name }: etcd.LeaderRequest, call) => {
-      const { revision, kvs } = await queueOf(name, call).first();
+    Leader: withRecipeErrors(async ({ name }: etcd.LeaderRequest, call) => {
+      const { revision, kvs } = await openQueue(name, call).first();
       if (kvs[0] === undefined) throw new EtcdError(Code.unknown, "election: no leader");
       return { header: backend.header(revision), kv: kvs[0] };
     }),
     Observe: ({ name }, call, responses) =>
-      observe(queueOf(name, call), call, senderTo(responses, call, { backend, scheduler })),
+      observe(openQueue(name, call), call, createSender(responses, call, { backend, scheduler })),
   };
 }
 
@@ -70,7 +71,7 @@ export function concurrencyHandlers(backend: Backend, reads: RangeReads): Handle
  * etcd runs these methods through a client of its own, which drops the status codes. Those for
  * availability and access are kept here, because clients act on them.
  */
-function asRecipe<Request, Response>(
+function withRecipeErrors<Request, Response>(
   handler: (request: Request, call: Call) => Promise<Response>,
 ): (request: Request, call: Call) => Promise<Response> {
   const dropped = new Set<number>([Code.notFound, Code.invalidArgument]);
@@ -85,37 +86,42 @@ function asRecipe<Request, Response>(
   };
 }
 
-function leaderOf({ leader }: etcd.ResignRequest): etcd.LeaderKey {
+function requireLeaderKey({ leader }: etcd.ResignRequest): etcd.LeaderKey {
   if (leader === null) throw new EtcdError(Code.unknown, '"leader" field must be provided');
   return leader;
 }
 
 type Send = (kv: KeyRecord, revision: number) => Promise<void>;
 
-/** One large value may be due to thousands of observers. Each waits for its turn, its client and memory. */
-function senderTo(
+/**
+ * Thousands of observers may need one large value. Each send waits for the scheduler, for its
+ * client and for memory.
+ */
+function createSender(
   responses: ResponseStream<etcd.LeaderResponse>,
   call: Call,
   { backend, scheduler }: { readonly backend: Backend; readonly scheduler: ReplyScheduler },
 ): Send {
-  let due: { kv: KeyRecord; revision: number; resolve: () => void } | null = null;
+  let pending: { kv: KeyRecord; revision: number; resolve: () => void } | null = null;
   const wake = (): void => scheduler.add(source);
-  const room = new EventRoom(call.account, backend.parts.clock, wake);
-  const hasRoom = (bytes: number): boolean => {
-    if (room.has(bytes)) return true;
-    const shortfall = room.wait(bytes)?.shortfall;
+  const memory = new EventMemory(call.account, backend.parts.clock, wake);
+  const hasMemory = (bytes: number): boolean => {
+    if (memory.has(bytes)) return true;
+    const shortfall = memory.wait(bytes)?.shortfall;
     if (shortfall === undefined) return false;
     responses.end(new EtcdError(Code.unavailable, `quorate: ${shortfall.message}`));
     return false;
   };
   const source = {
     sendNext(): number {
-      if (due === null) return 0;
-      const { kv, revision, resolve } = due;
+      if (pending === null) return 0;
+      const { kv, revision, resolve } = pending;
       const bytes = kv.key.length + kv.value.length;
-      if (!call.isEnded && !(responses.isWritable && hasRoom(encodedBytesOf(bytes)))) return 0;
-      due = null;
-      room.hold(0);
+      if (!call.isEnded && !(responses.isWritable && hasMemory(estimateEncodedBytes(bytes)))) {
+        return 0;
+      }
+      pending = null;
+      memory.hold(0);
       responses.send({ header: backend.header(revision), kv });
       resolve();
       return STEP_BYTES + bytes;
@@ -123,23 +129,23 @@ function senderTo(
   };
   responses.onDrain(wake);
   call.onEnd(() => {
-    room.hold(0);
+    memory.hold(0);
     wake();
   });
   return (kv, revision) =>
     new Promise((resolve) => {
-      due = { kv, revision, resolve };
+      pending = { kv, revision, resolve };
       wake();
     });
 }
 
 /** Sends the leader, each value that it proclaims, and then its successor, until the call ends. */
-async function observe(queue: Queue, call: Call, sendAny: Send): Promise<void> {
+async function observe(queue: LockQueue, call: Call, sendRecord: Send): Promise<void> {
   let sent: KeyRecord | null = null;
   const send: Send = async (kv, revision) => {
     if (kv.modRevision === sent?.modRevision && Buffer.compare(kv.key, sent.key) === 0) return;
     sent = kv;
-    await sendAny(kv, revision);
+    await sendRecord(kv, revision);
   };
   while (!call.isEnded) {
     const { revision, kvs } = await queue.first();

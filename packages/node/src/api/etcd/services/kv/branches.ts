@@ -58,10 +58,10 @@ export function mayOnlyRead({ compare, success, failure }: Transaction): boolean
 }
 
 /** Any of the ranges that it compares or reads, or null if there is none. */
-export function anyReadOf({ compare, success, failure }: Transaction): KeyRange | null {
+export function findReadRange({ compare, success, failure }: Transaction): KeyRange | null {
   if (compare[0] !== undefined) return compare[0];
   for (const step of [...success, ...failure]) {
-    const range = step.kind === "txn" ? anyReadOf(step) : step.kind === "range" ? step : null;
+    const range = step.kind === "txn" ? findReadRange(step) : step.kind === "range" ? step : null;
     if (range !== null) return range;
   }
   return null;

@@ -2,7 +2,10 @@ import { Code, EtcdError } from "@quorate/wire/etcd";
 import type { RangeView } from "../../../../kv/mvcc/range-view.ts";
 import type { Backend } from "../../backend.ts";
 
-/** How long the records of a delete may keep a full store full. */
+/**
+ * How long the reply to a delete may retain its records, and so keep a full store from accepting
+ * writes.
+ */
 const SEND_GRACE_MS = 3000;
 const NO_LISTENER = { onRetained: (): void => undefined, onLost: (): void => undefined };
 
@@ -39,7 +42,7 @@ export async function whileSending<Result>(
 }
 
 /** Not etcd's "compacted": the revision was readable when the call began, and the client may have named none. */
-export function overtaken(): EtcdError {
+export function viewLostError(): EtcdError {
   return new EtcdError(
     Code.unavailable,
     "quorate: the store changed too much during the read: retry, read less, or raise the nodes' setting store-max-bytes",

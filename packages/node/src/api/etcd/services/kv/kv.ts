@@ -9,7 +9,7 @@ import { LIMITS } from "@quorate/wire";
 import type * as etcd from "@quorate/wire/etcd";
 import { Code, EtcdError } from "@quorate/wire/etcd";
 import { isOneKey } from "../../../../kv/mvcc/key-range.ts";
-import { refuseTransaction } from "../../../../kv/transaction/transaction-check.ts";
+import { checkTransaction } from "../../../../kv/transaction/transaction-check.ts";
 import type { Backend } from "../../backend.ts";
 import { etcdError, isRefusal } from "../../errors.ts";
 import type { Call, Handlers } from "../../rpc.ts";
@@ -17,13 +17,13 @@ import { mayOnlyRead, onlyReads } from "./branches.ts";
 import { whileSending, withHeldView } from "./held-view.ts";
 import type { RangeReads } from "./range-reads.ts";
 import {
-  deleteOf,
-  putOf,
+  translateDelete,
+  translatePut,
   isSerializable,
   readsNegativeRevision,
-  selectionOf,
-  streamSelectionOf,
-  transactionOf,
+  translateRange,
+  translateRangeStream,
+  translateTxn,
 } from "./requests.ts";
 
 const TXN_ATTEMPTS_MAX = 3;
@@ -34,15 +34,19 @@ export function kvHandlers(
 ): Handlers<"Range" | "RangeStream" | "Put" | "DeleteRange" | "Txn" | "Compact"> {
   return {
     Range: async (request, call) => {
-      const selection = selectionOf(request);
+      const selection = translateRange(request);
       const sender = backend.senderOf(call);
-      const reader = { sender, call, isSerializable: request.serializable };
-      return await reads.range(selection, reader);
+      const context = { sender, call, isSerializable: request.serializable };
+      return await reads.range(selection, context);
     },
     RangeStream: async (request, call, responses) => {
-      const selection = streamSelectionOf(request);
-      const reader = { sender: backend.senderOf(call), call, isSerializable: request.serializable };
-      responses.send({ rangeResponse: await reads.stream(selection, reader) });
+      const selection = translateRangeStream(request);
+      const context = {
+        sender: backend.senderOf(call),
+        call,
+        isSerializable: request.serializable,
+      };
+      responses.send({ rangeResponse: await reads.stream(selection, context) });
     },
     Put: (request, call) => put(backend, request, call),
     DeleteRange: (request, call) =>
@@ -65,7 +69,7 @@ function transact(backend: Backend, transaction: Transaction, call: Call): Promi
   return backend.send({ type: "Txn", requestId: 1, session: null, transaction }, call);
 }
 
-function only(operation: Operation): Transaction {
+function singleStepTxn(operation: Operation): Transaction {
   return { compare: [], success: [operation], failure: [] };
 }
 
@@ -74,7 +78,7 @@ async function put(
   request: etcd.PutRequest,
   call: Call,
 ): Promise<etcd.Init<etcd.PutResponse>> {
-  const operation = putOf(request);
+  const operation = translatePut(request);
   const { key, value, lease, prevKv, ignoreValue, ignoreLease } = operation;
   if (lease === null && !prevKv && !ignoreValue && !ignoreLease) {
     checkSize(call);
@@ -85,8 +89,11 @@ async function put(
     return { header: backend.header(revision) };
   }
   try {
-    const { revision, answer } = await transact(backend, only(operation), call);
-    return { ...responsesOf(answer, revision)[0]?.responsePut, header: backend.header(revision) };
+    const { revision, answer } = await transact(backend, singleStepTxn(operation), call);
+    return {
+      ...toEtcdResponses(answer, revision)[0]?.responsePut,
+      header: backend.header(revision),
+    };
   } catch (error) {
     if (lease === null || !isRefusal(error, "keyNotFound")) throw error;
     // Outside a transaction, etcd checks the lease before the key.
@@ -103,7 +110,7 @@ export async function deleteRange(
   request: etcd.DeleteRangeRequest,
   call: Call,
 ): Promise<etcd.Init<etcd.DeleteRangeResponse>> {
-  const operation = deleteOf(request);
+  const operation = translateDelete(request);
   if (isOneKey(operation) && !operation.prevKv) {
     checkSize(call);
     const { revision, deleted } = await backend.send(
@@ -112,8 +119,8 @@ export async function deleteRange(
     );
     return { header: backend.header(revision), deleted: deleted ? 1 : 0 };
   }
-  const { revision, answer } = await transact(backend, only(operation), call);
-  const [response] = responsesOf(answer, revision);
+  const { revision, answer } = await transact(backend, singleStepTxn(operation), call);
+  const [response] = toEtcdResponses(answer, revision);
   return { ...response?.responseDeleteRange, header: backend.header(revision) };
 }
 
@@ -129,22 +136,22 @@ async function deleteWithRecords(
   } catch (error) {
     if (!wasTooLarge(error) || call.isEnded) throw error;
   }
-  const [sender, operation] = [backend.senderOf(call), deleteOf(request)];
+  const [sender, operation] = [backend.senderOf(call), translateDelete(request)];
   // The delete that follows needs no permission to read.
   await sender.authorize({
     type: "Txn",
     requestId: 1,
     session: null,
-    transaction: only(operation),
+    transaction: singleStepTxn(operation),
   });
   return await withHeldView(backend, async (heldView) => {
     const response = await deleteRange(backend, { ...request, prevKv: false }, call);
     if (response.deleted === 0) return response;
     const revision = response.header?.revision ?? 0;
     try {
-      const reader = { sender, call, isSerializable: true };
+      const context = { sender, call, isSerializable: true };
       return await whileSending(backend, heldView, () =>
-        reads.deleted(operation, { revision, heldView }, reader),
+        reads.deleted(operation, { revision, heldView }, context),
       );
     } catch (cause) {
       if (!(cause instanceof EtcdError)) throw cause;
@@ -165,12 +172,12 @@ async function txn(
   request: etcd.TxnRequest,
   call: Call,
 ): Promise<etcd.Init<etcd.TxnResponse>> {
-  const transaction = transactionOf(request, backend.parts.service.maxTxnOps);
+  const transaction = translateTxn(request, backend.parts.service.maxTxnOps);
   try {
     if (onlyReads(transaction)) {
       const sender = backend.senderOf(call);
-      const reader = { sender, call, isSerializable: isSerializable(request) };
-      const response = await reads.txn(transaction, reader);
+      const context = { sender, call, isSerializable: isSerializable(request) };
+      const response = await reads.txn(transaction, context);
       if (response !== null) return response;
     }
     return await writeOrRead(backend, reads, transaction, call);
@@ -194,14 +201,14 @@ async function writeOrRead(
     const before = backend.revision;
     try {
       const { revision, answer } = await transact(backend, transaction, call);
-      const responses = responsesOf(answer, revision);
+      const responses = toEtcdResponses(answer, revision);
       return { header: backend.header(revision), succeeded: answer.succeeded, responses };
     } catch (error) {
       if (!wasTooLarge(error) || !mayOnlyRead(transaction)) throw error;
       // A key that is too long ends the validation, which may have missed other faults.
-      if (refuseTransaction(transaction, backend.parts.service.maxTxnOps) !== null) throw error;
-      const reader = { sender: backend.senderOf(call), call, isSerializable: false };
-      const response = await reads.txn(transaction, reader);
+      if (checkTransaction(transaction, backend.parts.service.maxTxnOps) !== null) throw error;
+      const context = { sender: backend.senderOf(call), call, isSerializable: false };
+      const response = await reads.txn(transaction, context);
       if (response !== null) return response;
       // Either the branch that writes is too large, or the compares have changed their result meanwhile.
       if (backend.revision === before || attempt === TXN_ATTEMPTS_MAX) throw error;
@@ -217,7 +224,7 @@ async function compact(
   const compactRevision = Math.max(0, request.revision);
   const { store, service } = backend.parts;
   // On etcd, which does not compact by itself, this revision would still exist.
-  const isOvertaken =
+  const wasAutoCompacted =
     compactRevision > store.requestedCompaction && compactRevision <= store.compactRevision;
   let revision: number | undefined;
   try {
@@ -227,7 +234,7 @@ async function compact(
     if (!isRefusal(error, "compacted")) throw error;
     // etcd accepts 0 for a store that has never been compacted.
     const isFirst = error.refusal.compactRevision === 0 && request.revision === 0;
-    if (!isFirst && !isOvertaken) throw error;
+    if (!isFirst && !wasAutoCompacted) throw error;
   }
   // A compaction has no revision of its own by which later reads at this node could wait for it.
   await new Promise((resolve) => service.access.catchUp(resolve));
@@ -240,7 +247,7 @@ type ResponseOp = etcd.Init<etcd.ResponseOp>;
  * The responses to a transaction that left the store at `revision`. Their headers have only a
  * revision: the previous one up to the first change, and `revision` from there on.
  */
-function responsesOf({ responses }: TransactionAnswer, revision: number): ResponseOp[] {
+function toEtcdResponses({ responses }: TransactionAnswer, revision: number): ResponseOp[] {
   let header = { revision: responses.some(changesStore) ? revision - 1 : revision };
   const translate = (answer: OperationAnswer): ResponseOp => {
     if (answer.kind === "txn") {

@@ -12,7 +12,7 @@ import type { Backend } from "../../backend.ts";
 import { RefusedError } from "../../errors.ts";
 import type { Call } from "../../rpc.ts";
 import type { Sender } from "../../sending/sender.ts";
-import { anyReadOf } from "./branches.ts";
+import { findReadRange } from "./branches.ts";
 import { type Deletion, fitsWhole, RangeReply, type ReplyKind } from "./range-reply.ts";
 import type { ReadResponse } from "./reply-parts.ts";
 import { StepQueue } from "./step-queue.ts";
@@ -39,7 +39,7 @@ export interface RangeResult {
   readonly kvs: readonly KeyRecord[];
 }
 
-export interface Reader {
+export interface ReadContext {
   readonly sender: Sender;
   readonly call: Call;
   readonly isSerializable: boolean;
@@ -56,77 +56,87 @@ export class RangeReads {
   }
 
   /** Sends a large reply itself, which ends the call. */
-  async range(selection: RangeSelection, reader: Reader): Promise<etcd.Init<etcd.RangeResponse>> {
-    if (!isOneKey(selection)) return await this.#range("range", selection, reader);
-    const response = await this.#get(selection, reader);
+  async range(
+    selection: RangeSelection,
+    context: ReadContext,
+  ): Promise<etcd.Init<etcd.RangeResponse>> {
+    if (!isOneKey(selection)) return await this.#range("range", selection, context);
+    const response = await this.#get(selection, context);
     if (response !== null) return response;
-    return (await this.#replyNow("range", this.#requestOf(selection, true), reader)) ?? {};
+    return (await this.#replyNow("range", this.#buildRequest(selection, true), context)) ?? {};
   }
 
   /** Like {@link range}, but it sends a large reply as the messages of `RangeStream`. */
-  stream(selection: RangeSelection, reader: Reader): Promise<etcd.Init<etcd.RangeResponse>> {
-    return this.#range("stream", selection, reader);
+  stream(selection: RangeSelection, context: ReadContext): Promise<etcd.Init<etcd.RangeResponse>> {
+    return this.#range("stream", selection, context);
   }
 
   /**
    * Like {@link range}, for the compares and ranges of a transaction, which see one state of the store.
    * Returns null if it must go through the log: it takes a branch that writes, or reads nothing at all.
    */
-  async txn(transaction: Transaction, reader: Reader): Promise<etcd.Init<etcd.TxnResponse> | null> {
-    const range = anyReadOf(transaction);
+  async txn(
+    transaction: Transaction,
+    context: ReadContext,
+  ): Promise<etcd.Init<etcd.TxnResponse> | null> {
+    const range = findReadRange(transaction);
     if (range === null) return null;
     const request = { type: "Txn", requestId: 1, session: null, transaction } as const;
     const selection = { ...WHOLE_RANGE, key: range.key, rangeEnd: range.rangeEnd };
-    await reader.sender.authorize(request);
-    await reader.sender.send(
-      probeOf(this.#requestOf(selection, reader.isSerializable)),
-      reader.call,
+    await context.sender.authorize(request);
+    await context.sender.send(
+      toProbeRequest(this.#buildRequest(selection, context.isSerializable)),
+      context.call,
     );
-    return await this.#replyNow("txn", request, reader);
+    return await this.#replyNow("txn", request, context);
   }
 
   /** Like {@link range}, but it replies to a delete of `range` with the deleted records. */
   async deleted(
     { key, rangeEnd }: KeyRange,
     deletion: Deletion,
-    reader: Reader,
+    context: ReadContext,
   ): Promise<etcd.Init<etcd.DeleteRangeResponse>> {
-    const request = this.#requestOf({ ...WHOLE_RANGE, key, rangeEnd }, reader.isSerializable);
-    await reader.sender.send(probeOf(request), reader.call);
+    const request = this.#buildRequest({ ...WHOLE_RANGE, key, rangeEnd }, context.isSerializable);
+    await context.sender.send(toProbeRequest(request), context.call);
     const before = { ...request, revision: deletion.revision - 1 };
-    return (await this.#replyNow("range", before, reader, deletion)) ?? {};
+    return (await this.#replyNow("range", before, context, deletion)) ?? {};
   }
 
   /** For the node's own use. `selection` must have a small limit. */
-  async read(selection: RangeSelection, reader: Reader): Promise<RangeResult> {
-    const { header, kvs } = await this.#range("records", selection, reader);
+  async read(selection: RangeSelection, context: ReadContext): Promise<RangeResult> {
+    const { header, kvs } = await this.#range("records", selection, context);
     return { revision: header?.revision ?? 0, kvs: kvs as readonly KeyRecord[] };
   }
 
   /** Null if the value is too large to be sent in one piece now. It is read again later. */
   async #get(
     selection: RangeSelection,
-    { sender, call, isSerializable }: Reader,
+    { sender, call, isSerializable }: ReadContext,
   ): Promise<etcd.Init<etcd.RangeResponse> | null> {
-    const request = this.#requestOf(selection, isSerializable);
+    const request = this.#buildRequest(selection, isSerializable);
     const { revision, kvs, count } = await sender.send(request, call);
     if (!fitsWhole(call, kvs[0]?.value.length ?? 0)) return null;
     return { header: this.#backend.header(revision), kvs, more: false, count };
   }
 
-  async #range(kind: ReplyKind, selection: RangeSelection, reader: Reader): Promise<ReadResponse> {
-    const { sender, call, isSerializable } = reader;
-    const request = this.#requestOf(selection, isSerializable);
+  async #range(
+    kind: ReplyKind,
+    selection: RangeSelection,
+    context: ReadContext,
+  ): Promise<ReadResponse> {
+    const { sender, call, isSerializable } = context;
+    const request = this.#buildRequest(selection, isSerializable);
     await sender.authorize(request);
-    await sender.send(probeOf(request), call);
-    return (await this.#replyNow(kind, request, reader)) ?? {};
+    await sender.send(toProbeRequest(request), call);
+    return (await this.#replyNow(kind, request, context)) ?? {};
   }
 
   /** Call once this node's state is recent enough. */
   #replyNow(
     kind: ReplyKind,
     request: RangeRequest | TxnRequest,
-    { sender, call }: Reader,
+    { sender, call }: ReadContext,
     deletion?: Deletion,
   ): Promise<ReadResponse | null> {
     const backend = this.#backend;
@@ -143,7 +153,7 @@ export class RangeReads {
     return new RangeReply({ backend, steps, call, authorize, kind, read, deletion }).run();
   }
 
-  #requestOf(selection: RangeSelection, isLocal: boolean): RangeRequest {
+  #buildRequest(selection: RangeSelection, isLocal: boolean): RangeRequest {
     return {
       type: "Range",
       requestId: 1,
@@ -156,7 +166,7 @@ export class RangeReads {
 }
 
 /** Counts the range's first key. The service validates it, and waits until the state is recent enough. */
-function probeOf(request: RangeRequest): RangeRequest {
+function toProbeRequest(request: RangeRequest): RangeRequest {
   const end = endOf(request);
   const isEmpty = end !== null && Buffer.compare(request.key, end) >= 0;
   return { ...request, countOnly: true, rangeEnd: isEmpty ? request.rangeEnd : ONE_KEY };

@@ -4,12 +4,12 @@ import type { Steps } from "../../../../ports/work.ts";
 import type { RangeView } from "../../../../kv/mvcc/range-view.ts";
 import type { Backend } from "../../backend.ts";
 import { RefusedError, timedOut } from "../../errors.ts";
-import { FREE_BYTES, ReplyMemory } from "../../reply-memory.ts";
+import { UNRESERVED_MAX_BYTES, ReplyMemory } from "../../reply-memory.ts";
 import type { Call } from "../../rpc.ts";
 import { chooseBranch } from "./branches.ts";
-import { overtaken } from "./held-view.ts";
+import { viewLostError } from "./held-view.ts";
 import { DELETE_FORMATS, REPLY_FORMATS, type ReplyFormat } from "./reply-formats.ts";
-import { messageParts, type ReadResponse, responseOf, streamParts } from "./reply-parts.ts";
+import { messageParts, type ReadResponse, buildResponse, streamParts } from "./reply-parts.ts";
 import { fillSlices, type ReplyPart, SLICE_MAX_BYTES, SLICE_MIN_BYTES } from "./reply-slices.ts";
 import type { StepQueue } from "./step-queue.ts";
 
@@ -18,11 +18,11 @@ const WHOLE_MAX_BYTES = 64 * 1024;
 /** What a record takes as an object, besides its key and value. */
 const RECORD_BYTES = 256;
 /** Scanning a key takes as long as sending this many bytes. */
-const WORK_BYTES = 64;
+const BYTES_PER_SCANNED_KEY = 64;
 /** How often a read starts over, because a compaction overtook its scan. It then delays the sweep longer. */
 const RESTARTS_MAX = 3;
 
-const REPLACED = new EtcdError(
+const STATE_REPLACED = new EtcdError(
   Code.unavailable,
   "quorate: the node fell behind, and replaced its state during the reply: retry",
 );
@@ -58,7 +58,8 @@ type Plan =
 /** Whether a reply of `bytes` can be sent in one piece now. */
 export function fitsWhole(call: Call, bytes: number): boolean {
   return (
-    bytes <= FREE_BYTES || (bytes <= WHOLE_MAX_BYTES && call.account.hasRoom("replies", 2 * bytes))
+    bytes <= UNRESERVED_MAX_BYTES ||
+    (bytes <= WHOLE_MAX_BYTES && call.account.hasRoom("replies", 2 * bytes))
   );
 }
 
@@ -98,7 +99,7 @@ export class RangeReply {
         else if (plan.kind === "wait") await this.#memory.wait(plan.bytes, () => steps.count);
         else return plan.kind === "whole" ? plan.response : {};
       }
-      throw overtaken();
+      throw viewLostError();
     } finally {
       this.#isFinished = true;
       if (this.#unsentBytes === 0) this.#memory.release();
@@ -113,10 +114,10 @@ export class RangeReply {
     try {
       let step = first;
       while (step.done !== true) {
-        await steps.turn(call.connection);
+        await steps.awaitTurn(call.connection);
         if (call.isEnded) throw timedOut();
         if (view.loss !== null) return null;
-        // Its memory waits for the scan, and not for the client.
+        // The memory is held because of the scan, so the client must not count as stalled.
         call.account.noteProgress();
         step = planning.next();
       }
@@ -125,7 +126,7 @@ export class RangeReply {
       return step.value;
     } finally {
       for (const closing = view.close(); closing.next().done !== true;) {
-        await steps.turn(call.connection);
+        await steps.awaitTurn(call.connection);
       }
     }
   }
@@ -139,7 +140,7 @@ export class RangeReply {
           const view = this.#open();
           const planning = this.#plan(view);
           resolve({ view, planning, first: planning.next() });
-          connection.noteRead(WORK_BYTES * view.effort.total);
+          connection.noteRead(BYTES_PER_SCANNED_KEY * view.effort.total);
         } catch (error) {
           reject(error as Error);
         }
@@ -174,17 +175,17 @@ export class RangeReply {
     }
     const { ranges, records } = view;
     const listBytes = yield* view.count();
-    const mostBytes = listBytes + (kind === "records" ? 0 : SLICE_MAX_BYTES);
-    if (listBytes > FREE_BYTES && !this.#memory.tryHold(mostBytes)) {
-      return { kind: "wait", bytes: mostBytes };
+    const maxBytes = listBytes + (kind === "records" ? 0 : SLICE_MAX_BYTES);
+    if (listBytes > UNRESERVED_MAX_BYTES && !this.#memory.tryHold(maxBytes)) {
+      return { kind: "wait", bytes: maxBytes };
     }
     yield* view.select();
     const header = backend.header((deletion ?? view).revision);
     const outline = { header, branch, ranges, isDelete: deletion !== undefined };
-    const wholeBytes = wholeBytesOf(view);
+    const wholeBytes = estimateReplyBytes(view);
     if (kind === "records" || fitsWhole(call, wholeBytes)) {
       call.connection.noteRead(Math.min(wholeBytes, WHOLE_MAX_BYTES));
-      return { kind: "whole", response: responseOf(outline, (at) => recordsOf(view, at)) };
+      return { kind: "whole", response: buildResponse(outline, (at) => readRecords(view, at)) };
     }
     const sizes = yield* view.pin(this.#format.sizeOf(records));
     const totalBytes = sizes.reduce((sum, bytes) => sum + bytes + RECORD_BYTES, SLICE_MIN_BYTES);
@@ -209,9 +210,9 @@ export class RangeReply {
     const stopListening = call.onEnd(() => this.#wake());
     try {
       for (let isLast = false; !isLast; view.noteProgress()) {
-        await steps.turn(call.connection);
+        await steps.awaitTurn(call.connection);
         if (call.isEnded) throw timedOut();
-        if (view.loss !== null) throw REPLACED;
+        if (view.loss !== null) throw STATE_REPLACED;
         authorize();
         const { value: length, done } = slices.next();
         isLast = done === true;
@@ -240,7 +241,7 @@ export class RangeReply {
 }
 
 /** Stops counting above {@link WHOLE_MAX_BYTES}. */
-function wholeBytesOf({ ranges, records }: RangeView): number {
+function estimateReplyBytes({ ranges, records }: RangeView): number {
   let bytes = 0;
   for (const { versions, selection } of ranges) {
     for (const version of versions) {
@@ -252,7 +253,7 @@ function wholeBytesOf({ ranges, records }: RangeView): number {
   return bytes;
 }
 
-function recordsOf({ ranges, records }: RangeView, at: number): KeyRecord[] {
+function readRecords({ ranges, records }: RangeView, at: number): KeyRecord[] {
   const isValueWanted = ranges[at]?.selection.keysOnly === false;
   return Array.from(ranges[at]?.versions ?? [], (one) => records.recordOf(one, isValueWanted));
 }

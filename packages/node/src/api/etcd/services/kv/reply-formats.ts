@@ -1,4 +1,7 @@
-/* Encodes the records of a range straight from the store, as the two wires would from objects. */
+/*
+ * Encodes the records of a range straight from the store, with the same result as the gRPC and JSON
+ * encoders.
+ */
 import { copyShared } from "@quorate/wire";
 import { leaseIdOf, leaseNumber } from "../../../../kv/primitives/lease-id.ts";
 import type { ViewRecords } from "../../../../kv/mvcc/range-view.ts";
@@ -6,7 +9,7 @@ import type { VersionFields } from "../../../../kv/mvcc/version-table.ts";
 
 /** The writers return the offset at which they have stopped. */
 export interface ReplyFormat {
-  /** Returns what measures a record. In JSON that is an estimate. */
+  /** Returns a function that gives a record's encoded size. For JSON it is an estimate. */
   sizeOf(records: ViewRecords): (version: number, keysOnly: boolean) => number;
   /** Writes all that precedes the bytes of the value. */
   writeHead(slice: Buffer, at: number, record: RecordHead): number;
@@ -58,9 +61,9 @@ const grpcFormat = (field: number): ReplyFormat => ({
 });
 
 /** The tag and the length of a field that holds a message. */
-export function fieldOpening(field: number, messageBytes: number): Buffer {
-  const opening = Buffer.alloc(10);
-  return opening.subarray(0, writeField(opening, 0, bytesTag(field), messageBytes));
+export function fieldPrefix(field: number, messageBytes: number): Buffer {
+  const prefix = Buffer.alloc(10);
+  return prefix.subarray(0, writeField(prefix, 0, bytesTag(field), messageBytes));
 }
 
 function recordSize(keyBytes: number, valueBytes: number, fields: VersionFields): number {
@@ -100,11 +103,11 @@ const JSON_TEXT: ReplyFormat = {
   },
   writeHead(slice, at, { key, valueBytes, fields, isFirst }) {
     const text =
-      `${isFirst ? "" : ","}{"key":"${base64Of(key)}","create_revision":"${fields.createRevision}",` +
+      `${isFirst ? "" : ","}{"key":"${toBase64(key)}","create_revision":"${fields.createRevision}",` +
       `"mod_revision":"${fields.modRevision}","version":"${fields.version}${valueBytes > 0 ? '","value":"' : ""}`;
     return at + slice.write(text, at, "latin1");
   },
-  writeValue: (slice, at, piece) => at + slice.write(base64Of(piece), at, "latin1"),
+  writeValue: (slice, at, piece) => at + slice.write(toBase64(piece), at, "latin1"),
   writeTail(slice, at, { fields }) {
     const lease = leaseIdOf(fields);
     const text = lease === null ? '"}' : `","lease":"${leaseNumber(lease)}"}`;
@@ -112,7 +115,7 @@ const JSON_TEXT: ReplyFormat = {
   },
 };
 
-function base64Of({ buffer, byteOffset, length }: Uint8Array): string {
+function toBase64({ buffer, byteOffset, length }: Uint8Array): string {
   return Buffer.from(buffer, byteOffset, length).toString("base64");
 }
 

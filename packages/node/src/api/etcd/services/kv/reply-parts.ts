@@ -1,10 +1,10 @@
-/* Lays out a large reply: what surrounds its records, and which of them follow each other. */
+/* Splits a large reply into runs of records and the encoded framing between them. */
 import * as etcd from "@quorate/wire/etcd";
 import type { RangeView } from "../../../../kv/mvcc/range-view.ts";
 import type { Call } from "../../rpc.ts";
 import { toJson } from "../../transport/encoding/json-codec.ts";
 import type { Branch } from "./branches.ts";
-import { fieldOpening, REPLY_FORMATS } from "./reply-formats.ts";
+import { fieldPrefix, REPLY_FORMATS } from "./reply-formats.ts";
 import { type ReplyPart, SLICE_MAX_BYTES, SLICE_MIN_BYTES } from "./reply-slices.ts";
 
 /** A reply without its records. */
@@ -30,29 +30,29 @@ const MESSAGE_MAX_BYTES = 2 ** 32 - 1;
 const CHUNK_BYTES = SLICE_MAX_BYTES - 2 * SLICE_MIN_BYTES;
 const NO_VERSIONS = new Uint32Array(0);
 
-/** The reply as a message, with `kvsOf` each range as its records. */
-export function responseOf(
+/** Builds the reply as an object. `kvsOf` supplies the records of each range. */
+export function buildResponse(
   { header, branch, ranges, isDelete = false }: Outline,
   kvsOf: (range: number) => readonly etcd.Init<etcd.KeyValue>[],
 ): ReadResponse {
   if (isDelete) return { header, deleted: ranges[0]?.count ?? 0, prevKvs: kvsOf(0) };
-  const rangeOf = (at: number, own: Partial<etcd.ResponseHeader>): ReadResponse => {
+  const rangeResponse = (at: number, ownHeader: Partial<etcd.ResponseHeader>): ReadResponse => {
     const { more = false, count = 0 } = ranges[at] ?? {};
-    return { header: own, kvs: kvsOf(at), more, count };
+    return { header: ownHeader, kvs: kvsOf(at), more, count };
   };
-  const txnOf = (
+  const txnResponse = (
     { succeeded, steps }: Branch,
-    own: Partial<etcd.ResponseHeader>,
+    ownHeader: Partial<etcd.ResponseHeader>,
   ): ReadResponse => ({
-    header: own,
+    header: ownHeader,
     succeeded,
     responses: steps.map((step) =>
       typeof step === "number"
-        ? { responseRange: rangeOf(step, { revision: header.revision }) }
-        : { responseTxn: txnOf(step, {}) },
+        ? { responseRange: rangeResponse(step, { revision: header.revision }) }
+        : { responseTxn: txnResponse(step, {}) },
     ),
   });
-  return branch === null ? rangeOf(0, header) : txnOf(branch, header);
+  return branch === null ? rangeResponse(0, header) : txnResponse(branch, header);
 }
 
 /** The parts of one message. `sizes` are those of each range's records. @throws EtcdError */
@@ -62,9 +62,10 @@ export function* messageParts(
   sizes: readonly number[],
   encoding: Call["encoding"],
 ): Generator<ReplyPart> {
-  const joints = encoding === "grpc" ? grpcJoints(outline, sizes) : jsonJoints(outline, sizes);
-  yield* joints.map((joint, at) => ({
-    joint,
+  const framings =
+    encoding === "grpc" ? grpcFramings(outline, sizes) : jsonFramings(outline, sizes);
+  yield* framings.map((framing, at) => ({
+    framing,
     versions: view.ranges[at]?.versions ?? NO_VERSIONS,
     keysOnly: view.ranges[at]?.selection.keysOnly === true,
     startsMessage: at === 0,
@@ -84,19 +85,28 @@ export function* streamParts(view: RangeView, outline: Outline): Generator<Reply
       bytes += recordBytes;
     }
     const isLast = end === versions.length;
-    const [head, tail] = isLast ? aroundRecords(outline, 0, outline.header) : [EMPTY, EMPTY];
+    const [head, tail] = isLast ? encodeHeadAndTail(outline, 0, outline.header) : [EMPTY, EMPTY];
     const rangeBytes = head.length + bytes + tail.length;
-    const opening = fieldOpening(1, rangeBytes);
-    const joint = Buffer.concat([prefixOf(opening.length + rangeBytes), opening, head]);
-    yield { joint, versions: versions.subarray(start, end), keysOnly, startsMessage: true };
+    const lengthPrefix = fieldPrefix(1, rangeBytes);
+    const framing = Buffer.concat([
+      grpcPrefix(lengthPrefix.length + rangeBytes),
+      lengthPrefix,
+      head,
+    ]);
+    yield {
+      framing,
+      versions: versions.subarray(start, end),
+      keysOnly,
+      startsMessage: true,
+    };
     if (!isLast) continue;
-    yield { joint: tail, versions: NO_VERSIONS, keysOnly, startsMessage: false };
+    yield { framing: tail, versions: NO_VERSIONS, keysOnly, startsMessage: false };
     return;
   }
 }
 
 /** What precedes the records of each range, and what follows the last. */
-function grpcJoints(outline: Outline, sizes: readonly number[]): Buffer[] {
+function grpcFramings(outline: Outline, sizes: readonly number[]): Buffer[] {
   const { header, branch } = outline;
   /** A number stands for records of that size. */
   const pieces: (Buffer | number)[] = [EMPTY];
@@ -105,38 +115,38 @@ function grpcJoints(outline: Outline, sizes: readonly number[]): Buffer[] {
     pieces.push(piece);
     totalBytes += typeof piece === "number" ? piece : piece.length;
   };
-  const addRange = (at: number, own: Partial<etcd.ResponseHeader>): void => {
-    const [head, tail] = aroundRecords(outline, at, own);
+  const addRange = (at: number, ownHeader: Partial<etcd.ResponseHeader>): void => {
+    const [head, tail] = encodeHeadAndTail(outline, at, ownHeader);
     for (const piece of [head, sizes[at] ?? 0, tail]) add(piece);
   };
-  const addTxn = ({ succeeded, steps }: Branch, own: Partial<etcd.ResponseHeader>): void => {
-    add(bodyOf(etcd.TxnResponse.frame({ header: own, succeeded })));
+  const addTxn = ({ succeeded, steps }: Branch, ownHeader: Partial<etcd.ResponseHeader>): void => {
+    add(bodyOf(etcd.TxnResponse.frame({ header: ownHeader, succeeded })));
     for (const step of steps) {
-      // The opening of an element of `responses` has its length, which is known only afterwards.
-      const [place, bytesBefore] = [pieces.push(EMPTY) - 1, totalBytes];
+      // The prefix of an element of `responses` holds its length, which is known only afterwards.
+      const [prefixIndex, bytesBefore] = [pieces.push(EMPTY) - 1, totalBytes];
       if (typeof step === "number") addRange(step, { revision: header.revision });
       else addTxn(step, {});
       const bytes = totalBytes - bytesBefore;
-      const inner = fieldOpening(typeof step === "number" ? 1 : 4, bytes);
-      const opening = Buffer.concat([fieldOpening(3, inner.length + bytes), inner]);
-      pieces[place] = opening;
-      totalBytes += opening.length;
+      const inner = fieldPrefix(typeof step === "number" ? 1 : 4, bytes);
+      const lengthPrefix = Buffer.concat([fieldPrefix(3, inner.length + bytes), inner]);
+      pieces[prefixIndex] = lengthPrefix;
+      totalBytes += lengthPrefix.length;
     }
   };
   if (branch === null) addRange(0, header);
   else addTxn(branch, header);
-  pieces[0] = prefixOf(totalBytes);
-  const joints: Buffer[][] = [[]];
+  pieces[0] = grpcPrefix(totalBytes);
+  const framings: Buffer[][] = [[]];
   for (const piece of pieces) {
-    if (typeof piece === "number") joints.push([]);
-    else joints.at(-1)?.push(piece);
+    if (typeof piece === "number") framings.push([]);
+    else framings.at(-1)?.push(piece);
   }
-  return joints.map((joint) => Buffer.concat(joint));
+  return framings.map((framing) => Buffer.concat(framing));
 }
 
-function jsonJoints(outline: Outline, sizes: readonly number[]): Buffer[] {
+function jsonFramings(outline: Outline, sizes: readonly number[]): Buffer[] {
   // An empty `kvs` is left out, so each range gets one record that marks the place.
-  const marked = responseOf(outline, () => [{}]);
+  const marked = buildResponse(outline, () => [{}]);
   const readType = outline.branch === null ? etcd.RangeResponse : etcd.TxnResponse;
   const [type, list] =
     outline.isDelete === true
@@ -145,15 +155,15 @@ function jsonJoints(outline: Outline, sizes: readonly number[]): Buffer[] {
   const hasRecords = (at: number): boolean => (sizes[at] ?? 0) > 0;
   return JSON.stringify(toJson(type, marked))
     .split(`${list}{}]`)
-    .map((joint, at) =>
-      Buffer.from(`${hasRecords(at - 1) ? "]" : ""}${joint}${hasRecords(at) ? list : ""}`),
+    .map((framing, at) =>
+      Buffer.from(`${hasRecords(at - 1) ? "]" : ""}${framing}${hasRecords(at) ? list : ""}`),
     );
 }
 
 const EMPTY: Buffer = Buffer.alloc(0);
 
 /** The fields before and after the records of a range. */
-function aroundRecords(
+function encodeHeadAndTail(
   { ranges, isDelete = false }: Outline,
   at: number,
   header: Partial<etcd.ResponseHeader>,
@@ -170,7 +180,7 @@ function bodyOf(frame: Buffer): Buffer {
   return frame.subarray(etcd.GRPC_PREFIX_BYTES);
 }
 
-function prefixOf(messageBytes: number): Buffer {
+function grpcPrefix(messageBytes: number): Buffer {
   if (messageBytes > MESSAGE_MAX_BYTES) {
     const message =
       "quorate: a gRPC reply has at most 4 GiB: use RangeStream, or read the range in pages";

@@ -10,10 +10,10 @@ const TAIL_MAX_BYTES = 64;
 
 /** Bytes that are already encoded, and the records that follow them. */
 export interface ReplyPart {
-  readonly joint: Uint8Array;
+  readonly framing: Uint8Array;
   readonly versions: Uint32Array;
   readonly keysOnly: boolean;
-  /** It then also starts a slice. */
+  /** Whether the part starts a message, and therefore a new slice. */
   readonly startsMessage: boolean;
 }
 
@@ -30,13 +30,13 @@ export function* fillSlices(
   const { records } = view;
   const fullAt = slice.length - SLICE_MIN_BYTES;
   let at = 0;
-  for (const { joint, versions, keysOnly, startsMessage } of parts) {
-    for (let done = 0; done < joint.length;) {
+  for (const { framing, versions, keysOnly, startsMessage } of parts) {
+    for (let done = 0; done < framing.length;) {
       if (at > fullAt || (at > 0 && done === 0 && startsMessage)) {
         yield at;
         at = 0;
       }
-      const piece = joint.subarray(done, done + slice.length - at);
+      const piece = framing.subarray(done, done + slice.length - at);
       slice.set(piece, at);
       at += piece.length;
       done += piece.length;
@@ -52,9 +52,9 @@ export function* fillSlices(
       const record = { key, valueBytes, fields: records.fieldsOf(version), isFirst };
       at = format.writeHead(slice, at, record);
       for (let done = 0; done < valueBytes;) {
-        const roomBytes = 3 * Math.max(0, (slice.length - TAIL_MAX_BYTES - at) >> 2);
+        const freeBytes = 3 * Math.max(0, (slice.length - TAIL_MAX_BYTES - at) >> 2);
         // The store may move the value between two slices.
-        const piece = records.viewOf(version).subarray(done, done + roomBytes);
+        const piece = records.viewOf(version).subarray(done, done + freeBytes);
         at = format.writeValue(slice, at, piece);
         done += piece.length;
         if (done < valueBytes && at > fullAt) {

@@ -33,12 +33,12 @@ function checkKey(key: Uint8Array): void {
 }
 
 /** A negative minimum excludes no key. But like any filter, it makes etcd sort before it applies the limit. */
-function minimumOf(revision: number): number {
+function normalizeMinRevision(revision: number): number {
   return revision < 0 ? 1 : revision;
 }
 
 /** The store has no negative numbers. In etcd, a negative maximum excludes every key. */
-export function selectionOf(request: etcd.RangeRequest): RangeSelection {
+export function translateRange(request: etcd.RangeRequest): RangeSelection {
   const { key, rangeEnd } = withLegalBounds(request);
   const { keysOnly, countOnly, maxModRevision, maxCreateRevision } = request;
   checkKey(key);
@@ -55,29 +55,29 @@ export function selectionOf(request: etcd.RangeRequest): RangeSelection {
     sortTarget,
     keysOnly,
     countOnly,
-    minModRevision: excludesAll ? NEVER : minimumOf(request.minModRevision),
+    minModRevision: excludesAll ? NEVER : normalizeMinRevision(request.minModRevision),
     maxModRevision: Math.max(0, maxModRevision),
-    minCreateRevision: minimumOf(request.minCreateRevision),
+    minCreateRevision: normalizeMinRevision(request.minCreateRevision),
     maxCreateRevision: Math.max(0, maxCreateRevision),
   };
 }
 
 /** As in etcd, a stream is in key order and has no filters. */
-export function streamSelectionOf(request: etcd.RangeRequest): RangeSelection {
-  const selection = selectionOf(request);
+export function translateRangeStream(request: etcd.RangeRequest): RangeSelection {
+  const selection = translateRange(request);
   const { sortOrder, sortTarget } = selection;
   if (sortOrder === "descend" || (sortOrder === "ascend" && sortTarget !== "key")) {
-    throw notStreamed("custom sort orders");
+    throw unsupportedInStream("custom sort orders");
   }
-  if (hasFilter(selection)) throw notStreamed("revision filters");
+  if (hasFilter(selection)) throw unsupportedInStream("revision filters");
   return selection;
 }
 
-function notStreamed(what: string): etcd.EtcdError {
+function unsupportedInStream(what: string): etcd.EtcdError {
   return new etcd.EtcdError(etcd.Code.unimplemented, `RangeStream does not support ${what}`);
 }
 
-export function putOf(request: etcd.PutRequest): PutOperation {
+export function translatePut(request: etcd.PutRequest): PutOperation {
   const { key, value, lease, ignoreValue, ignoreLease, prevKv } = request;
   checkKey(key);
   if (ignoreValue && value.length > 0) throw invalid("value is provided");
@@ -85,32 +85,32 @@ export function putOf(request: etcd.PutRequest): PutOperation {
   return { kind: "put", key, value, lease, ignoreValue, ignoreLease, prevKv };
 }
 
-export function deleteOf(request: etcd.DeleteRangeRequest): DeleteOperation {
+export function translateDelete(request: etcd.DeleteRangeRequest): DeleteOperation {
   const { key, rangeEnd } = withLegalBounds(request);
   checkKey(key);
   return { kind: "deleteRange", key, rangeEnd, prevKv: request.prevKv };
 }
 
 /** Keys that are changed twice are left to the store, which etcd also checks last. */
-export function transactionOf(request: etcd.TxnRequest, maxTxnOps: number): Transaction {
-  const transaction = nestedOf(request, maxTxnOps);
-  const isRaised = maxTxnOps > LIMITS.transactionOperations.value;
-  const frame = isRaised ? LIMITS.transactionFrameValues : LIMITS.frameValues;
+export function translateTxn(request: etcd.TxnRequest, maxTxnOps: number): Transaction {
+  const transaction = translateBranches(request, maxTxnOps);
+  const isLimitRaised = maxTxnOps > LIMITS.transactionOperations.value;
+  const frame = isLimitRaised ? LIMITS.transactionFrameValues : LIMITS.frameValues;
   if (ENVELOPE_VALUES + valuesIn(transaction) <= frame.value) return transaction;
   const message = "quorate: the transaction has too many nested operations: split the request";
   throw new etcd.EtcdError(etcd.Code.invalidArgument, message);
 }
 
-function nestedOf(
+function translateBranches(
   { compare, success, failure }: etcd.TxnRequest,
   operationsMax: number,
 ): Transaction {
   const operations = Math.max(compare.length, success.length, failure.length);
   if (operations > operationsMax) throw invalid("too many operations in txn request");
   const translate = (operation: etcd.RequestOp): Operation =>
-    operationOf(operation, operationsMax - operations);
+    translateOperation(operation, operationsMax - operations);
   return {
-    compare: compare.map(compareOf),
+    compare: compare.map(translateCompare),
     success: success.map(translate),
     failure: failure.map(translate),
   };
@@ -131,19 +131,19 @@ export function readsNegativeRevision({ success, failure }: etcd.TxnRequest): bo
   );
 }
 
-function operationOf(operation: etcd.RequestOp, operationsMax: number): Operation {
+function translateOperation(operation: etcd.RequestOp, operationsMax: number): Operation {
   const { requestPut, requestRange, requestDeleteRange, requestTxn } = operation;
-  if (requestPut !== null) return putOf(requestPut);
+  if (requestPut !== null) return translatePut(requestPut);
   if (requestRange !== null) {
-    const step = rangeOperation(selectionOf(requestRange));
+    const step = rangeOperation(translateRange(requestRange));
     return requestRange.revision < 0 ? { ...step, revision: NEVER } : step;
   }
-  if (requestDeleteRange !== null) return deleteOf(requestDeleteRange);
-  if (requestTxn !== null) return { kind: "txn", ...nestedOf(requestTxn, operationsMax) };
+  if (requestDeleteRange !== null) return translateDelete(requestDeleteRange);
+  if (requestTxn !== null) return { kind: "txn", ...translateBranches(requestTxn, operationsMax) };
   throw invalid("key not found");
 }
 
-function compareOf(compare: etcd.Compare): Compare {
+function translateCompare(compare: etcd.Compare): Compare {
   const range = withLegalBounds(compare);
   const { key, rangeEnd } = range;
   checkKey(key);

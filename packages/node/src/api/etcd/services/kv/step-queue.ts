@@ -16,7 +16,7 @@ export class StepQueue {
   }
 
   /** Resolves in a later iteration, when the caller may take one step. */
-  turn(connection: object): Promise<void> {
+  awaitTurn(connection: object): Promise<void> {
     return new Promise((resolve) => {
       this.#turns.add(connection, () => {
         this.#turns.charge(TURN_WORK / STEPS_PER_ITERATION);

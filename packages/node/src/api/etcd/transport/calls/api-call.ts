@@ -2,17 +2,17 @@ import type { Readable, Writable } from "node:stream";
 import type { Message, Method, MethodKind, MethodName } from "@quorate/wire/etcd";
 import { Code, EtcdError } from "@quorate/wire/etcd";
 import type { Account } from "../../../../budget/account.ts";
-import type { Use } from "../../../../budget/shares.ts";
+import type { MemoryUse } from "../../../../budget/shares.ts";
 import type { Clock } from "../../../../ports/clock.ts";
 import type { Log } from "../../../../reports/log.ts";
 import type { Meter, MeteredType } from "../../../../reports/meter.ts";
-import { Holding, ShortfallError } from "../../holding.ts";
+import { MemoryCharge, ShortfallError } from "../../memory-charge.ts";
 import type { Call, RequestStream, ResponseStream } from "../../rpc.ts";
 import type { ApiConnection } from "../api-connection.ts";
-import { owned } from "../encoding/byte-queue.ts";
+import { copyIfView } from "../encoding/byte-queue.ts";
 import { type CallCost, costOf, RESPONSE_BYTES } from "./call-costs.ts";
 import type { CallGate, GatedCall } from "./call-gate.ts";
-import { meteredCodeOf, statusOf } from "./call-outcome.ts";
+import { toMeteredCode, toEtcdError } from "./call-outcome.ts";
 import type { Framing } from "../encoding/framing.ts";
 import { STREAM_UNSENT_MAX_BYTES } from "../limits.ts";
 import type { Metadata } from "../encoding/metadata.ts";
@@ -68,8 +68,8 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
   readonly #context: CallContext;
   readonly #reader: RequestReader;
   readonly #cost: CallCost;
-  /** The call itself, until its stream has closed. */
-  readonly #holding = new Holding();
+  /** The memory of the call itself, charged until its stream has closed. */
+  readonly #memory = new MemoryCharge();
   readonly #startMs: number;
   #requests: RequestStream<unknown> | null = null;
   #permit: HeldRequest["permit"] = null;
@@ -119,7 +119,8 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
 
   /** Whether its credentials are being checked, or its only request is being served. */
   get awaitsNode(): boolean {
-    // Anybody can open it, and it has its response at once. It must not protect a stranger's connection.
+    // Anybody can open it, and it gets its response at once. It must not protect an unauthenticated
+    // connection from eviction.
     if (this.name === "HealthWatch") return false;
     return !this.isEnded && (!this.#isAdmitted || this.requestBytes > 0);
   }
@@ -129,7 +130,7 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
   }
 
   /** Only a write stays in the node's memory without its client. */
-  get requestUse(): Use {
+  get requestUse(): MemoryUse {
     if (this.isBidirectional) return "requests";
     return this.isOpenEnded ? "waiters" : "pending";
   }
@@ -141,7 +142,7 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
   get isWritable(): boolean {
     const maxBytes = this.connection.isCongested ? 1 : STREAM_UNSENT_MAX_BYTES;
     if (this.isEnded || this.#unsentBytes >= maxBytes) return false;
-    return this.#cost.essential === "yes" || this.connection.hasRoomFor(this);
+    return this.#cost.essential === "yes" || this.connection.hasCapacityFor(this);
   }
 
   start(): void {
@@ -151,7 +152,7 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     if (refusal !== null) this.end(refusal);
     else this.#context.gate.check(this);
     // It was refused, or waits for the check, but its stream exists.
-    if (this.#holding.bytes === 0) this.#holding.set(this.account, "requests", this.#ownBytes());
+    if (this.#memory.bytes === 0) this.#memory.set(this.account, "requests", this.#ownBytes());
   }
 
   onAdmitted(account: Account): void {
@@ -160,16 +161,16 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     this.account = account;
     this.#isAdmitted = true;
     // Keep-alive streams stay open, so thousands of them must not take the budget's reserve.
-    const isHoarding = use === "connections" && account.usage[use] > account.largestBytes / 4;
-    const isEssential = essential !== "no" && !isHoarding;
-    const shortfall = this.#holding.trySet(account, use, this.#ownBytes(), isEssential);
+    const isOverShare = use === "connections" && account.usage[use] > account.largestBytes / 4;
+    const isEssential = essential !== "no" && !isOverShare;
+    const shortfall = this.#memory.trySet(account, use, this.#ownBytes(), isEssential);
     if (shortfall !== null) this.end(new ShortfallError(shortfall));
     else if (this.isBidirectional) void this.#openStreams();
     else this.#reader.setPaused(false);
   }
 
   fail(error: unknown): void {
-    this.end(statusOf(error, this.#context));
+    this.end(toEtcdError(error, this.#context));
   }
 
   onEnd(listener: () => void): () => void {
@@ -193,11 +194,11 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
 
   write(encoded: Buffer): void {
     if (this.isEnded || this.connection.isClosed) return;
-    const bytes = owned(encoded);
+    const bytes = copyIfView(encoded);
     const countedBytes = RESPONSE_BYTES + bytes.length;
     this.#meter(undefined);
-    this.#wire.write(bytes, () => this.#sent(countedBytes));
-    this.#count(countedBytes);
+    this.#wire.write(bytes, () => this.#onSent(countedBytes));
+    this.#countUnsent(countedBytes);
   }
 
   sendSlice(bytes: Buffer, isLast: boolean, onSent: () => void): void {
@@ -212,16 +213,16 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     // Behind a load balancer, only a new connection can reach another member.
     if (error?.code === Code.unavailable && this.#context.open.isStuck) this.connection.retire();
     this.#wire.finish(error);
-    this.#ended(error);
+    this.#onEnded(error);
   }
 
   /** The client has gone, or has all of the response. */
   cancel(): void {
     if (!this.connection.remove(this)) return;
-    if (!this.isEnded) this.#ended(CANCELED);
-    this.#count(-this.#unsentBytes);
+    if (!this.isEnded) this.#onEnded(CANCELED);
+    this.#countUnsent(-this.#unsentBytes);
     this.#sliceSent();
-    this.#holding.release();
+    this.#memory.release();
   }
 
   onWritable(): void {
@@ -285,8 +286,8 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     if (this.isEnded || this.connection.isClosed) return;
     const bytes = this.#wire.encode(response);
     this.#wire.finish(undefined, bytes);
-    this.#count(bytes.length);
-    this.#ended(undefined);
+    this.#countUnsent(bytes.length);
+    this.#onEnded(undefined);
   }
 
   #sliceSent(): void {
@@ -295,20 +296,20 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     onSent?.();
   }
 
-  #sent(countedBytes: number): void {
+  #onSent(countedBytes: number): void {
     if (!this.connection.calls.has(this)) return;
-    this.#count(-countedBytes);
+    this.#countUnsent(-countedBytes);
     if (this.#unsentBytes === 0) this.onWritable();
   }
 
-  #count(bytes: number): void {
+  #countUnsent(bytes: number): void {
     if (bytes === 0) return;
     this.#unsentBytes += bytes;
     this.account.charge("replies", bytes);
     this.connection.noteUnsent(bytes, this.#route.method.kind === "unary" ? "reply" : "stream");
   }
 
-  #ended(error: EtcdError | undefined): void {
+  #onEnded(error: EtcdError | undefined): void {
     this.isEnded = true;
     this.#reader.stop();
     this.#context.open.remove(this);
@@ -323,6 +324,6 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     if (meter === undefined || this.#isMetered) return;
     this.#isMetered = true;
     const durationMs = this.isOpenEnded ? null : clock.nowMs() - this.#startMs;
-    meter.onRequest(this.#route.meteredType, meteredCodeOf(error), durationMs);
+    meter.onRequest(this.#route.meteredType, toMeteredCode(error), durationMs);
   }
 }

@@ -1,7 +1,7 @@
 /* What the memory budget is charged for a client of this port. The sizes were measured on Node.js 26. */
 import type { MethodName, RequestOp, TxnRequest } from "@quorate/wire/etcd";
 import { METHODS } from "@quorate/wire/etcd";
-import type { Use } from "../../../../budget/shares.ts";
+import type { MemoryUse } from "../../../../budget/shares.ts";
 
 /** A socket with its HTTP session, and with the buffers of TLS. */
 export const CONNECTION_BYTES: { readonly plain: number; readonly encrypted: number } = {
@@ -20,28 +20,28 @@ const REQUEST_BYTES = 1024;
 const FIELD_BYTES = 192;
 
 /** A request is held as it arrived, decoded, and encoded again for the log. */
-export function requestBytesOf(messageBytes: number, fields: number): number {
+export function requestMemoryBytes(messageBytes: number, fields: number): number {
   return REQUEST_BYTES + 2 * messageBytes + FIELD_BYTES * fields;
 }
 
 /** What an open call of one method holds. */
 export interface CallCost {
-  readonly use: Use;
+  readonly use: MemoryUse;
   readonly bytes: number;
   /** Whether it may use the budget's reserve. `maybe` if that depends on the request. */
   readonly essential: "yes" | "maybe" | "no";
 }
 
 const ORDINARY: CallCost = { use: "requests", bytes: CALL_BYTES, essential: "no" };
-const FREEING: CallCost = { ...ORDINARY, essential: "yes" };
+const ESSENTIAL: CallCost = { ...ORDINARY, essential: "yes" };
 const WAITER: CallCost = { use: "waiters", bytes: 16 * 1024, essential: "no" };
 
 const COSTS: { readonly [Name in MethodName]?: CallCost } = {
-  DeleteRange: FREEING,
-  Compact: FREEING,
-  LeaseRevoke: FREEING,
-  Unlock: FREEING,
-  Resign: FREEING,
+  DeleteRange: ESSENTIAL,
+  Compact: ESSENTIAL,
+  LeaseRevoke: ESSENTIAL,
+  Unlock: ESSENTIAL,
+  Resign: ESSENTIAL,
   // Kubernetes deletes with transactions.
   Txn: { ...ORDINARY, essential: "maybe" },
   LeaseKeepAlive: { use: "connections", bytes: 6 * 1024, essential: "yes" },
@@ -56,7 +56,7 @@ const COSTS: { readonly [Name in MethodName]?: CallCost } = {
  * The most streams that a connection may be offered. One caller's open-ended calls get fewer, so its next
  * call does not hang. And a burst of this many does not overdraw the budget, which would close the connection.
  */
-export function streamsWithin(largestBytes: number): number {
+export function maxStreamsFor(largestBytes: number): number {
   return Math.floor(largestBytes / 6000);
 }
 
@@ -68,15 +68,15 @@ export function costOf(name: MethodName): CallCost {
 export function isEssential(name: MethodName, message: Buffer): boolean {
   if (name === "Watch") return METHODS.Watch.request.decode(message).createRequest === null;
   if (name !== "Txn") return costOf(name).essential === "yes";
-  const steps = stepsOf(METHODS.Txn.request.decode(message));
+  const steps = flattenSteps(METHODS.Txn.request.decode(message));
   return (
     steps.some((step) => step.requestDeleteRange !== null) &&
     steps.every((step) => step.requestPut === null)
   );
 }
 
-function stepsOf({ success, failure }: TxnRequest): RequestOp[] {
+function flattenSteps({ success, failure }: TxnRequest): RequestOp[] {
   return [...success, ...failure].flatMap((step) =>
-    step.requestTxn === null ? [step] : [step, ...stepsOf(step.requestTxn)],
+    step.requestTxn === null ? [step] : [step, ...flattenSteps(step.requestTxn)],
   );
 }

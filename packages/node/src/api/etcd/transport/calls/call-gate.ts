@@ -18,14 +18,14 @@ const TOKENLESS: ReadonlySet<MethodName> = new Set(["Authenticate", "HealthCheck
  * A caller that is no valid user may start these, with small requests. The two streams refuse each
  * request as etcd does, because that is where its clients look for a reason to log in again.
  */
-const OPEN: ReadonlySet<MethodName> = new Set([
+const UNAUTHENTICATED_METHODS: ReadonlySet<MethodName> = new Set([
   ...TOKENLESS,
   "AuthStatus",
   "Watch",
   "LeaseKeepAlive",
 ]);
 
-/** Every valid user may send this. It is only judged, and never sent. */
+/** Every valid user may send this. It is used only for the permission check, and never sent. */
 const ANY_USER = { type: "ReadAccess", requestId: 0 } as const;
 
 const NATIVE_TYPES: readonly (readonly [RegExp, ClientRequest["type"]])[] = [
@@ -77,21 +77,26 @@ export class CallGate {
       return;
     }
     const account = connection.accountOf(caller);
-    if (account.owner.kind !== "stranger" || OPEN.has(name)) return call.onAdmitted(account);
+    if (account.owner.kind !== "stranger" || UNAUTHENTICATED_METHODS.has(name)) {
+      return call.onAdmitted(account);
+    }
     this.#confirm(call, caller).then(
       () => call.onAdmitted(account),
       (error: unknown) => call.fail(statusFor(name, error)),
     );
   }
 
-  /** Resolves if the caller turns out to be a user that this node had not heard of. @throws EtcdError */
+  /**
+   * Resolves if the caller turns out to be a user that this node did not know yet. @throws
+   * EtcdError
+   */
   async #confirm(call: GatedCall, caller: Caller): Promise<void> {
     const { service } = this.#parts;
     const retries = new Retries(this.#parts, ANY_USER, caller, call);
     for (;;) {
       const denial = await checkPermission(service.access, ANY_USER, caller, auditedAs(call.name));
       if (denial === null) return;
-      await retries.after(service.refuse(0, denial));
+      await retries.awaitRetry(service.refuse(0, denial));
     }
   }
 }
@@ -105,6 +110,6 @@ function auditedAs(name: MethodName): ClientRequest["type"] {
 /** etcd's Lock and Election services lose this code, except in `Observe`. */
 function statusFor(name: MethodName, error: unknown): unknown {
   const isRecipe = /^(?:Lock|Unlock|Campaign|Proclaim|Resign|Leader)$/u.test(name);
-  const isLost = isRecipe && error instanceof EtcdError && error.code === Code.invalidArgument;
-  return isLost ? new EtcdError(Code.unknown, error.message, { cause: error }) : error;
+  const dropsCode = isRecipe && error instanceof EtcdError && error.code === Code.invalidArgument;
+  return dropsCode ? new EtcdError(Code.unknown, error.message, { cause: error }) : error;
 }

@@ -5,7 +5,7 @@ import { InvariantError } from "../../../../raft/index.ts";
 import type { Log } from "../../../../reports/log.ts";
 import type { MeteredCode } from "../../../../reports/meter.ts";
 import { LOGIN_FAILED, RefusedError } from "../../errors.ts";
-import { ShortfallError } from "../../holding.ts";
+import { ShortfallError } from "../../memory-charge.ts";
 import { STOPPED } from "./open-calls.ts";
 
 /** The nearest of the native codes, which the alerts know. All others count as `invalid`. */
@@ -18,7 +18,7 @@ const METERED_CODES: Readonly<Record<number, MeteredCode>> = {
   [Code.unauthenticated]: "unauthenticated",
 };
 
-export function meteredCodeOf(error: EtcdError | undefined): MeteredCode {
+export function toMeteredCode(error: EtcdError | undefined): MeteredCode {
   if (error === undefined) return "ok";
   if (error instanceof RefusedError) return error.refusal.code;
   if (error instanceof ShortfallError) return error.shortfall.code;
@@ -28,7 +28,7 @@ export function meteredCodeOf(error: EtcdError | undefined): MeteredCode {
 }
 
 /** The status for what a handler threw. */
-export function statusOf(error: unknown, { log, clock }: { log: Log; clock: Clock }): EtcdError {
+export function toEtcdError(error: unknown, { log, clock }: { log: Log; clock: Clock }): EtcdError {
   if (error instanceof EtcdError) return error;
   if (error instanceof InvariantError) {
     // The node's state may be broken, so it must stop, as it does for a request on its own port.

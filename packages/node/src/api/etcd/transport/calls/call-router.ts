@@ -34,14 +34,18 @@ export class CallRouter {
     }
   }
 
-  serveGrpc(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, from: ApiConnection): void {
+  serveGrpc(
+    stream: ServerHttp2Stream,
+    headers: IncomingHttpHeaders,
+    connection: ApiConnection,
+  ): void {
     const route = this.#byGrpcPath.get(headers[":path"]);
     if (route === undefined) return refuseGrpc(stream, unknownMethod(String(headers[":path"])));
-    this.#start(route, new GrpcWire(stream, headers, route.method.response), from);
+    this.#start(route, new GrpcWire(stream, headers, route.method.response), connection);
   }
 
   /** `path` is what follows `/v3/`. */
-  serveJson(exchange: Exchange, path: string, from: ApiConnection): void {
+  serveJson(exchange: Exchange, path: string, connection: ApiConnection): void {
     const route = this.#byGatewayPath.get(path);
     if (route === undefined) {
       refuseJson(exchange, new EtcdError(Code.notFound, "Not Found"));
@@ -53,15 +57,15 @@ export class CallRouter {
       this.#start(
         route,
         new GatewayWire(exchange, route.method, this.#context.gate.maxTxnOps),
-        from,
+        connection,
       );
     }
   }
 
-  #start(route: Route, wire: CallWire, from: ApiConnection): void {
+  #start(route: Route, wire: CallWire, connection: ApiConnection): void {
     const isStream = route.name === "Watch" || route.name === "Observe";
-    const used = isStream ? slicedWire(wire, () => call.account.noteProgress()) : wire;
-    const call: ApiCall = new ApiCall(route, used, from, this.#context);
+    const callWire = isStream ? slicedWire(wire, () => call.account.noteProgress()) : wire;
+    const call: ApiCall = new ApiCall(route, callWire, connection, this.#context);
     call.start();
   }
 }

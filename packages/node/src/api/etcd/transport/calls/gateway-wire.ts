@@ -2,11 +2,11 @@ import type { Readable, Writable } from "node:stream";
 import type { EtcdError } from "@quorate/wire/etcd";
 import { Code } from "@quorate/wire/etcd";
 import type { CallWire, Route } from "./api-call.ts";
-import { owned } from "../encoding/byte-queue.ts";
+import { copyIfView } from "../encoding/byte-queue.ts";
 import { type Exchange, reply } from "../exchange.ts";
 import { toJson } from "../encoding/json-codec.ts";
 import { JsonFraming } from "../encoding/json-framing.ts";
-import { type Metadata, metadataOf } from "../encoding/metadata.ts";
+import { type Metadata, parseMetadata } from "../encoding/metadata.ts";
 
 export const JSON_HEADERS = { "content-type": "application/json" } as const;
 
@@ -46,7 +46,7 @@ export class GatewayWire implements CallWire {
   constructor(exchange: Exchange, method: Route["method"], maxTxnOps: number) {
     this.input = exchange.input;
     this.output = exchange.output;
-    this.metadata = metadataOf(exchange.headers);
+    this.metadata = parseMetadata(exchange.headers);
     const declaredBytes = Number(exchange.headers["content-length"]);
     this.framing = new JsonFraming(
       method.request,
@@ -72,7 +72,7 @@ export class GatewayWire implements CallWire {
   finish(error: EtcdError | undefined, body?: Buffer): void {
     if (body !== undefined) {
       this.#exchange.respond(200, { ...JSON_HEADERS, "content-length": body.length });
-      this.output.end(owned(body));
+      this.output.end(copyIfView(body));
     } else if (error === undefined) {
       this.#respond(200);
       this.output.end();

@@ -2,9 +2,9 @@ import type { IncomingHttpHeaders } from "node:http";
 import type { OutgoingHttpHeaders, ServerHttp2Stream } from "node:http2";
 import type { EtcdError, Message } from "@quorate/wire/etcd";
 import type { CallWire } from "./api-call.ts";
-import { owned } from "../encoding/byte-queue.ts";
+import { copyIfView } from "../encoding/byte-queue.ts";
 import { GrpcFraming } from "../encoding/grpc-framing.ts";
-import { type Metadata, metadataOf } from "../encoding/metadata.ts";
+import { type Metadata, parseMetadata } from "../encoding/metadata.ts";
 
 const HEADERS = { ":status": 200, "content-type": "application/grpc" } as const;
 const WITH_TRAILERS = { waitForTrailers: true, sendDate: false } as const;
@@ -31,7 +31,7 @@ export class GrpcWire implements CallWire {
   constructor(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, response: Message<object>) {
     this.input = stream;
     this.output = stream;
-    this.metadata = metadataOf(headers);
+    this.metadata = parseMetadata(headers);
     this.framing = new GrpcFraming(headers["grpc-encoding"]);
     this.#response = response;
   }
@@ -56,20 +56,20 @@ export class GrpcWire implements CallWire {
     }
     stream.on("wantTrailers", () => {
       if (isGone(stream)) return;
-      stream.sendTrailers(trailersOf(error));
+      stream.sendTrailers(statusTrailers(error));
       if (!stream.readableEnded) closeSoon(stream);
     });
     // Node.js copies a string, which is cheaper than a buffer that shares its memory with nothing.
     if (reply === undefined) stream.end();
     else if (reply.length < STRING_MAX_BYTES) stream.end(reply.toString("latin1"), "latin1");
-    else stream.end(owned(reply));
+    else stream.end(copyIfView(reply));
   }
 }
 
 /** Ends a call that has sent nothing yet. */
 export function refuseGrpc(stream: ServerHttp2Stream, error: EtcdError | undefined): void {
   if (isGone(stream)) return;
-  stream.respond({ ...HEADERS, ...trailersOf(error) }, TRAILERS_ONLY);
+  stream.respond({ ...HEADERS, ...statusTrailers(error) }, TRAILERS_ONLY);
   stream.resume();
   // Node.js hides what arrives after a reset, so a body that is in flight would count as a flood.
   const timer = setTimeout(() => isGone(stream) || stream.close(), DISCARD_MS).unref();
@@ -86,7 +86,7 @@ function closeSoon(stream: ServerHttp2Stream): void {
   setImmediate(() => stream.readableEnded || stream.close());
 }
 
-function trailersOf(error: EtcdError | undefined): OutgoingHttpHeaders {
+function statusTrailers(error: EtcdError | undefined): OutgoingHttpHeaders {
   if (error === undefined) return OK;
   const text = error.message.slice(0, STATUS_MAX_CHARACTERS).toWellFormed();
   return {

@@ -1,6 +1,6 @@
 import type { User } from "../../../../budget/pool.ts";
 import type { Clock, Timer } from "../../../../ports/clock.ts";
-import { Holding } from "../../holding.ts";
+import { MemoryCharge } from "../../memory-charge.ts";
 import type { Permit } from "../semaphore.ts";
 
 /** An upload is slow if it has not arrived this long after it got its memory. */
@@ -14,7 +14,7 @@ interface Upload {
 }
 
 /** One request's part of the memory budget, and of its connection's large requests. */
-export class HeldRequest extends Holding {
+export class HeldRequest extends MemoryCharge {
   permit: Permit | null = null;
   /** Its size as protobuf. */
   messageBytes = 0;
@@ -32,8 +32,11 @@ export class HeldRequest extends Holding {
     if (user !== null) user.uploadBytes += this.bytes;
   }
 
-  /** It waits for its client. Unless {@link setUploader} is called soon, it counts as slow. */
-  awaitRest(clock: Clock): void {
+  /**
+   * Call while waiting for the client's data. Unless {@link setUploader} is called soon, the upload
+   * counts as slow.
+   */
+  startSlowTimer(clock: Clock): void {
     const upload = this.#upload;
     if (upload === null) return;
     upload.timer ??= clock.after(SLOW_MS, () => {

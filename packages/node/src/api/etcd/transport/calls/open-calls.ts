@@ -10,13 +10,14 @@ const SWEEP_MS = 100;
 const LEADERLESS_TIMEOUTS = 6;
 
 /**
- * A client reopens these at once when their member dies, and gives them up after `no leader`. etcd's
- * followers have not missed a dead leader by then. Ours have, so they admit them during an election.
+ * A client reopens these at once when their member dies, and gives up after `no leader`. etcd's
+ * followers have not yet detected a dead leader by then. Ours have, so they admit these calls
+ * during an election.
  */
-const REOPENED: ReadonlySet<MethodName> = new Set(["Watch", "LeaseKeepAlive"]);
+const REOPENED_METHODS: ReadonlySet<MethodName> = new Set(["Watch", "LeaseKeepAlive"]);
 
 /** These wait for changes of this member's own store. */
-const WATCHING: ReadonlySet<MethodName> = new Set(["Watch", "Observe", "Lock", "Campaign"]);
+const WATCHING_METHODS: ReadonlySet<MethodName> = new Set(["Watch", "Observe", "Lock", "Campaign"]);
 
 export interface OpenCall {
   readonly name: MethodName;
@@ -76,7 +77,7 @@ export class OpenCalls {
     const refusal = this.#stuckRefusal(call);
     if (refusal !== null) return refusal;
     if (call.requiresLeader && !this.#options.hasLeader()) {
-      if (this.#isCutOff || !REOPENED.has(call.name)) return NO_LEADER;
+      if (this.#isCutOff || !REOPENED_METHODS.has(call.name)) return NO_LEADER;
     }
     this.#calls.add(call);
     if (call.deadlineMs !== null || call.requiresLeader) this.#sweepLater();
@@ -107,7 +108,7 @@ export class OpenCalls {
   }
 
   #stuckRefusal({ name, requiresLeader }: OpenCall): EtcdError | null {
-    if (!this.#isStuck || !WATCHING.has(name)) return null;
+    if (!this.#isStuck || !WATCHING_METHODS.has(name)) return null;
     return requiresLeader ? NO_LEADER : STUCK;
   }
 

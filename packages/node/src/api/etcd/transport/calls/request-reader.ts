@@ -2,21 +2,24 @@ import type { Readable } from "node:stream";
 import type { Message, MethodName } from "@quorate/wire/etcd";
 import type { Account, Reservation, Shortfall } from "../../../../budget/account.ts";
 import type { User } from "../../../../budget/pool.ts";
-import type { Use } from "../../../../budget/shares.ts";
+import type { MemoryUse } from "../../../../budget/shares.ts";
 import type { Clock } from "../../../../ports/clock.ts";
-import { Holding, ShortfallError } from "../../holding.ts";
+import { MemoryCharge, ShortfallError } from "../../memory-charge.ts";
 import type { ApiConnection } from "../api-connection.ts";
-import { isEssential, requestBytesOf } from "./call-costs.ts";
+import { isEssential, requestMemoryBytes } from "./call-costs.ts";
 import type { Framing } from "../encoding/framing.ts";
 import { HeldRequest } from "./held-request.ts";
-import { Inflow } from "./inflow.ts";
+import { RequestBody } from "./request-body.ts";
 import { SMALL_REQUEST_BYTES, WINDOWS } from "../limits.ts";
 import { countFields, malformed } from "../encoding/message-scan.ts";
-import type { Job } from "../turns.ts";
+import type { Job } from "../job-scheduler.ts";
 
 export type { Framing };
 
-/** How many chunks of large requests each user has sent. While that grows, its other ones go on waiting. */
+/**
+ * How many chunks of large requests each user has sent. While that grows, the user's other requests
+ * keep waiting for memory.
+ */
 const progress = new WeakMap<User, number>();
 
 export interface RequestReceiver {
@@ -29,7 +32,7 @@ export interface RequestReceiver {
   /** Whether the call has any number of requests. */
   readonly isBidirectional: boolean;
   /** What a request counts as once it has been delivered. */
-  readonly requestUse: Use;
+  readonly requestUse: MemoryUse;
   /** The receiver releases `held` when it is done with the request. */
   onRequest(request: unknown, held: HeldRequest): void;
   onInputEnd(): void;
@@ -41,11 +44,11 @@ export interface RequestReceiver {
  * them. Each is received, scanned, charged, decoded and delivered, and other work may run in between.
  */
 export class RequestReader implements Job {
-  readonly #inflow: Inflow;
+  readonly #body: RequestBody;
   readonly #framing: Framing;
   readonly #receiver: RequestReceiver;
   /** What has arrived, as far as {@link #held} does not cover it. */
-  readonly #buffered = new Holding();
+  readonly #buffered = new MemoryCharge();
   #held: HeldRequest | null = null;
   #message: Buffer | null = null;
   /** What the scanned message needs in all, or 0. */
@@ -54,7 +57,7 @@ export class RequestReader implements Job {
   #reservation: Reservation | null = null;
   #isPaused = true;
   /** The framing needs more input. */
-  #isStarved = true;
+  #needsInput = true;
   #isReading = false;
   #isInflating = false;
   #isStopped = false;
@@ -64,14 +67,14 @@ export class RequestReader implements Job {
   constructor(input: Readable, framing: Framing, receiver: RequestReceiver) {
     this.#framing = framing;
     this.#receiver = receiver;
-    this.#inflow = new Inflow(input, (chunk) => this.#take(chunk));
+    this.#body = new RequestBody(input, (chunk) => this.#onChunk(chunk));
     input.on("end", () => {
       this.#hasEnded = true;
-      this.#isStarved = false;
+      this.#needsInput = false;
       this.resume();
     });
-    const early = this.#inflow.takeEarly();
-    if (early !== null) this.#take(early);
+    const early = this.#body.takeBuffered();
+    if (early !== null) this.#onChunk(early);
   }
 
   setPaused(isPaused: boolean): void {
@@ -90,37 +93,37 @@ export class RequestReader implements Job {
     this.#framing.clear();
     this.#message = null;
     this.#request = null;
-    this.#inflow.setWanted(true);
+    this.#body.setFlowing(true);
   }
 
   resume(): void {
     if (this.#isStopped || this.#isReading) return;
     this.#isReading = true;
     try {
-      while (this.#canGoOn() && this.#receiver.connection.allows(this)) this.#step();
+      while (this.#canContinue() && this.#receiver.connection.allows(this)) this.#step();
     } catch (error) {
       this.#receiver.fail(error);
       this.stop();
     }
     this.#isReading = false;
-    if (!this.#isStopped) this.#settle();
+    if (!this.#isStopped) this.#applyBackpressure();
   }
 
-  #take(chunk: Buffer): void {
+  #onChunk(chunk: Buffer): void {
     this.#receiver.connection.notePart(chunk.length);
     if (this.#isStopped || chunk.length === 0) return;
     this.#framing.push(chunk);
-    this.#isStarved = false;
+    this.#needsInput = false;
     this.#receiver.account.noteProgress();
     this.resume();
   }
 
-  #canGoOn(): boolean {
+  #canContinue(): boolean {
     const isWaiting = this.#reservation !== null || this.#held?.permit?.isGranted === false;
     return !(
       this.#isStopped ||
       this.#isPaused ||
-      this.#isStarved ||
+      this.#needsInput ||
       this.#isInflating ||
       isWaiting
     );
@@ -146,7 +149,7 @@ export class RequestReader implements Job {
     this.#receiver.onRequest(request, held);
   }
 
-  /** A large message is read only once it has its turn and its memory. */
+  /** A large message is read only once it has a permit and its memory. */
   #receive(held: HeldRequest): void {
     const { connection, account, name } = this.#receiver;
     const framing = this.#framing;
@@ -155,7 +158,7 @@ export class RequestReader implements Job {
     if (expectedBytes > SMALL_REQUEST_BYTES && held.bytes === 0) {
       held.permit ??= connection.largeRequests.acquire(expectedBytes, () => this.resume());
       // Enough for the fields of most requests, which then do not wait a second time.
-      const bytes = requestBytesOf(expectedBytes, 16);
+      const bytes = requestMemoryBytes(expectedBytes, 16);
       if (!held.permit.isGranted || !this.#reserve(held, "requests", bytes)) return;
     }
     if (held.permit !== null) progress.set(account.user, (progress.get(account.user) ?? 0) + 1);
@@ -168,8 +171,8 @@ export class RequestReader implements Job {
       this.stop();
       this.#receiver.onInputEnd();
     } else {
-      this.#isStarved = true;
-      held.awaitRest(this.#receiver.clock);
+      this.#needsInput = true;
+      held.startSlowTimer(this.#receiver.clock);
     }
   }
 
@@ -197,7 +200,7 @@ export class RequestReader implements Job {
   /** Returns false if it has to wait. */
   #charge(held: HeldRequest, message: Buffer): boolean {
     const { account, name, requestType, requestUse, isBidirectional } = this.#receiver;
-    const bytes = (this.#neededBytes ||= requestBytesOf(
+    const bytes = (this.#neededBytes ||= requestMemoryBytes(
       message.length,
       countFields(requestType, message, this.#receiver.maxTxnOps),
     ));
@@ -225,8 +228,11 @@ export class RequestReader implements Job {
     return true;
   }
 
-  /** Returns false if it has to wait. `held` has `bytes` when reading goes on, or it asks again. */
-  #reserve(held: HeldRequest, use: Use, bytes: number, isUrgent = false): boolean {
+  /**
+   * Returns false if it has to wait. When reading resumes, either `held` has `bytes` or the
+   * reservation is retried.
+   */
+  #reserve(held: HeldRequest, use: MemoryUse, bytes: number, isUrgent = false): boolean {
     const { account, connection, isBidirectional, requestUse } = this.#receiver;
     // A wait for a lock, or a stream's request, may be held for long, and must not keep others waiting.
     const isUpload = requestUse === "pending";
@@ -275,11 +281,11 @@ export class RequestReader implements Job {
   }
 
   /** Applies backpressure, and charges what is buffered. */
-  #settle(): void {
+  #applyBackpressure(): void {
     const bytes = this.#framing.retain() + (this.#message?.length ?? 0);
     const uncoveredBytes = Math.max(0, bytes - (this.#held?.bytes ?? 0));
     this.#buffered.set(this.#receiver.account, "requests", uncoveredBytes);
     if (uncoveredBytes > 0) this.#receiver.connection.limits?.noteBuffered(this.#receiver.account);
-    this.#inflow.setWanted(this.#isStarved && !this.#isPaused);
+    this.#body.setFlowing(this.#needsInput && !this.#isPaused);
   }
 }

@@ -37,40 +37,41 @@ export class AuthorityFilter {
   /** The next acknowledgement is for settings that node:http2 has not sent, and is dropped. */
   isAckDue = false;
   readonly #queue = new ByteQueue();
-  /** What remains of a frame that passes unread. */
-  #passingBytes = PREFACE_BYTES;
+  /** The remaining bytes of a frame that is forwarded without inspection. */
+  #passThroughBytes = PREFACE_BYTES;
 
   /** Returns the bytes that can be passed on. It may modify `chunk`. */
-  take(chunk: Buffer): Buffer {
+  process(chunk: Buffer): Buffer {
     const queue = this.#queue;
     queue.push(chunk);
     let bytes = queue.buffer.subarray(queue.start, queue.end);
     const receivedBytes = bytes.length;
-    let at = this.#passingBytes;
+    let at = this.#passThroughBytes;
     while (at + HEAD_BYTES <= bytes.length) {
       const length = bytes.readUIntBE(at, 3);
       const type = bytes.readUInt8(at + 3);
       const flags = bytes.readUInt8(at + 4);
       const end = at + HEAD_BYTES + length;
-      const isRead = (type === FRAME.headers || !this.hasSettings) && length <= PAYLOAD_MAX_BYTES;
-      if (isRead && end > bytes.length) break;
+      const isInspected =
+        (type === FRAME.headers || !this.hasSettings) && length <= PAYLOAD_MAX_BYTES;
+      if (isInspected && end > bytes.length) break;
       if (this.isAckDue && type === FRAME.settings && flags === FLAG_ACK && length === 0) {
         this.isAckDue = false;
         bytes = Buffer.concat([bytes.subarray(0, at), bytes.subarray(end)]);
         continue;
       }
-      if (isRead) this.#read(type, flags, bytes.subarray(at + HEAD_BYTES, end));
+      if (isInspected) this.#read(type, flags, bytes.subarray(at + HEAD_BYTES, end));
       else if (type !== FRAME.windowUpdate && type !== FRAME.settings) this.#decide("always");
       at = end;
     }
     const passed = bytes.subarray(0, at);
-    this.#passingBytes = at - passed.length;
+    this.#passThroughBytes = at - passed.length;
     queue.skip(passed.length + receivedBytes - bytes.length);
     queue.retain();
     return passed;
   }
 
-  /** The beginning of a frame that {@link take} has held back. */
+  /** The beginning of a frame that {@link process} has held back. */
   rest(): Buffer {
     const { buffer, start, end } = this.#queue;
     return buffer.subarray(start, end);
@@ -78,8 +79,8 @@ export class AuthorityFilter {
 
   #read(type: number, flags: number, payload: Buffer): void {
     if (this.hasSettings) {
-      const isMarked = (flags & FLAGS_PADDED_OR_PRIORITY) === 0 && replaceAuthority(payload);
-      return this.#decide(isMarked ? "always" : "once");
+      const startsWithHash = (flags & FLAGS_PADDED_OR_PRIORITY) === 0 && replaceAuthority(payload);
+      return this.#decide(startsWithHash ? "always" : "once");
     }
     this.hasSettings = true;
     if (type !== FRAME.settings || !isFromGo(payload)) this.#decide("once");
@@ -133,11 +134,11 @@ function replaceAuthority(block: Buffer): boolean {
 /** An encoder uses Huffman's code only if that is no longer, so the new value is no longer than the old. */
 function overwrite(block: Buffer, lengthAt: number, value: Buffer): boolean {
   const lengthByte = block.readUInt8(lengthAt);
-  const isMarked =
+  const startsWithHash =
     lengthByte < HUFFMAN
       ? value[0] === HASH.plain
       : value.length > 1 && value.readUInt16BE(0) >> 4 === HASH.coded;
   block.writeUInt8(lengthByte & ~HUFFMAN, lengthAt);
   value.fill("x");
-  return isMarked;
+  return startsWithHash;
 }

@@ -41,7 +41,10 @@ export class ByteQueue {
     this.#isBorrowed = false;
   }
 
-  /** Call before leaving it for later. Returns the memory that it then holds. */
+  /**
+   * Copies a borrowed chunk. Call before keeping the queue across events. Returns the memory that
+   * it then holds.
+   */
   retain(): number {
     if (this.#isBorrowed) this.#moveTo(this.length);
     return this.buffer.length;
@@ -56,8 +59,8 @@ export class ByteQueue {
   }
 }
 
-/** `bytes`, or a copy if they would keep much more than themselves alive. */
-export function owned(bytes: Buffer): Buffer {
+/** `bytes`, or a copy if they are a view that would keep a much larger buffer alive. */
+export function copyIfView(bytes: Buffer): Buffer {
   if (bytes.buffer.byteLength <= bytes.length + 64) return bytes;
   const copy = Buffer.allocUnsafeSlow(bytes.length);
   bytes.copy(copy);

@@ -13,7 +13,10 @@ export interface Framing {
   expectedBytes(): number;
   /** The next message in protobuf, or null if it is incomplete. It shares its memory with nothing. */
   next(): Buffer | Promise<Buffer> | null;
-  /** The body has ended. Returns the message that it stands for if it was empty, or null. */
+  /**
+   * Call when the body has ended. Returns an empty message if an empty body counts as one, and
+   * otherwise null.
+   */
   finish(): Buffer | null;
   /** Frees what it holds. */
   clear(): void;

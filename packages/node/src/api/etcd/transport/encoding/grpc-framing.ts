@@ -1,6 +1,6 @@
 import { promisify } from "node:util";
 import { Code, EtcdError, GRPC_PREFIX_BYTES } from "@quorate/wire/etcd";
-import { ByteQueue, owned } from "./byte-queue.ts";
+import { ByteQueue, copyIfView } from "./byte-queue.ts";
 import { type Framing, TOO_LARGE_FOR_ANONYMOUS, tooLarge } from "./framing.ts";
 import { ANONYMOUS_MESSAGE_MAX_BYTES, MESSAGE_MAX_BYTES } from "../limits.ts";
 
@@ -91,16 +91,16 @@ export class GrpcFraming implements Framing {
     if (message.length > INLINE_GZIP_MAX_BYTES) {
       const inflated = inflating.then(() => promisify(gunzip)(message, options));
       inflating = inflated.then(ignore, ignore);
-      return inflated.then(owned, (cause: unknown) => this.#refuse(cause));
+      return inflated.then(copyIfView, (cause: unknown) => this.#throwGzipError(cause));
     }
     try {
-      return owned(gunzipSync(message, options));
+      return copyIfView(gunzipSync(message, options));
     } catch (cause) {
-      return this.#refuse(cause);
+      return this.#throwGzipError(cause);
     }
   }
 
-  #refuse(cause: unknown): never {
+  #throwGzipError(cause: unknown): never {
     if ((cause as NodeJS.ErrnoException).code !== "ERR_BUFFER_TOO_LARGE") {
       throw new EtcdError(Code.internal, "grpc: the message is not valid gzip", { cause });
     }

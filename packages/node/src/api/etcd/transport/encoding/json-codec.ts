@@ -19,7 +19,10 @@ const RANGES = {
 
 /** Indexed by the target of a compare. */
 const OPERANDS = ["version", "createRevision", "modRevision", "value", "lease"];
-/** In the other `oneof`s, the first of these that is given counts. Their last members never do. */
+/**
+ * If several members of another `oneof` are given, the first in this list wins. The last member of
+ * each never wins, and is not listed.
+ */
 const PRECEDENCE = [
   "requestPut",
   "requestRange",
@@ -108,7 +111,7 @@ function valueFromJson({ type, jsonName: name }: Field, value: unknown): unknown
 
 function integerFromJson(type: keyof typeof RANGES, value: unknown, name: string): unknown {
   const digits = typeof value === "number" ? String(value) : value;
-  const integer = typeof digits === "string" ? integerOf(digits) : null;
+  const integer = typeof digits === "string" ? parseInteger(digits) : null;
   const [min, max] = RANGES[type];
   if (integer === null || integer < min || integer > max) {
     throw mismatch(name, "an integer in range");
@@ -121,7 +124,7 @@ function integerFromJson(type: keyof typeof RANGES, value: unknown, name: string
   return Math.max(-Number.MAX_SAFE_INTEGER, Math.min(Number(integer), Number.MAX_SAFE_INTEGER));
 }
 
-function integerOf(text: string): bigint | null {
+function parseInteger(text: string): bigint | null {
   const [, whole, fraction = "", exponent = "0"] = DECIMAL.exec(text) ?? [];
   if (whole === undefined) return null;
   const digits = BigInt(whole + fraction);

@@ -1,11 +1,11 @@
 import { LIMITS } from "@quorate/wire";
 import type { Message } from "@quorate/wire/etcd";
 import { Code, EtcdError, GRPC_PREFIX_BYTES } from "@quorate/wire/etcd";
-import { ByteQueue, owned } from "./byte-queue.ts";
+import { ByteQueue, copyIfView } from "./byte-queue.ts";
 import { type Framing, TOO_LARGE_FOR_ANONYMOUS, tooLarge } from "./framing.ts";
 import { fromJson } from "./json-codec.ts";
 import { JsonScan } from "./json-scan.ts";
-import { fieldsMaxOf } from "./message-scan.ts";
+import { fieldLimitFor } from "./message-scan.ts";
 import {
   ANONYMOUS_MESSAGE_MAX_BYTES,
   JSON_MAX_BYTES,
@@ -24,8 +24,8 @@ export class JsonFraming implements Framing {
   readonly #valuesMax: number;
   readonly #queue = new ByteQueue();
   /** An empty body is an empty request, but only if the method takes exactly one. */
-  #isMissing: boolean;
-  /** Of the object at the start of the queue. */
+  #awaitsRequest: boolean;
+  /** The scan of the object at the start of the queue. */
   #scan: JsonScan | null = null;
 
   /** `declaredBytes`: the `Content-Length`, or NaN. */
@@ -35,9 +35,9 @@ export class JsonFraming implements Framing {
     declaredBytes: number,
     maxTxnOps: number = LIMITS.transactionOperations.value,
   ) {
-    this.#valuesMax = fieldsMaxOf(type, LIMITS.jsonValues.value, maxTxnOps);
+    this.#valuesMax = fieldLimitFor(type, LIMITS.jsonValues.value, maxTxnOps);
     this.#type = type;
-    this.#isMissing = takesOne;
+    this.#awaitsRequest = takesOne;
     this.#declaredBytes = declaredBytes < JSON_MAX_BYTES ? declaredBytes : JSON_MAX_BYTES;
   }
 
@@ -59,20 +59,20 @@ export class JsonFraming implements Framing {
   next(): Buffer | null {
     const scan = this.#advance();
     if (scan?.isComplete !== true) return null;
-    const text = scan.textOf(this.#unread());
+    const text = scan.toText(this.#unread());
     this.#queue.skip(scan.length);
     this.#scan = null;
-    this.#isMissing = false;
+    this.#awaitsRequest = false;
     const frame = this.#type.frame(fromJson(this.#type, text) as never);
     const message = frame.subarray(GRPC_PREFIX_BYTES);
     if (message.length > MESSAGE_MAX_BYTES) throw tooLarge(message.length);
-    return owned(message);
+    return copyIfView(message);
   }
 
   finish(): Buffer | null {
     if (this.#scan !== null) throw new EtcdError(Code.invalidArgument, "unexpected EOF");
-    const message = this.#isMissing ? EMPTY : null;
-    this.#isMissing = false;
+    const message = this.#awaitsRequest ? EMPTY : null;
+    this.#awaitsRequest = false;
     return message;
   }
 

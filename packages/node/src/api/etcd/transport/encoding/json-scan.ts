@@ -11,7 +11,10 @@ for (const byte of Buffer.from("0123456789+-.eE")) IN_NUMBER[byte] = 1;
 
 /** Enough for the deepest transaction, and far from the end of the stack. */
 const DEPTH_MAX = 512;
-/** A new name makes `JSON.parse` ten times as slow. No message has a fifth of these, and a small one is not checked. */
+/**
+ * Each distinct member name makes `JSON.parse` ten times as slow as a repeated one. No message type
+ * has a fifth of `max` names. Small requests are not checked.
+ */
 const NAMES = { max: LIMITS.jsonNames.value, afterValues: 4096 } as const;
 const TOO_MANY_NAMES = invalid(
   `quorate: a large request in JSON can have at most ${NAMES.max} different member names: leave out the unknown ones`,
@@ -21,7 +24,7 @@ const LONG_NUMBER_BYTES = 16;
 
 /** Finds the end of one JSON object, and bounds what parsing it will cost. `JSON.parse` checks the rest. */
 export class JsonScan {
-  /** How far it has got. After a backslash, that may be past what has arrived. */
+  /** The number of bytes scanned. After a backslash, it may exceed the number that have arrived. */
   length = 0;
   isComplete = false;
   #depth = 0;
@@ -36,7 +39,7 @@ export class JsonScan {
   #nameStart = 0;
   #names: Set<string> | null = null;
   /** The start and the end of each long number that is not a safe integer. */
-  readonly #cuts: number[] = [];
+  readonly #quotePositions: number[] = [];
   readonly #valuesMax: number;
 
   constructor(valuesMax: number) {
@@ -48,15 +51,15 @@ export class JsonScan {
     if (bytes[0] !== OPEN) throw invalid("the body must be a JSON object");
     while (this.length < bytes.length && !this.isComplete) {
       if (this.#isInString) this.#skipString(bytes);
-      else this.#take(bytes);
+      else this.#scanByte(bytes);
     }
   }
 
   /** Some clients write ids as plain numbers, which a double would round. Here they are quoted. */
-  textOf(bytes: Buffer): string {
+  toText(bytes: Buffer): string {
     const pieces: string[] = [];
     let start = 0;
-    for (const end of [...this.#cuts, this.length]) {
+    for (const end of [...this.#quotePositions, this.length]) {
       pieces.push(bytes.toString("utf8", start, end));
       start = end;
     }
@@ -70,13 +73,15 @@ export class JsonScan {
     this.length = this.#isInString ? at : at + 1;
   }
 
-  #take(bytes: Buffer): void {
+  #scanByte(bytes: Buffer): void {
     const byte = bytes[this.length++] ?? 0;
     if (IN_NUMBER[byte] === 1) {
       this.#numberBytes += 1;
     } else {
       const at = this.length - 1;
-      if (this.#numberBytes >= LONG_NUMBER_BYTES) this.#cut(bytes, at - this.#numberBytes, at);
+      if (this.#numberBytes >= LONG_NUMBER_BYTES) {
+        this.#noteLongNumber(bytes, at - this.#numberBytes, at);
+      }
       this.#numberBytes = 0;
     }
     if (byte <= SPACE) return;
@@ -89,11 +94,11 @@ export class JsonScan {
     if (closes) this.isComplete = --this.#depth === 0;
   }
 
-  #cut(bytes: Buffer, start: number, end: number): void {
+  #noteLongNumber(bytes: Buffer, start: number, end: number): void {
     // Without commas between them, the numbers were not counted.
     if (++this.#longNumbers > this.#valuesMax) throw this.#tooManyValues();
     const fitsDouble = Number.isSafeInteger(Number(bytes.toString("latin1", start, end)));
-    if (!fitsDouble) this.#cuts.push(start, end);
+    if (!fitsDouble) this.#quotePositions.push(start, end);
   }
 
   #count(byte: number): void {

@@ -12,7 +12,7 @@ const TOO_MANY_OPERATIONS = etcdError(Code.invalidArgument, "too many operations
 const FIELDS_PER_OPERATION = 36;
 
 /** A limit on fields or JSON values, raised so that a transaction of `maxTxnOps` operations fits. */
-export function fieldsMaxOf(type: Message<unknown>, usualMax: number, maxTxnOps: number): number {
+export function fieldLimitFor(type: Message<unknown>, usualMax: number, maxTxnOps: number): number {
   return type === TxnRequest ? Math.max(usualMax, FIELDS_PER_OPERATION * maxTxnOps + 3) : usualMax;
 }
 
@@ -22,7 +22,7 @@ export function countFields(
   message: Uint8Array,
   maxTxnOps: number = LIMITS.transactionOperations.value,
 ): number {
-  const scan = new Scan(message, fieldsMaxOf(type, FIELDS_MAX, maxTxnOps), maxTxnOps);
+  const scan = new Scan(message, fieldLimitFor(type, FIELDS_MAX, maxTxnOps), maxTxnOps);
   try {
     scan.message(type, 0);
   } catch (cause) {

@@ -24,18 +24,18 @@ const UNITS_MS: Readonly<Record<string, number>> = {
 };
 
 /** Clients of the JSON gateway put `grpc-metadata-` before a name. */
-export function metadataOf(headers: IncomingHttpHeaders): Metadata {
+export function parseMetadata(headers: IncomingHttpHeaders): Metadata {
   const token = headers["token"] ?? headers["grpc-metadata-token"] ?? headers.authorization;
   const hasLeader = headers["hasleader"] ?? headers["grpc-metadata-hasleader"];
   return {
-    token: typeof token === "string" && token !== "" ? withoutScheme(firstOf(token)) : null,
-    requiresLeader: typeof hasLeader === "string" && firstOf(hasLeader) === "true",
-    timeoutMs: timeoutMsOf(headers["grpc-timeout"]),
-    bytes: bytesOf(headers),
+    token: typeof token === "string" && token !== "" ? withoutScheme(firstValue(token)) : null,
+    requiresLeader: typeof hasLeader === "string" && firstValue(hasLeader) === "true",
+    timeoutMs: parseTimeoutMs(headers["grpc-timeout"]),
+    bytes: headerMemoryBytes(headers),
   };
 }
 
-export function bytesOf(headers: IncomingHttpHeaders): number {
+export function headerMemoryBytes(headers: IncomingHttpHeaders): number {
   let bytes = 0;
   for (const name in headers) {
     const value = headers[name] ?? "";
@@ -45,7 +45,7 @@ export function bytesOf(headers: IncomingHttpHeaders): number {
 }
 
 /** Node.js joins the values of a repeated header, and etcd reads the first. */
-function firstOf(values: string): string {
+function firstValue(values: string): string {
   const end = values.indexOf(",");
   return end < 0 ? values : values.slice(0, end);
 }
@@ -54,7 +54,7 @@ function withoutScheme(token: string): string {
   return token.startsWith(BEARER) ? token.slice(BEARER.length) : token;
 }
 
-function timeoutMsOf(text: unknown): number | null {
+function parseTimeoutMs(text: unknown): number | null {
   if (typeof text !== "string" || !TIMEOUT.test(text)) return null;
   return Number.parseInt(text, 10) * (UNITS_MS[text.slice(-1)] ?? 0);
 }

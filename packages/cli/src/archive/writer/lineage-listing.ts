@@ -1,0 +1,108 @@
+import type { LogIndex, OriginId } from "@quorate/wire";
+import {
+  type ArchivePart,
+  BackupDecoder,
+  BackupError,
+  decodeSegment,
+  listFulls,
+  listGroups,
+  listSegments,
+  parseLineageName,
+  type SegmentHeader,
+} from "@quorate/wire/backup";
+
+import { type ArchiveTarget, getIfExists, TargetError } from "../target.ts";
+import type { ArchiverPorts } from "./archiver-ports.ts";
+
+/** What a listing says about the end of a lineage. */
+export interface LineageListing {
+  readonly fulls: readonly ArchivePart[];
+  readonly lastSegment: ArchivePart | null;
+  /** The segments are contiguous after this entry, so a full backup must include it. */
+  readonly chainStart: LogIndex;
+  /** The segments after the newest full backup. */
+  readonly changes: { segments: number; bytes: number };
+}
+
+/** Lists only the groups that may continue the newest full backup. `verify` gets the segments after it. */
+export async function listLineage(
+  target: ArchiveTarget,
+  folder: string,
+  verify?: (segment: ArchivePart) => Promise<boolean>,
+): Promise<LineageListing> {
+  const fulls = await listFulls(target, folder);
+  const fullIndex = fulls.at(-1)?.index ?? Infinity;
+  const groups = await listGroups(target, folder);
+  // One more, because a replaced writer may have begun a group inside its successor's.
+  const from = Math.max(0, groups.findLastIndex((group) => group <= fullIndex) - 1);
+  const changes = { segments: 0, bytes: 0 };
+  let lastSegment: ArchivePart | null = null;
+  let chainStart = 0;
+  for (const group of groups.slice(from)) {
+    for (const segment of await listSegments(target, folder, group)) {
+      const reached: LogIndex = lastSegment?.index ?? 0;
+      if (segment.firstIndex > reached + 1) chainStart = segment.firstIndex - 1;
+      if (segment.index > reached) lastSegment = segment;
+      if (segment.index <= fullIndex) continue;
+      if (segment.index > chainStart && (await verify?.(segment)) === false) {
+        chainStart = segment.index;
+      }
+      changes.segments += 1;
+      changes.bytes += segment.sizeBytes;
+    }
+  }
+  return { fulls, lastSegment, chainStart, changes };
+}
+
+/** Reads a full backup or a segment, and checks its checksums. An unreadable one counts as damaged. */
+export async function isIntact(
+  { target, log }: ArchiverPorts,
+  { name }: ArchivePart,
+  signal: AbortSignal,
+): Promise<boolean> {
+  signal.throwIfAborted();
+  try {
+    if (name.endsWith(".seg")) decodeSegment(await target.get(name));
+    else {
+      const decoder = new BackupDecoder();
+      for await (const chunk of target.stream(name)) {
+        signal.throwIfAborted();
+        decoder.write(chunk);
+      }
+      decoder.finish();
+    }
+    return true;
+  } catch (error) {
+    if (!(error instanceof BackupError || error instanceof TargetError)) throw error;
+    log("warning", `${target.location}/${name} is damaged or unreadable: ${error.message}`);
+    return false;
+  }
+}
+
+/** The header of a segment or a head. Null if the object is missing or damaged. */
+export async function readHeader(
+  target: ArchiveTarget,
+  name: string,
+): Promise<SegmentHeader | null> {
+  const bytes = await getIfExists(target, name);
+  try {
+    return bytes === null ? null : decodeSegment(bytes).header;
+  } catch (error) {
+    if (error instanceof BackupError) return null;
+    throw error;
+  }
+}
+
+/** How often the archive has seen the log fork under this origin. */
+export async function lastFork(
+  target: ArchiveTarget,
+  clusterId: string,
+  origin: OriginId,
+): Promise<number> {
+  let last = 0;
+  for await (const { name } of target.list(clusterId)) {
+    const lineage = parseLineageName(name);
+    if (lineage.origin === origin) last = Math.max(last, lineage.fork);
+  }
+  return last;
+}

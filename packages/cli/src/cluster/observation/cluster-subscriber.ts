@@ -1,0 +1,150 @@
+import type { NodeEvent, NodeId, NodeStatus } from "@quorate/wire";
+import type { Subscription } from "@quorate/client/lib";
+
+import { followNode, type FollowOptions, type MemberHandlers } from "./follow-member.ts";
+
+/** What a node has sent. Recordings store these. */
+export type NodeUpdate =
+  /** `via`: the endpoint that fetched the status, because the node is not directly reachable. */
+  | { readonly kind: "state"; readonly status: NodeStatus; readonly via?: string }
+  | { readonly kind: "delta"; readonly changed: Partial<NodeStatus> }
+  /** `arePast`: the events happened before the first connection to this process. */
+  | { readonly kind: "events"; readonly events: readonly NodeEvent[]; readonly arePast: boolean }
+  | { readonly kind: "tick" }
+  | { readonly kind: "gap"; readonly lost: number };
+
+interface SubscriberOptions extends Pick<FollowOptions, "client" | "endpoints"> {
+  readonly stateRateMaxHz: number;
+  /** How many past events to start with. If absent, events missed between connections are skipped too. */
+  readonly eventBacklogMax?: number;
+  readonly onUpdate: (address: string, update: NodeUpdate) => void;
+  /**
+   * Returns the delay in ms before the next attempt, or null for none. `failures` counts the earlier
+   * ones since the last status.
+   */
+  readonly onDisconnect: (address: string, error: Error, failures: number) => number | null;
+  /** Called whenever an address is named, even if it is already followed. */
+  readonly onFollow?: (address: string, member: NodeId | null) => void;
+  /** The node at `address`, which the user may have typed, also replies at its member address. */
+  readonly onDuplicate?: (address: string) => void;
+}
+
+interface Stream {
+  readonly address: string;
+  readonly member: NodeId | null;
+  failures: number;
+  subscription?: Pick<Subscription, "cancel">;
+  retry?: NodeJS.Timeout;
+  /** The node that last replied here. */
+  nodeId?: NodeId;
+  members?: NodeStatus["members"];
+  /** The last event received from its process. */
+  resume?: { readonly bootId: string; sequence: number };
+  isBacklogNext?: boolean;
+}
+
+/**
+ * Keeps one subscription per node, including every member that any stream lists. A lost stream
+ * reconnects, and resumes after the last event received from the same process.
+ */
+export class ClusterSubscriber {
+  readonly #options: SubscriberOptions;
+  readonly #streams: Map<string, Stream> = new Map();
+  #isStopped = false;
+
+  constructor(options: SubscriberOptions) {
+    this.#options = options;
+  }
+
+  get addresses(): string[] {
+    return [...this.#streams.keys()];
+  }
+
+  /** Follows `address`, unless it is already followed. */
+  follow(address: string, member: NodeId | null): void {
+    if (this.#isStopped) return;
+    this.#options.onFollow?.(address, member);
+    if (this.#streams.has(address)) return;
+    const stream = { address, member, failures: 0 };
+    this.#streams.set(address, stream);
+    this.#open(stream);
+  }
+
+  unfollow(address: string): void {
+    const stream = this.#streams.get(address);
+    clearTimeout(stream?.retry);
+    stream?.subscription?.cancel();
+    this.#streams.delete(address);
+  }
+
+  /** Ends every stream. Nothing is reported afterwards. */
+  stop(): void {
+    this.#isStopped = true;
+    for (const address of this.addresses) this.unfollow(address);
+  }
+
+  #open(stream: Stream): void {
+    const { client, endpoints, stateRateMaxHz, eventBacklogMax } = this.#options;
+    const { address, member, resume = null } = stream;
+    const events = eventBacklogMax === undefined ? {} : { resume, eventBacklogMax };
+    const options = { client, endpoints, address, member, stream: { stateRateMaxHz, ...events } };
+    stream.subscription = followNode(options, this.#createHandlers(stream));
+  }
+
+  #createHandlers(stream: Stream): MemberHandlers {
+    const { onUpdate, onDisconnect, eventBacklogMax = 0 } = this.#options;
+    const report = (update: NodeUpdate): void => {
+      if (update.kind === "state") stream.failures = 0;
+      else if (update.kind !== "gap") stream.isBacklogNext = false;
+      onUpdate(stream.address, update);
+    };
+    return {
+      onForwardedState: (forwarded) => report({ kind: "state", ...forwarded }),
+      onState: (status) => {
+        stream.nodeId = status.nodeId;
+        if (status.bootId !== stream.resume?.bootId) {
+          stream.resume = { bootId: status.bootId, sequence: 0 };
+          stream.isBacklogNext = eventBacklogMax > 0;
+        }
+        report({ kind: "state", status });
+        this.#discover(stream, status.members);
+      },
+      onDelta: (changed) => {
+        report({ kind: "delta", changed });
+        if (changed.members !== undefined) this.#discover(stream, changed.members);
+      },
+      onEvents: (events) => {
+        const { resume, isBacklogNext = false } = stream;
+        const last = events.at(-1)?.sequence ?? 0;
+        if (resume !== undefined) resume.sequence = Math.max(resume.sequence, last);
+        report({ kind: "events", events, arePast: isBacklogNext });
+      },
+      onTick: () => report({ kind: "tick" }),
+      onGap: (lost) => report({ kind: "gap", lost }),
+      onDisconnect: (error) => {
+        const delayMs = onDisconnect(stream.address, error, stream.failures);
+        stream.failures += 1;
+        if (delayMs === null || this.#isStopped) return;
+        stream.retry = setTimeout(() => this.#open(stream), delayMs);
+      },
+    };
+  }
+
+  #discover(from: Stream, members: NodeStatus["members"]): void {
+    if (from.nodeId === undefined || sameMembers(from.members ?? [], members)) return;
+    from.members = members;
+    for (const { address, id } of members) this.follow(address, id);
+    const listed = new Set(members.map(({ address }) => address));
+    if (!listed.has(from.address)) return;
+    for (const { address, nodeId } of this.#streams.values()) {
+      if (nodeId === from.nodeId && !listed.has(address)) this.#options.onDuplicate?.(address);
+    }
+  }
+}
+
+function sameMembers(a: NodeStatus["members"], b: NodeStatus["members"]): boolean {
+  return (
+    a.length === b.length &&
+    a.every((member, at) => member.id === b[at]?.id && member.address === b[at].address)
+  );
+}

@@ -1,0 +1,118 @@
+import { majorityOf } from "@quorate/node/playback";
+import type { Configuration, EntryId, NodeId } from "@quorate/wire";
+import type { Majority, Tally } from "../diagram/scene.ts";
+import { type Activity, isIdle, type LiveEvent } from "./activity.ts";
+import type { ObservedFacts } from "./observed-facts.ts";
+
+/** How long an event counts as recent and may be narrated, in message delays. */
+const RECENT_MESSAGE_DELAYS = 12;
+
+/** All that is known at one moment. A node is represented by its last event. */
+export interface LiveContext extends Activity, ObservedFacts {
+  /** The events that are recent enough to narrate. */
+  readonly recent: readonly LiveEvent[];
+  readonly states: ReadonlyMap<NodeId, LiveEvent>;
+  readonly running: readonly LiveEvent[];
+  /** The leaders that are running, highest term first. */
+  readonly leaders: readonly LiveEvent[];
+  /**
+   * The configuration of the latest leader, or else of the most up-to-date log. Null without a
+   * trace.
+   */
+  readonly configuration: Configuration | null;
+}
+
+export function createLiveContext(activity: Activity, observed: ObservedFacts): LiveContext {
+  const { nowMs, nodes } = observed;
+  const events = activity.events.filter(({ atMs }) => atMs <= nowMs);
+  const states = new Map<NodeId, LiveEvent>();
+  for (const event of events) states.set(event.nodeId, event);
+  const running = nodes.flatMap(({ id, absence }) =>
+    absence === null ? (states.get(id) ?? []) : [],
+  );
+  const leaders = running
+    .filter(({ after }) => after.role === "leader")
+    .toSorted((one, other) => other.after.term - one.after.term);
+  const [newest] = (running.length > 0 ? running : [...states.values()])
+    .filter(({ configuration }) => configuration.voters.length > 0)
+    .toSorted((a, b) => b.after.lastIndex - a.after.lastIndex)
+    .toSorted((a, b) => lastTermOf(b) - lastTermOf(a));
+  return {
+    ...activity,
+    ...observed,
+    events,
+    recent: events.filter((one) => isRecent(one.atMs, observed) && !isIdle(one)),
+    states,
+    running,
+    leaders,
+    configuration: (leaders[0] ?? newest)?.configuration ?? null,
+  };
+}
+
+export function isRecent(atMs: number, { nowMs, messageDelayMs }: ObservedFacts): boolean {
+  return nowMs - atMs < RECENT_MESSAGE_DELAYS * messageDelayMs;
+}
+
+function lastTermOf({ detail }: LiveEvent): number {
+  return (detail?.log.at(-1) ?? detail?.snapshot)?.term ?? 0;
+}
+
+/** The present state of the node of `event`, if it is running and leads the same term. */
+export function stillLeading(event: LiveEvent, { leaders }: LiveContext): LiveEvent | undefined {
+  return leaders.find(
+    ({ nodeId, after }) => nodeId === event.nodeId && after.term === event.after.term,
+  );
+}
+
+/** The nodes of these events, sorted. */
+export function idsOf(events: readonly LiveEvent[]): NodeId[] {
+  return [...new Set(events.map(({ nodeId }) => nodeId))].toSorted();
+}
+
+export function hasEntry({ detail }: LiveEvent, { index, term }: EntryId): boolean {
+  return detail?.log.some((entry) => entry.index === index && entry.term === term) === true;
+}
+
+/** The nodes that a leader knows to have stored its entry `index`. */
+export function knownCopies({ nodeId, detail }: LiveEvent, index: number): NodeId[] {
+  const { peers = [], durableIndex = 0 } = detail ?? {};
+  const all = [{ id: nodeId, matchIndex: durableIndex }, ...peers];
+  return all.filter(({ matchIndex }) => matchIndex >= index).map(({ id }) => id);
+}
+
+export function isClientRead(requestId: number, { events }: LiveContext): boolean {
+  return events.some(({ fact }) => fact.kind === "read" && fact.requestId === requestId);
+}
+
+/** The followers that have confirmed a leader. Null unless a client's read waits for that. */
+export function confirmers(
+  detail: LiveEvent["detail"],
+  context: LiveContext,
+): readonly NodeId[] | null {
+  const { requestIds = [], confirmedBy = null } = detail?.round ?? {};
+  return requestIds.some((id) => isClientRead(id, context)) ? confirmedBy : null;
+}
+
+/** How many of `ids` are voters: of C_old and of C_new, in a joint configuration. */
+export function countVoters(
+  { voters, votersOutgoing }: Configuration,
+  ids: readonly NodeId[],
+): Omit<Tally, "of"> {
+  const among = (group: readonly NodeId[]): Majority => ({
+    count: group.filter((id) => ids.includes(id)).length,
+    needed: majorityOf(group.length),
+  });
+  return votersOutgoing.length === 0
+    ? among(voters)
+    : { ...among(votersOutgoing), inNew: among(voters) };
+}
+
+/** Whether `peer` may be running, and the link between the two is cut in neither direction. */
+export function reaches(id: NodeId, peer: NodeId, { links, nodes }: ObservedFacts): boolean {
+  const absence = nodes.find((node) => node.id === peer)?.absence ?? null;
+  const isCut = links.some(
+    ({ from, to, state }) =>
+      state === "cut" && ((from === id && to === peer) || (from === peer && to === id)),
+  );
+  return (absence === null || absence === "unknown") && !isCut;
+}

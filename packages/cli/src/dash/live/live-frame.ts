@@ -1,0 +1,49 @@
+import type { Scene } from "../diagram/scene.ts";
+import type { Activity } from "./activity.ts";
+import { entriesBetween, namedEntries } from "./entries.ts";
+import { movingScene } from "./moving-scene.ts";
+import { chooseSentence } from "./narration/sentence.ts";
+import type { ObservedFacts } from "./observed-facts.ts";
+import { type LiveContext, createLiveContext } from "./live-context.ts";
+
+/** All that the live page shows of one moment. */
+export interface LiveFrame {
+  readonly scene: Scene;
+  /** What is happening, and why. */
+  readonly sentence: string;
+  readonly problem: string | null;
+  /** Whether the logs should be drawn, because an entry or a snapshot is being replicated. */
+  readonly needsLogs: boolean;
+}
+
+/** Builds the frame for the time `observed.nowMs`. Later events are ignored. Pure. */
+export function buildLiveFrame(activity: Activity, observed: ObservedFacts): LiveFrame {
+  const context = createLiveContext(activity, observed);
+  const scene = movingScene(context);
+  return {
+    scene,
+    sentence: chooseSentence(context, scene),
+    problem: activity.problem,
+    needsLogs: needsLogs(context),
+  };
+}
+
+/**
+ * True from a write's first copy until shortly after every running node has committed it.
+ * Bookkeeping entries do not count, or the picture would change for no visible reason.
+ */
+function needsLogs(context: LiveContext): boolean {
+  const { states, running, recent } = context;
+  const minCommitIndex = Math.min(...running.map(({ after }) => after.commitIndex));
+  const entries = [
+    ...[...states.values()].flatMap((one) =>
+      entriesBetween(one, Math.min(minCommitIndex, one.after.commitIndex)),
+    ),
+    ...recent.flatMap((one) => entriesBetween(one, one.before.commitIndex, one.after.commitIndex)),
+  ];
+  return (
+    namedEntries(entries, context).length > 0 ||
+    running.some(({ detail }) => (detail?.snapshot?.index ?? 0) > minCommitIndex) ||
+    recent.some(({ fact }) => fact.kind === "snapshot")
+  );
+}

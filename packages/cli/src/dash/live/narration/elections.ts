@@ -1,0 +1,253 @@
+import { hasQuorum, isVoter } from "@quorate/node/playback";
+import {
+  type MessageFact,
+  isMessageEvent,
+  isTransition,
+  type TraceEvent,
+} from "../../../playback/trace-event.ts";
+import type { LiveEvent } from "../activity.ts";
+import { idsOf, isRecent, reaches, type LiveContext, stillLeading } from "../live-context.ts";
+import { firstThatFits, type Narration, subjectAndVerb } from "./narration.ts";
+
+type VoteReply = TraceEvent<MessageFact>;
+
+export function narrateElections(context: LiveContext): Narration[] {
+  const { recent, running } = context;
+  const wins = recent.filter(
+    (one) => isTransition(one, "won") && stillLeading(one, context) !== undefined,
+  );
+  const isRunning = ({ nodeId }: LiveEvent): boolean =>
+    running.some((one) => one.nodeId === nodeId);
+  // Only the latest campaign of each node, unless it has left that term or follows its winner.
+  const campaigns = running.flatMap(({ nodeId, after, detail }) => {
+    const campaign = context.events.findLast(
+      (one) =>
+        one.nodeId === nodeId && (isTransition(one, "candidate") || isTransition(one, "preVote")),
+    );
+    const isDecided = context.events.some(
+      (one) => isTransition(one, "won") && one.term === campaign?.term && one.atMs >= campaign.atMs,
+    );
+    if (campaign?.after.term !== after.term || isDecided) return [];
+    return isTransition(campaign, "candidate") &&
+      typeof detail?.leaderId === "string" &&
+      after.role === "follower"
+      ? []
+      : [campaign];
+  });
+  return [
+    ...recent.filter(isRunning).flatMap(narrateTermChange),
+    ...campaigns
+      .map((campaign) => narrateCampaign(campaign, context))
+      .filter(({ atMs }) => isRecent(atMs, context)),
+    ...wins.map((win) => narrateWin(win, context)),
+  ];
+}
+
+/** A node learns that the others have left its term, or a leader gives up. */
+function narrateTermChange({ nodeId, fact, before, after, atMs }: LiveEvent): Narration[] {
+  const stepsDown = before.role === "leader" && after.role !== "leader";
+  if (fact.kind === "turn" && stepsDown) return [{ text: fact.sentence, atMs }];
+  if (fact.kind === "send" && fact.message.type === "TimeoutNow") {
+    return [
+      {
+        text: `${nodeId} hands over its leadership: it tells ${fact.peer}, whose log is up to date, to start an election at once.`,
+        atMs,
+      },
+    ];
+  }
+  if (fact.kind !== "receive" || after.term === before.term) return [];
+  if (stepsDown) {
+    const text = `${nodeId} hears of the higher term ${after.term} from ${fact.peer}, so it steps down and becomes a follower.`;
+    return [{ text, atMs, weight: fact.message.type === "RequestVote" ? 0 : 0.5 }];
+  }
+  if (fact.message.type !== "RequestVoteReply") return [];
+  const text = `${nodeId} asks for votes in an old term; ${fact.peer} refuses, and tells it of term ${after.term}. ${nodeId} can try again at its next timeout.`;
+  return [{ text, atMs }];
+}
+
+function narrateWin(win: LiveEvent, { events, leaders }: LiveContext): Narration {
+  const { nodeId, term, atMs, configuration } = win;
+  // What happens after the win changes nothing. After a recovery, former voters have had this term too.
+  const known = events.filter(
+    (one) => one.atMs <= atMs && (one.nodeId === nodeId || isVoter(configuration, one.nodeId)),
+  );
+  const votes = voteClauses(voteRepliesIn(term, known));
+  const majority =
+    configuration.votersOutgoing.length > 0 ? "majorities of both C_old and C_new" : "a majority";
+  const result = `${nodeId} has ${majority} and is the leader`;
+  const rival = leaders.find((one) => one.nodeId !== nodeId && one.after.term === term);
+  if (rival !== undefined) {
+    const text = `${result} of term ${term}. But so is ${rival.nodeId}: two leaders in one term can both commit. Raft forbids this.`;
+    return { text, atMs, weight: 0.5 };
+  }
+  const old = leaders.find(({ after }) => after.term < term);
+  if (old !== undefined) {
+    const text = `${result} of term ${term}. ${old.nodeId} has not heard of that term and still leads term ${old.after.term}, but can commit no new write.`;
+    return { text, atMs, weight: 0.5 };
+  }
+  const whole = [...openingClause(term, known), ...votes, result].join("; ");
+  const short = `${result} of term ${term}.`;
+  return {
+    text: firstThatFits(`${whole}.`, [...votes, short].join("; "), short),
+    atMs,
+    weight: 0.5,
+  };
+}
+
+function narrateCampaign(campaign: LiveEvent, context: LiveContext): Narration {
+  const { nodeId, term, configuration } = campaign;
+  const { events } = context;
+  const isPreVote = isTransition(campaign, "preVote");
+  const winner = events.find((one) => isTransition(one, "won") && one.term === term)?.nodeId;
+  if (winner !== undefined && !isPreVote) {
+    const text = lateCampaignText(campaign, winner, events);
+    return { text, atMs: campaign.atMs, weight: context.leaders.length > 0 ? -12 : 0 };
+  }
+  const answers = isPreVote ? preVotesFor(campaign, events) : voteRepliesIn(term, events);
+  const text = isPreVote
+    ? preVoteText(campaign, answers)
+    : campaignText(campaign, answers, context);
+  const atMs = Math.max(campaign.atMs, answers.at(-1)?.atMs ?? -Infinity);
+  if (hasQuorum(configuration, (id) => reaches(nodeId, id, context))) return { text, atMs };
+  // A minority campaigns again and again, and must not interrupt the story of the majority.
+  const why = `${text.replace(/…$/u, ".")} ${nodeId} cannot reach a majority.`;
+  return { text: firstThatFits(why, text), atMs, weight: context.leaders.length > 0 ? -12 : 0 };
+}
+
+/** A campaign for a term that another node has won. */
+function lateCampaignText(
+  { nodeId, term }: LiveEvent,
+  winner: string,
+  events: readonly LiveEvent[],
+): string {
+  const asks = `asks for votes in term ${term}`;
+  const replies = events
+    .filter(isMessageEvent)
+    .filter(
+      ({ fact: { message } }) => message.type === "RequestVoteReply" && message.term === term,
+    );
+  if (replies.some((one) => one.fact.kind === "receive" && one.nodeId === nodeId)) {
+    return `${nodeId} ${asks} in vain, as ${winner} has won it. At its next timeout, it can try term ${term + 1}.`;
+  }
+  return replies.some(({ fact }) => fact.kind === "send" && fact.peer === nodeId)
+    ? `${nodeId} ${asks}, but each node has one vote per term, and a majority has given it to ${winner}.`
+    : `${nodeId} times out and ${asks}, unaware that ${winner} has won that term…`;
+}
+
+function campaignText(
+  { term, configuration }: LiveEvent,
+  answers: readonly VoteReply[],
+  { events, running }: LiveContext,
+): string {
+  const candidates = candidatesIn(term, events);
+  const granted = answers.filter(isGranted);
+  // Whoever has voted refuses the other candidates, which needs no mention.
+  const voters = new Set([...candidates, ...idsOf(granted)]);
+  const refusals = refusalClauses(answers.filter(({ nodeId }) => !voters.has(nodeId)));
+  const mayWin = candidates.some((candidate) =>
+    hasQuorum(
+      configuration,
+      (id) =>
+        id === candidate ||
+        granted.some(({ nodeId, fact }) => nodeId === id && fact.peer === candidate),
+    ),
+  );
+  const hasAnswered = ({ nodeId }: LiveEvent): boolean =>
+    answers.some((one) => one.nodeId === nodeId);
+  const others = running.filter(({ nodeId }) => !candidates.includes(nodeId));
+  const awaitsReplies = others.length === 0 ? answers.length === 0 : !others.some(hasAnswered);
+  let end = `: ${candidates.length > 1 ? "a split vote, with " : ""}no majority so far.`;
+  if (awaitsReplies || mayWin) end = "…";
+  else if (refusals.length > 0) end = ".";
+  const asks = `${subjectAndVerb(candidates, "asks", "ask")} for votes in term ${term}`;
+  const wordings = [
+    [...openingClause(term, events), ...voteClauses(answers), ...refusals],
+    [asks, ...voteClauses(answers), ...refusals],
+    [asks, ...refusals.slice(0, 1)],
+  ];
+  return firstThatFits(...wordings.map((clauses) => clauses.join("; ") + end));
+}
+
+function preVoteText({ nodeId, term }: LiveEvent, answers: readonly VoteReply[]): string {
+  const asks = `${nodeId} asks for pre-votes for term ${term}`;
+  if (answers.length === 0) {
+    return `${asks}: it raises its term only if a majority would vote for it…`;
+  }
+  const granted = idsOf(answers.filter(isGranted));
+  const grants = granted.length === 0 ? [] : [subjectAndVerb(granted, "agrees", "agree")];
+  const refusals = refusalClauses(answers.filter((one) => !isGranted(one)));
+  const wordings = [
+    [asks, ...grants, ...refusals],
+    [asks, ...refusals.toSorted((a, b) => b.length - a.length).slice(0, 1)],
+  ];
+  return firstThatFits(...wordings.map((clauses) => `${clauses.join("; ")}.`));
+}
+
+function candidatesIn(term: number, events: readonly LiveEvent[]): string[] {
+  return idsOf(events.filter((event) => event.term === term && isTransition(event, "candidate")));
+}
+
+function openingClause(term: number, events: readonly LiveEvent[]): string[] {
+  const candidates = candidatesIn(term, events);
+  if (candidates.length === 0) return [];
+  const isHandover = events.some(
+    ({ fact }) =>
+      fact.kind === "receive" &&
+      fact.message.type === "TimeoutNow" &&
+      fact.message.term === term - 1,
+  );
+  const start = isHandover
+    ? subjectAndVerb(candidates, "is told to take over and asks", "ask")
+    : subjectAndVerb(candidates, "times out and asks", "time out and ask");
+  return [`${start} for votes in term ${term}`];
+}
+
+/** The replies that the candidates of `term` were sent, and their requests that were ignored. */
+function voteRepliesIn(term: number, events: readonly LiveEvent[]): VoteReply[] {
+  const candidates = candidatesIn(term, events);
+  return events
+    .filter(isMessageEvent)
+    .filter(
+      ({ fact: { kind, peer, message, reason } }) =>
+        message.term === term &&
+        candidates.includes(peer) &&
+        (kind === "send"
+          ? message.type === "RequestVoteReply"
+          : message.type === "RequestVote" && reason !== null),
+    );
+}
+
+function preVotesFor(campaign: LiveEvent, events: readonly LiveEvent[]): VoteReply[] {
+  return events
+    .filter(isMessageEvent)
+    .filter(
+      ({ atMs, fact: { kind, peer, message } }) =>
+        atMs >= campaign.atMs &&
+        kind === "send" &&
+        peer === campaign.nodeId &&
+        message.type === "PreVoteReply" &&
+        message.preVoteTerm === campaign.term,
+    );
+}
+
+function isGranted({ fact: { message } }: VoteReply): boolean {
+  return "voteGranted" in message && message.voteGranted;
+}
+
+function voteClauses(answers: readonly VoteReply[]): string[] {
+  const byCandidate = Map.groupBy(answers.filter(isGranted), ({ fact }) => fact.peer);
+  return Array.from(
+    byCandidate,
+    ([id, group]) => `${subjectAndVerb(idsOf(group), "votes", "vote")} for ${id}`,
+  );
+}
+
+/** One clause for each reason, without the figures in which the voters differ. */
+function refusalClauses(refusals: readonly VoteReply[]): string[] {
+  const byReason = Map.groupBy(refusals, ({ fact }) => fact.reason?.replace(/ \(.*\)$/u, ""));
+  return Array.from(byReason, ([reason, group]) =>
+    reason === undefined
+      ? subjectAndVerb(idsOf(group), "refuses", "refuse")
+      : `${subjectAndVerb(idsOf(group), "refuses", "refuse, each")} because ${reason}`,
+  );
+}

@@ -1,0 +1,60 @@
+import { formatList } from "../../../output/format-list.ts";
+import type { LiveEvent } from "../activity.ts";
+import { appendedBy, entriesBetween, committedBy } from "../entries.ts";
+import { knownCopies, type LiveContext, stillLeading } from "../live-context.ts";
+import { describeQuorumCount, firstThatFits, type Narration } from "./narration.ts";
+
+export function narrateMembership(context: LiveContext): Narration[] {
+  return context.recent.flatMap((event) => {
+    const { nodeId, atMs, configuration, detail } = event;
+    const isCurrent = ({ index }: { readonly index: number }): boolean =>
+      index === detail?.configurationIndex;
+    const isRunning = context.running.some((one) => one.nodeId === nodeId);
+    if (isRunning && committedBy(event).some((entry) => entry.kind === "new" && isCurrent(entry))) {
+      const leaves = configuration.voters.includes(nodeId)
+        ? ""
+        : ` ${nodeId} is not among them, so it retires.`;
+      const text = `${nodeId} commits C_new, which ends the joint phase: from now on only the votes of ${formatList(configuration.voters)} count.${leaves}`;
+      return [{ text, atMs, weight: 0.9 }];
+    }
+    const leader = stillLeading(event, context);
+    const entry = appendedBy(event).find(isCurrent);
+    if (
+      leader === undefined ||
+      entry === undefined ||
+      entry.index !== leader.detail?.configurationIndex
+    ) {
+      return [];
+    }
+    const text = entry.kind === "members" ? learnerText(event) : changeText(leader);
+    return text === null ? [] : [{ text, atMs, weight: 0.85 }];
+  });
+}
+
+function learnerText({ nodeId, configuration, detailBefore }: LiveEvent): string | null {
+  const added = configuration.learners.filter(
+    (id) => detailBefore?.configuration.learners.includes(id) === false,
+  );
+  if (added.length === 0) return null;
+  return `${nodeId} adds ${formatList(added)} without a vote: a learner is sent the log, but counts in no majority, so commits do not wait while it catches up.`;
+}
+
+/** The step of a membership change that a leader has appended but not committed. Null if none. */
+export function changeText(leader: LiveEvent): string | null {
+  const { nodeId, after, configuration, detail } = leader;
+  const entry = entriesBetween(leader, after.commitIndex).find(
+    ({ index }) => index === detail?.configurationIndex,
+  );
+  if (entry?.term !== after.term || entry.kind === "members") return null;
+  const copies = `${nodeId} knows of ${describeQuorumCount(configuration, knownCopies(leader, entry.index), "copies")}`;
+  if (entry.kind === "joint") {
+    return `${nodeId} appends C_old,new: in this joint phase, every decision needs both majorities. ${copies}…`;
+  }
+  const appends = `Both majorities have C_old,new, so it is committed, and ${nodeId} appends C_new`;
+  return configuration.voters.includes(nodeId)
+    ? firstThatFits(
+        `${appends}, where only the new voters count. ${copies}…`,
+        `${appends}. ${copies}…`,
+      )
+    : `${appends}. It is not in C_new, so it leads without counting itself…`;
+}

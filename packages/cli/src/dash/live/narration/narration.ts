@@ -1,0 +1,53 @@
+import type { Configuration, NodeId } from "@quorate/wire";
+import { formatList } from "../../../output/format-list.ts";
+import { SINGULAR } from "../../diagram/tally.ts";
+import type { LiveEvent } from "../activity.ts";
+import { countVoters, type LiveContext } from "../live-context.ts";
+
+/** Two lines of a terminal with 80 columns. */
+const SENTENCE_MAX = 156;
+
+/** A candidate for the sentence that explains what is happening. The latest one is shown. */
+export interface Narration {
+  readonly text: string;
+  readonly atMs: number;
+  /** It takes precedence over candidates that are up to this many message delays later. Default: 0. */
+  readonly weight?: number;
+}
+
+/** The first wording that fits, or else the last. */
+export function firstThatFits(...wordings: readonly string[]): string {
+  return wordings.find(({ length }) => length <= SENTENCE_MAX) ?? wordings.at(-1) ?? "";
+}
+
+/** "n1 votes" or "n1 and n2 vote". */
+export function subjectAndVerb(ids: readonly NodeId[], singular: string, plural: string): string {
+  return `${formatList(ids)} ${ids.length === 1 ? singular : plural}`;
+}
+
+/** "2 of the 3 copies that it needs", with both majorities in a joint configuration. */
+export function describeQuorumCount(
+  configuration: Configuration,
+  ids: readonly NodeId[],
+  what: keyof typeof SINGULAR,
+  purpose = "",
+): string {
+  const { count, needed, inNew } = countVoters(configuration, ids);
+  return inNew === undefined
+    ? `${count} of the ${needed} ${what} that it needs${purpose}`
+    : `${count} ${count === 1 ? SINGULAR[what] : what} in C_old (needs ${needed}) and ${inNew.count} in C_new (needs ${inNew.needed})`;
+}
+
+/**
+ * The last of `events` and those just before it in the same term, which are described in one
+ * sentence.
+ */
+export function lastBatch<Event extends LiveEvent>(
+  events: readonly Event[],
+  { messageDelayMs }: LiveContext,
+): Event[] {
+  const last = events.at(-1);
+  return events.filter(
+    ({ atMs, term }) => term === last?.term && last.atMs - atMs < messageDelayMs,
+  );
+}

@@ -1,0 +1,55 @@
+import { hasQuorum } from "@quorate/node/playback";
+import type { LiveEvent } from "../activity.ts";
+import {
+  confirmers,
+  isClientRead,
+  reaches,
+  type LiveContext,
+  stillLeading,
+} from "../live-context.ts";
+import { describeQuorumCount, firstThatFits, type Narration } from "./narration.ts";
+
+export function narrateReads(context: LiveContext): Narration[] {
+  return context.recent.flatMap((event) => {
+    const isRunning = context.running.some(({ nodeId }) => nodeId === event.nodeId);
+    const text = isRunning ? readText(event, context) : null;
+    return text === null ? [] : [{ text, atMs: event.atMs }];
+  });
+}
+
+function readText(event: LiveEvent, context: LiveContext): string | null {
+  const { nodeId, fact, after } = event;
+  if (fact.kind === "readDone") {
+    if (!fact.isConfirmed) {
+      return `${nodeId} does not answer the read from its own data: no majority has confirmed a leader for it, so the data may be stale.`;
+    }
+    return after.role === "leader"
+      ? `A majority has confirmed ${nodeId} as the leader since the read arrived, so it has missed no write: ${nodeId} can answer the read, with no new log entry.`
+      : `The leader, confirmed by a majority, has told ${nodeId} its commit index: ${nodeId} can answer the read once it has applied that much.`;
+  }
+  const isForwarded =
+    "message" in fact &&
+    fact.message.type === "ReadIndex" &&
+    isClientRead(fact.message.requestId, context);
+  if (isForwarded && fact.kind === "send") {
+    return `${nodeId} is asked for a read, but its own data may be stale, so it asks ${fact.peer} how far the log is committed…`;
+  }
+  const leader = isForwarded || fact.kind === "read" ? stillLeading(event, context) : undefined;
+  return leader === undefined ? null : confirmationText(leader, context);
+}
+
+/** Why a read waits at this leader. Null if no round of confirmation is under way. */
+export function confirmationText(leader: LiveEvent, context: LiveContext): string | null {
+  const { nodeId, detail, configuration } = leader;
+  const confirmedBy = confirmers(detail, context);
+  if (confirmedBy === null) return null;
+  const holds = `${nodeId} holds a read until a majority confirms that it still leads`;
+  if (!hasQuorum(configuration, (id) => confirmedBy.includes(id) || reaches(nodeId, id, context))) {
+    return `${holds}. ${nodeId} cannot reach a majority, so it gives no answer rather than a stale one.`;
+  }
+  const count = `${nodeId} has ${describeQuorumCount(configuration, [nodeId, ...confirmedBy], "confirmations")}…`;
+  return firstThatFits(
+    `${holds}, as a newer leader could have newer data. ${count}`,
+    `${holds}. ${count}`,
+  );
+}

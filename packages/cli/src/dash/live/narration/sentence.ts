@@ -1,0 +1,34 @@
+/*
+ * The steps of an election or a write are half a second apart, too quick for a sentence each. So one
+ * sentence grows by a clause for each step, and then stays long enough to be read.
+ */
+import type { Scene } from "../../diagram/scene.ts";
+import type { LiveContext } from "../live-context.ts";
+import { narrateElections } from "./elections.ts";
+import { narrateMembership } from "./membership.ts";
+import type { Narration } from "./narration.ts";
+import { narrateReads } from "./reads.ts";
+import { narrateRepairs } from "./repairs.ts";
+import { narrateSnapshots } from "./snapshots.ts";
+import { describeSteadyState } from "./steady-state.ts";
+import { narrateWrites } from "./writes.ts";
+
+const NARRATORS = [
+  narrateElections,
+  narrateWrites,
+  narrateMembership,
+  narrateReads,
+  narrateRepairs,
+  narrateSnapshots,
+];
+
+/** One sentence that says what is happening, and why. */
+export function chooseSentence(context: LiveContext, scene: Scene): string {
+  const rankOf = ({ atMs, weight = 0 }: Narration): number =>
+    atMs + weight * context.messageDelayMs;
+  const candidates = NARRATORS.flatMap((narrator) => narrator(context));
+  return (
+    candidates.toSorted((one, other) => rankOf(one) - rankOf(other)).at(-1)?.text ??
+    describeSteadyState(context, scene)
+  );
+}

@@ -1,0 +1,36 @@
+import type { LiveEvent } from "../activity.ts";
+import { idsOf, type LiveContext, stillLeading } from "../live-context.ts";
+import { lastBatch, type Narration, subjectAndVerb } from "./narration.ts";
+
+export function narrateSnapshots(context: LiveContext): Narration[] {
+  const { recent } = context;
+  const taken = recent.filter(({ fact }) => fact.kind === "snapshot" && fact.from === null);
+  return [
+    ...narrateSnapshotTaken(lastBatch(taken, context)),
+    ...recent.flatMap((event) => narrateTransfer(event, context)),
+  ];
+}
+
+function narrateSnapshotTaken(batch: readonly LiveEvent[]): Narration[] {
+  const last = batch.at(-1);
+  if (last?.fact.kind !== "snapshot") return [];
+  const { index } = last.fact;
+  const ids = idsOf(batch.filter(({ fact }) => fact.kind === "snapshot" && fact.index === index));
+  const text = `${subjectAndVerb(ids, "takes", "each take")} a snapshot up to entry ${index}: the saved state stands for those entries, so the log no longer needs them.`;
+  return [{ text, atMs: last.atMs, weight: 0.9 }];
+}
+
+function narrateTransfer(event: LiveEvent, context: LiveContext): Narration[] {
+  const { nodeId, fact, atMs } = event;
+  if (fact.kind === "snapshot" && fact.from !== null) {
+    const text = `${nodeId} installs ${fact.from}'s snapshot up to entry ${fact.index}, which replaces its log and its state. Later entries come by AppendEntries again.`;
+    return [{ text, atMs, weight: 2.2 }];
+  }
+  if (fact.kind !== "send" || fact.message.type !== "InstallSnapshot") return [];
+  const isAway = context.nodes.some(({ id, absence }) => id === fact.peer && absence !== null);
+  if (isAway || stillLeading(event, context) === undefined) return [];
+  const { lastIncludedIndex, offset, done } = fact.message;
+  const how = offset === 0 && done ? "" : ", chunk by chunk";
+  const text = `${nodeId} has discarded the entries that ${fact.peer} needs next, so it sends InstallSnapshot${how}: its saved state up to entry ${lastIncludedIndex}.`;
+  return [{ text, atMs, weight: 0.9 }];
+}

@@ -1,0 +1,218 @@
+/* Narrates an entry from its append until it is committed or lost, through any number of terms. */
+import { hasQuorum } from "@quorate/node/playback";
+import { formatList } from "../../../output/format-list.ts";
+import { isTransition } from "../../../playback/trace-event.ts";
+import type { LiveEvent } from "../activity.ts";
+import {
+  appendedBy,
+  entriesBetween,
+  committedBy,
+  type NamedEntry,
+  namedEntries,
+} from "../entries.ts";
+import {
+  hasEntry,
+  idsOf,
+  knownCopies,
+  reaches,
+  type LiveContext,
+  stillLeading,
+} from "../live-context.ts";
+import { describeQuorumCount, firstThatFits, type Narration, subjectAndVerb } from "./narration.ts";
+
+export function narrateWrites(context: LiveContext): Narration[] {
+  return context.leaders.flatMap((leader) => {
+    const own = context.recent.filter((event) => stillLeading(event, context) === leader);
+    const commits = own.filter((event) => committedBy(event).length > 0);
+    const last = commits.findLast(
+      (event) => entryToNarrate(namedEntries(committedBy(event), context), event) !== undefined,
+    );
+    return [
+      ...commits.flatMap((commit) => narrateLostWrite(commit, context)),
+      ...(last === undefined ? [] : narrateCommit(last, context)),
+      ...narratePending(leader, own, context),
+    ];
+  });
+}
+
+/** The entry to talk about. The leader's own configurations have their own sentences. */
+function entryToNarrate(
+  entries: readonly NamedEntry[],
+  { after }: LiveEvent,
+): NamedEntry | undefined {
+  return (
+    entries.findLast(({ isWrite }) => isWrite) ?? entries.findLast(({ term }) => term < after.term)
+  );
+}
+
+function pendingEntry(leader: LiveEvent, context: LiveContext): NamedEntry | undefined {
+  return entryToNarrate(
+    namedEntries(entriesBetween(leader, leader.after.commitIndex), context),
+    leader,
+  );
+}
+
+/** The nodes that have `entry` on disk, whether or not a leader knows it. */
+function holdersOf(entry: NamedEntry, { states, entryAt }: LiveContext): string[] {
+  const { index, term, nodeId } = entry;
+  const holders = [...states.values()].filter(
+    (one) => hasEntry(one, entry) && (one.detail?.durableIndex ?? 0) >= index,
+  );
+  return idsOf(holders).filter(
+    (id) => entryAt(index, term, id)?.text === entryAt(index, term, nodeId)?.text,
+  );
+}
+
+function narratePending(
+  leader: LiveEvent,
+  own: readonly LiveEvent[],
+  context: LiveContext,
+): Narration[] {
+  const [entry, text] = [pendingEntry(leader, context), pendingText(leader, context)];
+  if (entry === undefined || text === null) return [];
+  const { index } = entry;
+  const { recent, messageDelayMs, nowMs } = context;
+  const steps = [
+    ...own.filter((event) => appendedBy(event).some((one) => one.index === index)),
+    ...recent.filter((event) => event.term === leader.after.term && acknowledges(event, index)),
+  ];
+  // The election's result comes first.
+  const wins = own
+    .filter((event) => isTransition(event, "won"))
+    .map(({ atMs }) => atMs + messageDelayMs);
+  const times = [...steps.map(({ atMs }) => atMs), ...wins].filter((atMs) => atMs <= nowMs);
+  const weight = entry.term < leader.after.term ? 0.05 : 0;
+  return times.length === 0 ? [] : [{ text, atMs: Math.max(...times), weight }];
+}
+
+function acknowledges({ fact }: LiveEvent, index: number): boolean {
+  if (fact.kind !== "send" || fact.message.type !== "AppendEntriesReply") return false;
+  return fact.message.matchIndex >= Math.max(index, fact.message.prevLogIndex + 1);
+}
+
+/** Why a leader has not committed its latest write yet. Null if it has. */
+export function pendingText(leader: LiveEvent, context: LiveContext): string | null {
+  const entry = pendingEntry(leader, context);
+  if (entry === undefined) return null;
+  const { nodeId, after, configuration } = leader;
+  const { name, index, term } = entry;
+  const holders = holdersOf(entry, context);
+  if (term < after.term) {
+    if (context.lacksCommitRule === true) {
+      return `${nodeId} has inherited ${name} from term ${term}. It lacks the rule, so it will commit that as soon as it knows that a majority has it…`;
+    }
+    const rule = `a majority must first store an entry of its own term ${after.term}`;
+    return hasQuorum(configuration, (id) => holders.includes(id))
+      ? `A majority has ${name} of term ${term}, but ${nodeId} may not commit an older term's entry by counting copies: ${rule}.`
+      : `${nodeId} has inherited ${name} from term ${term} and passes it on. Before it commits that, ${rule}.`;
+  }
+  const followers = holders.filter((id) => id !== nodeId);
+  const appends = `${nodeId} appends ${name} to its log`;
+  const stores =
+    followers.length === 0 ? "" : `; ${subjectAndVerb(followers, "stores", "store")} it`;
+  const known = knownCopies(leader, index);
+  const count =
+    known.length === 0
+      ? "waits until it knows that a majority has it on disk"
+      : `knows of ${describeQuorumCount(configuration, known, "copies", " to commit it")}`;
+  const waits = hasQuorum(configuration, (id) => known.includes(id) || reaches(nodeId, id, context))
+    ? `; ${nodeId} ${count}…`
+    : `; but ${nodeId} cannot reach a majority, so it does not commit it, and the client is not told "done".`;
+  return firstThatFits(appends + stores + waits, appends + waits);
+}
+
+function narrateCommit(commit: LiveEvent, context: LiveContext): Narration[] {
+  const { nodeId, after, atMs } = commit;
+  const entries = namedEntries(committedBy(commit), context);
+  const entry = entryToNarrate(entries, commit);
+  if (entry === undefined) return [];
+  const { name, index, term } = entry;
+  const outcome = context.entryAt(index, term, nodeId)?.outcome;
+  const original = entries.find((one) => one.name === name && one.term < term);
+  let text: string;
+  if (term < after.term) {
+    text = inheritedText(commit, entry);
+  } else if (outcome === "duplicate" && original !== undefined) {
+    text = `${nodeId} commits ${name} as entry ${index}, but it is a retry, and is skipped. Entry ${original.index}, the ${name} inherited from term ${original.term}, is committed with it.`;
+  } else if (outcome === "duplicate") {
+    text = `${nodeId} commits ${name} as entry ${index}, but it is a retry of a write that an earlier entry has settled: it is skipped, and gets the first answer.`;
+  } else if (outcome === "refused") {
+    text = `${nodeId} commits ${name} as entry ${index}, but the store refuses it, as it will on every node: the entry stays in the log, and this write is not made.`;
+  } else {
+    text = committedText(nodeId, entry, outcome === "applied", context);
+  }
+  return [{ text, atMs, weight: entry.isWrite ? 0.8 : -0.5 }];
+}
+
+function inheritedText({ nodeId, after, detail }: LiveEvent, { name, term }: NamedEntry): string {
+  const first = detail?.log.find((one) => one.term === after.term)?.index ?? Infinity;
+  // A story may run nodes that lack the rule, to show why it is needed.
+  return first > (detail?.commitIndex ?? 0)
+    ? `${nodeId} commits ${name} of term ${term} by counting its copies, with no entry of its own term on a majority. Raft forbids this.`
+    : `A majority has entry ${first} of ${nodeId}'s own term ${after.term}, so ${nodeId} commits it and all before it: ${name}, inherited from term ${term}, is committed too.`;
+}
+
+function committedText(
+  leader: string,
+  entry: NamedEntry,
+  isApplied: boolean,
+  context: LiveContext,
+): string {
+  const { name, index } = entry;
+  const followers = holdersOf(entry, context).filter((id) => id !== leader);
+  const appliers = followers.filter(
+    (id) => (context.states.get(id)?.detail?.lastApplied ?? 0) >= index,
+  );
+  const stores =
+    followers.length === 0 ? "" : `; ${subjectAndVerb(followers, "stores", "store")} it`;
+  const commits = `so ${leader} commits it${isApplied ? ", applies it" : ""} and can answer the client`;
+  if (isApplied && appliers.length > 0) {
+    return `A majority has ${name}, ${commits}; ${subjectAndVerb(appliers, "hears of the commit and applies", "hear of the commit and apply")} it.`;
+  }
+  return firstThatFits(
+    `${leader} appends ${name} to its log${stores}; a majority has it, ${commits}.`,
+    `A majority has ${name}, ${commits}.`,
+  );
+}
+
+/** A write in another log is lost for good once an entry that rules it out is committed. */
+function narrateLostWrite(commit: LiveEvent, context: LiveContext): Narration[] {
+  const { nodeId, after, atMs } = commit;
+  const first = committedBy(commit).find(
+    ({ kind, term }) => kind === "noop" && term === after.term,
+  );
+  if (first === undefined) return [];
+  const firstKnown = commit.detail?.log[0]?.index ?? Infinity;
+  return [...context.states.values()].flatMap((state) => {
+    const lost = namedEntries(entriesBetween(state, state.after.commitIndex), context).findLast(
+      (entry) =>
+        entry.term < after.term &&
+        entry.index >= firstKnown &&
+        !hasEntry(commit, entry) &&
+        (entry.isWrite || entry.kind !== "command"),
+    );
+    if (lost === undefined) return [];
+    const holders = idsOf([...context.states.values()].filter((one) => hasEntry(one, lost)));
+    const text = `${nodeId} commits entry ${first.index} of term ${after.term}, and its log lacks ${lost.name} of term ${lost.term}. That entry can never be committed now, so ${formatList(holders)} will drop it.`;
+    return [{ text, atMs }];
+  });
+}
+
+/** The latest write of a leader that is gone, if no running node knows it to be committed. */
+export function orphanedWriteText(context: LiveContext): string | null {
+  const { states, running } = context;
+  const [oldLeader] = [...states.values()]
+    .filter(({ after }) => after.role === "leader")
+    .toSorted((one, other) => other.after.term - one.after.term);
+  if (oldLeader === undefined || running.length === 0) return null;
+  const known = Math.max(...running.map(({ after }) => after.commitIndex));
+  const entry = namedEntries(entriesBetween(oldLeader, known), context).at(-1);
+  if (entry === undefined) return null;
+  const holders = idsOf(running.filter((one) => hasEntry(one, entry)));
+  const { nodeId, after } = oldLeader;
+  if (entry.index <= after.commitIndex) {
+    return `${nodeId} committed ${entry.name}, but is gone before the others heard so. A majority has the entry, so only a node that has it can win the next election.`;
+  }
+  const where = holders.length === 0 ? "on no running node" : `on ${formatList(holders)}`;
+  return `The leader ${nodeId} is gone, and ${entry.name} is ${where}, not known to be committed: the next leader's log decides whether it is kept.`;
+}

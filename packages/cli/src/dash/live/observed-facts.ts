@@ -1,0 +1,66 @@
+import { isSlow, type NodeId, type NodeStatus } from "@quorate/wire";
+import { reportedTermAt } from "../../cluster/health/node-health.ts";
+import type { ClusterView, NodeRow } from "../../dash-state/select.ts";
+import { ENTRIES_SHOWN, type LogEnd, type LoggedEntry } from "../../playback/node-detail.ts";
+import { liveScene } from "../diagram/live-scene.ts";
+import type { SceneLink, SceneNode, NodeInternals } from "../diagram/scene.ts";
+
+const ABSENCES = ["killed", "down", "paused", "unknown"] as const;
+
+/** What the traces do not show: the time, and the state of the processes and links. */
+export interface ObservedFacts {
+  readonly nowMs: number;
+  /** How long a message travels. It also sets the pace of the sentences. */
+  readonly messageDelayMs: number;
+  readonly nodes: readonly ObservedNode[];
+  /** Links without a fault may be left out. */
+  readonly links: readonly SceneLink[];
+  readonly selectedId: NodeId | null;
+  /** In a story: leaders commit an older term's entry by counting copies, against Raft §5.4.2. */
+  readonly lacksCommitRule?: boolean;
+}
+
+export interface ObservedNode {
+  readonly id: NodeId;
+  readonly absence: (typeof ABSENCES)[number] | null;
+  readonly note?: string | null;
+  readonly timer?: NodeInternals["timer"];
+  /** These come from its status, and are used only where it has no trace. */
+  readonly reported?: SceneNode;
+  readonly reportedLog?: LogEnd;
+}
+
+export function observedFacts(view: ClusterView, selectedId: NodeId | null): ObservedFacts {
+  const { nodes, links } = liveScene(view, null);
+  return {
+    nowMs: view.nowMs,
+    messageDelayMs: Math.max(1, ...view.rows.map(({ status }) => status?.messageDelayMs ?? 0)),
+    nodes: nodes.map((node, at) => observedNode(node, view.rows[at])),
+    links,
+    selectedId,
+  };
+}
+
+function observedNode(reported: SceneNode, row: NodeRow | undefined): ObservedNode {
+  const { id, role, electionTimer } = reported;
+  const absence = ABSENCES.find((one) => one === role) ?? null;
+  const node = { id, absence, reported, note: role === "deposedLeader" ? null : reported.note };
+  const status = row?.status ?? null;
+  if (status === null) return node;
+  const leftMs = (electionTimer ?? 0) * (status.electionTimerMs ?? 0);
+  const hasTimer = electionTimer !== null && isSlow(status);
+  const timer = hasTimer ? { leftMs, longestMs: 2 * status.electionTimeoutMs } : null;
+  return { ...node, timer, reportedLog: reportedLog(status) };
+}
+
+/** A status has only the terms of the entries. */
+function reportedLog(status: NodeStatus): LogEnd {
+  const { lastLogIndex, lastApplied, snapshotIndex } = status;
+  const log: LoggedEntry[] = [];
+  for (let index = Math.max(1, lastLogIndex - ENTRIES_SHOWN + 1); index <= lastLogIndex; index++) {
+    const term = reportedTermAt(status, index);
+    if (term !== null) log.push({ nodeId: status.nodeId, index, term, kind: "command" });
+  }
+  const term = reportedTermAt(status, snapshotIndex);
+  return { log, lastApplied, snapshot: term === null ? null : { index: snapshotIndex, term } };
+}

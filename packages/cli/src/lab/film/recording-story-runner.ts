@@ -1,0 +1,188 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import type { AimedFault, NodeId } from "@quorate/wire";
+
+import type { ClusterSetup, Daemons } from "../daemons.ts";
+import type { NodeLogView } from "../log-picture.ts";
+import { formatFurtherReading, type Simulation, StoryRunner, type Story } from "../story-runner.ts";
+import type { CaptionOptions, FilmEditor } from "./film-editor.ts";
+import { addSimulation } from "./simulated-film.ts";
+
+/** Longer than a disk write, so that followers answer in step and no one of them falls a round behind. */
+const DELAY_MS = 60;
+
+/** The nodes count as idle when no notable event has arrived for a few message delays. */
+const IDLE = { quietMs: 150, roundsMax: 40 } as const;
+
+/** Runs a story at the nodes' own speed, and records it for the player. It prints nothing. */
+export class RecordingStoryRunner extends StoryRunner {
+  readonly #film: FilmEditor;
+  /** Checks that have passed, on events that are not in the film yet. */
+  readonly #passedChecks: string[] = [];
+
+  constructor(daemons: Daemons, film: FilmEditor, signal: AbortSignal) {
+    super(daemons, { write: () => undefined, pause: () => Promise.resolve() }, signal);
+    this.#film = film;
+  }
+
+  override async begin(setup: ClusterSetup): Promise<void> {
+    await this.#flush();
+    this.#film.startRecording({ ids: [] });
+    await super.begin({ ...setup, isPlain: setup.preVotes === undefined });
+    const isSlow = setup.isSlow === true;
+    this.#film.startRecording({
+      ids: this.daemons.ids,
+      isSlow,
+      showsPreVotes: setup.preVotes === "shown",
+    });
+  }
+
+  override async caption(text: string, options?: CaptionOptions): Promise<void> {
+    await this.#flush();
+    this.#film.caption(text, options);
+    await this.#setMessageDelay(DELAY_MS);
+  }
+
+  override async skip(): Promise<void> {
+    await this.#flush();
+    this.#film.skip();
+    await this.#setMessageDelay(0);
+  }
+
+  override newLineage(): void {
+    this.#film.startRecording(this.#film.recording.options);
+  }
+
+  override async showRequest(id: NodeId, label: string): Promise<void> {
+    await this.#flush();
+    this.#film.add(this.#film.recording.request(id, label));
+  }
+
+  override show(): Promise<void> {
+    return this.#flush();
+  }
+
+  override check(claim: string, holds: boolean): void {
+    super.check(claim, holds);
+    this.#passedChecks.push(claim);
+  }
+
+  /** A trace ends with its process, so it is read first. */
+  override async kill(id: NodeId): Promise<void> {
+    await this.#flush();
+    await super.kill(id);
+    this.#film.add(...this.#film.recording.crash([id]));
+  }
+
+  override async cutOff(...side: readonly NodeId[]): Promise<void> {
+    await this.#flush();
+    await super.cutOff(...side);
+    this.#film.add(this.#film.recording.partition(side));
+  }
+
+  override async injectFault(id: NodeId, fault: AimedFault): Promise<() => Promise<void>> {
+    const { recording } = this.#film;
+    const remove = await super.injectFault(id, fault);
+    const holdsPeers =
+      fault.kind === "gate" && fault.action === "hold" && fault.message !== "PutReply";
+    if (holdsPeers || fault.kind === "link") recording.hasLateMessages = true;
+    if (fault.kind !== "link") return remove;
+    this.#film.add(recording.delay(id, fault.peer, fault.delayMs));
+    return async () => {
+      await this.#flush();
+      await remove();
+      this.#film.add(recording.partition([]));
+    };
+  }
+
+  /** A node that has missed a term first campaigns for that one, and needs another attempt. */
+  override async campaign(id: NodeId): Promise<void> {
+    if (!this.isPlain) return await super.campaign(id);
+    // A node that has restarted has forgotten its delays.
+    await this.delayMessages();
+    await this.refresh();
+    const term = Math.max(...this.nodes.map(({ currentTerm }) => currentTerm));
+    while (this.node(id).currentTerm <= term && this.node(id).role !== "leader") {
+      await this.timeOut(id);
+      await this.#readUntilIdle();
+      await this.refresh();
+    }
+  }
+
+  override until(what: string, holds: () => boolean): Promise<void> {
+    return super.until(what, () => {
+      const { recording } = this.#film;
+      if (recording.options.isSlow === true) {
+        const timers = this.nodes.map(
+          ({ nodeId, electionTimerLeft: left, electionTimerMs, electionTimeoutMs }) =>
+            [
+              nodeId,
+              left === null
+                ? null
+                : { leftMs: left * (electionTimerMs ?? 0), longestMs: 2 * electionTimeoutMs },
+            ] as const,
+        );
+        recording.sampleTimers(Date.now(), new Map(timers));
+      }
+      return holds();
+    });
+  }
+
+  override async simulate(simulation: Simulation): Promise<[NodeLogView[], NodeLogView[]]> {
+    await this.#flush();
+    return await addSimulation(this.#film, simulation);
+  }
+
+  protected override async conclude(story: Story): Promise<void> {
+    await this.caption(story.rule, { title: "The rule" });
+    if (!this.isSlow) {
+      this.#film.caption(formatFurtherReading(story), { title: "The outcome matches the paper" });
+    }
+  }
+
+  async #setMessageDelay(delayMs: number): Promise<void> {
+    if (this.isPlain && !this.isSlow) await this.delayMessages(delayMs);
+  }
+
+  /** Brings the film up to date. */
+  async #flush(): Promise<void> {
+    const film = this.#film;
+    const { ids, isSimulated = false } = film.recording.options;
+    if (ids.length > 0 && !isSimulated) {
+      // Slow nodes are refreshed to sample their timers. Other stories check the statuses that they
+      // last waited for, so those must not be refreshed.
+      if (this.isSlow) await this.refresh();
+      await (this.isSlow ? this.#readTraces() : this.#readUntilIdle());
+      film.cut();
+      film.add(...film.recording.crash(ids.filter((id) => !this.daemons.up.includes(id))));
+    }
+    for (const claim of this.#passedChecks.splice(0)) {
+      film.add(film.recording.stillClip(`Checked: ${claim}.`));
+    }
+  }
+
+  /**
+   * Reads the traces until the nodes are idle. Otherwise a message in flight would be drawn as
+   * lost.
+   */
+  async #readUntilIdle(): Promise<void> {
+    for (let [round, before] = [0, -1]; round < IDLE.roundsMax; round += 1) {
+      await this.#readTraces();
+      const { pendingCount } = this.#film.recording;
+      if (pendingCount === before) return;
+      before = pendingCount;
+      await sleep(IDLE.quietMs);
+    }
+  }
+
+  #readTraces(): Promise<void> {
+    const { follower } = this.#film.recording;
+    return this.poll("the traces are read", async () => {
+      await Promise.all(
+        this.daemons.up.map((id) =>
+          follower.read(id, this.observer.inspect(this.daemons.addressOf(id))),
+        ),
+      );
+      return true;
+    });
+  }
+}

@@ -1,0 +1,278 @@
+import type { NodeId } from "@quorate/wire";
+import { cutsBetween } from "../../cluster/health/link-cuts.ts";
+import type { Scene, SceneLink, SceneMessage, NodeInternals } from "../../dash/diagram/scene.ts";
+import type { LiveEvent } from "../../dash/live/activity.ts";
+import { type LiveFrame, buildLiveFrame } from "../../dash/live/live-frame.ts";
+import { TraceTailer } from "../../dash/live/trace-tailer.ts";
+import { formatList } from "../../output/format-list.ts";
+import { causalOrder, type OrderedEvent } from "../../playback/causal-order.ts";
+import type { TraceEvent } from "../../playback/trace-event.ts";
+import { isPreVote, isRejectionOrNewTerm, selectNotable, dropOverlapping } from "./notable.ts";
+import { isTimeout, toWaves } from "./waves.ts";
+
+/** The time from one wave of messages to the next, on the recording's virtual clock. */
+const FLIGHT_MS = 1000;
+
+/** The gap after each batch of events: long enough that the narration no longer mentions that batch. */
+const GAP_MS = 20 * FLIGHT_MS;
+
+/**
+ * The fraction of their path that messages have travelled when a step ends, so that a paused
+ * picture shows them.
+ */
+const FLIGHT_SHOWN = 0.8;
+
+/** A sample of the election timers reflects an event if it was taken at least this long after it. */
+const SAMPLE_MS = 300;
+
+type Timers = ReadonlyMap<NodeId, NodeInternals["timer"]>;
+
+/** One step of the animation, without its caption. */
+export interface Clip {
+  readonly events: readonly TraceEvent[];
+  readonly momentAt: (progress: number) => LiveFrame;
+}
+
+export interface RecordingOptions {
+  readonly ids: readonly NodeId[];
+  readonly isSimulated?: boolean;
+  readonly lacksCommitRule?: boolean;
+  readonly isSlow?: boolean;
+  readonly showsPreVotes?: boolean;
+}
+
+export interface ClipOptions {
+  /** Also shows the heartbeats that change nothing. */
+  readonly showsHeartbeats?: boolean;
+  /** Most reads only serve a story's checks, and are left out. */
+  readonly showsReads?: boolean;
+}
+
+/**
+ * The events of one cluster, on a virtual clock on which every message takes the same, visible
+ * time.
+ */
+export class StoryRecording {
+  readonly options: RecordingOptions;
+  readonly follower: TraceTailer = new TraceTailer(Date.now, { isWhole: true });
+  /** Whether a message that has not arrived may still do so. Otherwise it is drawn as lost. */
+  hasLateMessages: boolean;
+  readonly #events: LiveEvent[] = [];
+  readonly #consumedCounts = new Map<NodeId, number>();
+  readonly #seenKeys = new Set<string>();
+  readonly #down = new Set<NodeId>();
+  readonly #timers: { readonly wallMs: number; readonly timers: Timers }[] = [];
+  #links: readonly SceneLink[] = [];
+  #nowMs = 0;
+  #wallMs = 0;
+
+  constructor(options: RecordingOptions) {
+    this.options = options;
+    this.hasLateMessages = options.isSlow === true;
+  }
+
+  /** How many events have been read but not yet turned into clips, apart from repeats. */
+  get pendingCount(): number {
+    return selectNotable(this.#pending(), new Set(this.#seenKeys)).filter(
+      ({ event, partner }) => partner !== null || event.fact.kind === "persisted",
+    ).length;
+  }
+
+  sampleTimers(wallMs: number, timers: Timers): void {
+    this.#timers.push({ wallMs, timers });
+  }
+
+  /**
+   * Consumes the events that have been read, and returns a clip for each wave with a visible
+   * change.
+   */
+  takeClips(options: ClipOptions): Clip[] {
+    const { showsHeartbeats = false } = options;
+    const { isSlow = false } = this.options;
+    const waves = this.#takeWaves(options);
+    const times = new Map<OrderedEvent | null, number>(
+      waves.flatMap((wave, at) => wave.map((one) => [one, this.#nowMs + (at + 1) * FLIGHT_MS])),
+    );
+    const clips: Clip[] = [];
+    let before = this.stillClip().momentAt(1);
+    for (const [at, wave] of waves.entries()) {
+      const timeout = wave.find(({ event }) => isTimeout(event));
+      if (isSlow && timeout !== undefined) clips.push(this.#countdown(timeout.event.atMs));
+      const clip = this.#addWave(dropOverlapping(wave), times);
+      const moment = clip.momentAt(1);
+      const hasNewSentence = clips.length > 0 && moment.sentence !== before.sentence;
+      const isCause = waves[at + 1]?.some(isRejectionOrNewTerm) === true;
+      if (
+        showsHeartbeats ||
+        hasNewSentence ||
+        isCause ||
+        hasVisibleChange(moment.scene, before.scene)
+      ) {
+        clips.push(clip);
+      }
+      before = moment;
+    }
+    this.#nowMs += GAP_MS;
+    this.#wallMs = this.#timers.at(-1)?.wallMs ?? 0;
+    return clips;
+  }
+
+  /** Returns no clip if these nodes are down already. */
+  crash(ids: readonly NodeId[]): Clip[] {
+    const crashed = ids.filter((id) => !this.#down.has(id));
+    if (crashed.length === 0) return [];
+    for (const id of crashed) this.#down.add(id);
+    return [
+      this.stillClip(
+        `${formatList(crashed)} ${crashed.length === 1 ? "crashes" : "crash"}. A node's log, term and vote stay on its disk.`,
+      ),
+    ];
+  }
+
+  /** Cuts these nodes off from all others. With no nodes, heals every link. */
+  partition(side: readonly NodeId[]): Clip {
+    const rest = this.options.ids.filter((id) => !side.includes(id));
+    const cut = { state: "cut", delayMs: null, lossRate: 0, perSecond: null } as const;
+    this.#links = cutsBetween([side, rest]).map((ends) => ({ ...ends, ...cut }));
+    return this.stillClip(
+      side.length === 0
+        ? "The network is healed: messages get through again."
+        : `The network is cut: no message passes between {${side.join(" ")}} and {${rest.join(" ")}}.`,
+    );
+  }
+
+  delay(from: NodeId, to: NodeId, delayMs: number): Clip {
+    this.#links = [{ from, to, state: "up", delayMs, lossRate: 0, perSecond: null }];
+    return this.stillClip(`Messages from ${from} to ${to} now take ${delayMs / 1000} seconds.`);
+  }
+
+  /** A client's request that never reaches Raft, and is therefore in no trace. */
+  request(to: NodeId, label: string): Clip {
+    const moment = this.stillClip(`A client sends "${label}" to ${to}.`).momentAt(1);
+    return {
+      events: [],
+      momentAt: (fraction) => {
+        const messages = [
+          { from: null, to, label, verdict: "request", progress: fraction * FLIGHT_SHOWN } as const,
+        ];
+        return { ...moment, scene: { ...moment.scene, hasClient: true, messages } };
+      },
+    };
+  }
+
+  /** The nodes as they are now, without messages. */
+  stillClip(sentence = ""): Clip {
+    const moment = withoutMessages(this.#freeze()(0, this.#wallMs), sentence);
+    return { events: [], momentAt: () => moment };
+  }
+
+  #takeWaves({ showsHeartbeats = false, showsReads = false }: ClipOptions): OrderedEvent[][] {
+    const { showsPreVotes = false } = this.options;
+    const pending = this.#pending().filter(
+      ({ event }) => showsReads || !event.fact.kind.startsWith("read"),
+    );
+    for (const [id, lane] of this.follower.lanes) this.#consumedCounts.set(id, lane.length);
+    const order = showsHeartbeats ? pending : selectNotable(pending, this.#seenKeys);
+    return toWaves(order.filter(({ event }) => showsPreVotes || !isPreVote(event)));
+  }
+
+  #pending(): OrderedEvent[] {
+    const lanes = [...this.follower.lanes].map(
+      ([id, lane]) => [id, lane.slice(this.#consumedCounts.get(id))] as const,
+    );
+    // All nodes share this machine's clock.
+    return causalOrder(new Map(lanes), []).order;
+  }
+
+  #addWave(wave: readonly OrderedEvent[], times: ReadonlyMap<OrderedEvent | null, number>): Clip {
+    this.#nowMs += FLIGHT_MS;
+    let sentence = {};
+    for (const { event, partner } of wave) {
+      const arrivesAtMs = times.get(partner) ?? null;
+      const isKnown = event.fact.kind === "send" && (arrivesAtMs !== null || !this.hasLateMessages);
+      this.#events.push({ ...event, atMs: this.#nowMs, ...(isKnown ? { arrivesAtMs } : {}) });
+      const sample = this.#timers.find(({ wallMs }) => wallMs >= event.atMs + SAMPLE_MS);
+      this.#wallMs = Math.max(this.#wallMs, sample?.wallMs ?? event.atMs + SAMPLE_MS);
+      if (event.fact.kind === "start" && this.#down.delete(event.nodeId)) {
+        sentence = {
+          sentence: `${event.nodeId} restarts as a follower, with the log and the term that are on its disk.`,
+        };
+      }
+    }
+    const [draw, wallMs] = [this.#freeze(), this.#wallMs];
+    return {
+      events: wave.map(({ event }) => event),
+      momentAt: (fraction) => ({
+        ...draw(fraction * FLIGHT_SHOWN * FLIGHT_MS, wallMs),
+        ...sentence,
+      }),
+    };
+  }
+
+  #countdown(toMs: number): Clip {
+    const [draw, fromMs] = [this.#freeze(), Math.min(this.#wallMs, toMs)];
+    const sentence =
+      "A node that hears from no leader lets its election timer run down. Each timer has a random length: watch the shortest bar.";
+    return {
+      events: [],
+      momentAt: (fraction) =>
+        withoutMessages(draw(0, fromMs + fraction * (toMs - fromMs)), sentence),
+    };
+  }
+
+  /** Returns a function that draws the recording as it is now, whatever is added to it later. */
+  #freeze(): (laterMs: number, wallMs: number) => LiveFrame {
+    const [nowMs, links, down] = [this.#nowMs, this.#links, new Set(this.#down)];
+    // The recording omits events, so a missing receive event does not mean that the message was
+    // lost.
+    const readUntilMs = new Map(this.options.ids.map((id) => [id, 0]));
+    const activity = {
+      events: this.#events,
+      readUntilMs,
+      entryAt: this.follower.entryAt,
+      problem: null,
+    };
+    return (laterMs, wallMs) => {
+      const timers = this.#timers.findLast((one) => one.wallMs <= wallMs)?.timers;
+      const nodes = this.options.ids.map((id) =>
+        down.has(id)
+          ? { id, absence: "killed" as const }
+          : { id, absence: null, timer: timers?.get(id) ?? null },
+      );
+      return buildLiveFrame(activity, {
+        nowMs: nowMs + laterMs,
+        messageDelayMs: FLIGHT_MS,
+        nodes,
+        links,
+        selectedId: null,
+        lacksCommitRule: this.options.lacksCommitRule === true,
+      });
+    };
+  }
+}
+
+function withoutMessages(moment: LiveFrame, sentence: string): LiveFrame {
+  return { ...moment, sentence, scene: { ...moment.scene, messages: [], hasClient: false } };
+}
+
+function hasVisibleChange(scene: Scene, before: Scene): boolean {
+  const isNew = ({ from, to, label }: SceneMessage): boolean =>
+    !before.messages.some((one) => one.from === from && one.to === to && one.label === label);
+  return (
+    scene.messages.some((one) => one.isRoutine === false && isNew(one)) ||
+    sceneFingerprint(scene) !== sceneFingerprint(before)
+  );
+}
+
+/** Equal for two scenes that differ only in bookkeeping. */
+function sceneFingerprint({ nodes }: Scene): string {
+  return JSON.stringify(
+    nodes.map(({ role, member, term, votes, workings }) => [
+      [role, member, term, votes, workings?.snapshot],
+      workings?.log.filter(({ name, kind }) => name !== null || kind === "joint" || kind === "new"),
+      // Only their terms count, because the narration does not mention a follower learning that
+      // these are committed.
+      workings?.log.filter(({ kind }) => kind === "bare").map((entry) => entry.term),
+    ]),
+  );
+}

@@ -1,0 +1,37 @@
+import { wrapWords } from "../dash/text/sentences.ts";
+
+const PREFIXES: Readonly<Record<Passage["kind"], string>> = {
+  title: "",
+  text: "",
+  legend: "  ",
+  logs: "  ",
+  simulated: "  ",
+  quote: "  > ",
+  check: "✓ ",
+};
+
+/**
+ * A piece of narration. A `quote` is a node's own event text. The lines of `logs` and `simulated`
+ * must not be wrapped.
+ */
+export interface Passage {
+  readonly kind: "title" | "text" | "legend" | "quote" | "logs" | "simulated" | "check";
+  readonly text: string;
+}
+
+/** Receives a story's narration. */
+export interface NarrationSink {
+  write(passage: Passage): void;
+  /** The story does not advance until this resolves. */
+  pause(): Promise<void>;
+}
+
+/** Formats a passage as plain lines. Everything except logs is wrapped to `columns`. */
+export function passageLines({ kind, text }: Passage, columns: number): string[] {
+  const mark = PREFIXES[kind];
+  const lines =
+    kind === "logs" || kind === "simulated"
+      ? text.split("\n")
+      : wrapWords([text], { columns: columns - mark.length, rows: Infinity });
+  return lines.map((line, at) => (at === 0 ? mark : " ".repeat(mark.length)) + line);
+}

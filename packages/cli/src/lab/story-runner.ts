@@ -1,0 +1,143 @@
+import type { NodeEventKind, NodeId } from "@quorate/wire";
+
+import { CommandError } from "../shell/errors.ts";
+import { pastEvents } from "../cluster/events/past-events.ts";
+import type { NarrationSink } from "./narration.ts";
+import type { CaptionOptions } from "./film/film-editor.ts";
+import type { Daemons } from "./daemons.ts";
+import { LabCluster } from "./lab-cluster.ts";
+import { runLabProgram } from "../process/lab-program.ts";
+import { legendFor, logLines, type NodeLogView } from "./log-picture.ts";
+
+/** A scenario from the Raft paper, run on real nodes. */
+export interface Story {
+  readonly name: string;
+  readonly title: string;
+  /** The question that the story answers, in at most 58 characters. */
+  readonly question: string;
+  /** The Raft rule that the story demonstrates. */
+  readonly rule: string;
+  /** Further reading, usually a section of the paper or the dissertation. */
+  readonly read: string;
+  play(lab: StoryRunner): Promise<void>;
+}
+
+/** A run in the simulator, which can disable a Raft rule. */
+export interface Simulation {
+  readonly name: string;
+  readonly rule: "with-rule" | "without-rule";
+  /** One for each of its scenes. */
+  readonly captions: readonly [string, string];
+}
+
+export function formatFurtherReading({ read }: Story): string {
+  return `Read next: ${read}${read.includes("§") ? " (at raft.github.io)" : ""}`;
+}
+
+/**
+ * Runs a story on its cluster, and prints the narration. Logs, quotes and checks come from what the
+ * nodes report. A story also has captions for the animated player, which only
+ * `RecordingStoryRunner` uses.
+ */
+export class StoryRunner extends LabCluster {
+  readonly #narration: NarrationSink;
+  readonly #explained = new Set<string>();
+
+  constructor(daemons: Daemons, narration: NarrationSink, signal: AbortSignal) {
+    super(daemons, signal);
+    this.#narration = narration;
+  }
+
+  /** @throws CommandError `checkFailed` if the outcome differs from the paper's. */
+  async run(story: Story): Promise<void> {
+    this.#narration.write({ kind: "title", text: `${story.name}: ${story.title}` });
+    try {
+      await story.play(this);
+      await this.conclude(story);
+    } finally {
+      await this.close();
+    }
+  }
+
+  protected conclude(story: Story): Promise<void> {
+    this.say(`The rule: ${story.rule}`);
+    this.say(formatFurtherReading(story));
+    return Promise.resolve();
+  }
+
+  /** Sets the player's text for what happens next. */
+  caption(_text: string, _options?: CaptionOptions): Promise<void> {
+    return Promise.resolve();
+  }
+
+  /** The player leaves out everything up to the next caption. */
+  skip(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  /** The player forgets the old logs, whose indexes and terms a recovery uses again. */
+  newLineage(): void {}
+
+  /** The player draws a client's request to `id` that will be in no trace. */
+  showRequest(_id: NodeId, _label: string): Promise<void> {
+    return Promise.resolve();
+  }
+
+  say(text: string): void {
+    this.#narration.write({ kind: "text", text });
+  }
+
+  /** Draws `logViews` (default: every log as of the last refresh), then pauses for the reader. */
+  async show(
+    logViews: readonly NodeLogView[] = this.logViews,
+    kind: "logs" | "simulated" = "logs",
+  ): Promise<void> {
+    const text = logLines(logViews).join("\n");
+    this.#narration.write({ kind, text });
+    this.explain(...legendFor(text));
+    await this.#narration.pause();
+  }
+
+  /** Adds legend sentences, skipping those that this story has already shown. */
+  explain(...sentences: readonly string[]): void {
+    const unexplained = sentences.filter((sentence) => !this.#explained.has(sentence));
+    for (const sentence of unexplained) this.#explained.add(sentence);
+    if (unexplained.length > 0) {
+      this.#narration.write({ kind: "legend", text: unexplained.join(" ") });
+    }
+  }
+
+  /** Waits until `id` reports an event of this kind whose text contains `part`, and quotes it. */
+  async quote(id: NodeId, kind: NodeEventKind, part = ""): Promise<void> {
+    this.#narration.write({
+      kind: "quote",
+      text: `${id} ${await this.untilReported(id, kind, part)}`,
+    });
+  }
+
+  /** Like {@link quote}, but only returns the event's text. */
+  async untilReported(id: NodeId, kind: NodeEventKind, part: string): Promise<string> {
+    let text = "";
+    await this.poll(`${id} reports ${kind} ${part}`, async () => {
+      const events = await pastEvents(this.observer, this.daemons.addressOf(id));
+      const event = events.findLast((one) => one.kind === kind && one.text.includes(part));
+      text = event?.text ?? "";
+      return event !== undefined;
+    });
+    return text;
+  }
+
+  check(claim: string, holds: boolean): void {
+    if (!holds) {
+      throw new CommandError("checkFailed", `check failed: ${claim}`, {
+        why: [logLines(this.logViews).join("\n")],
+      });
+    }
+    this.#narration.write({ kind: "check", text: claim });
+  }
+
+  /** Returns the two scenes of the run. */
+  simulate({ name, rule }: Simulation): Promise<[NodeLogView[], NodeLogView[]]> {
+    return runLabProgram("simulate", name, rule);
+  }
+}

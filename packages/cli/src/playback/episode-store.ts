@@ -1,0 +1,229 @@
+import type { LinkCut } from "../cluster/health/link-cuts.ts";
+import type { ClusterState } from "../dash-state/cluster-state.ts";
+import type { LeaderPeriod } from "../dash-state/timeline.ts";
+import { type Election, electionEpisode, findElections } from "./election-episode.ts";
+import type { Unavailability, Episode } from "./episode.ts";
+import type { Traces } from "./trace-event.ts";
+import { writeEpisode } from "./write-episode.ts";
+import { latestWrite } from "./write-events.ts";
+import type { NodeId } from "@quorate/wire";
+import type { NodeHealth } from "../cluster/health/node-health.ts";
+import type { NodeLink } from "../dash-state/node-link.ts";
+
+/** An episode takes up to 100 KB, and usually a tenth of that. */
+const ELECTIONS_MAX = 100;
+const WRITES_MAX = 400;
+
+const OUTAGES_MAX = 300;
+/** A kill is recorded once the process is gone, which may be after the election that it caused. */
+const SLACK_MS = 500;
+/** How long a killed process may take to exit. Meanwhile it can accept a connection and drop it. */
+const EXIT_MAX_MS = 5000;
+
+const CONDITIONS: Partial<Readonly<Record<NodeHealth, Unavailability["condition"]>>> = {
+  down: "down",
+  "lost data": "down",
+  paused: "paused",
+  silent: "no reply",
+  unreachable: "unreachable",
+};
+
+/** The dashboard notices an outage first, and learns its cause from the local processes later. */
+const CAUSES: Partial<Readonly<Record<Unavailability["condition"], Unavailability["condition"]>>> =
+  {
+    down: "killed",
+    "no reply": "paused",
+  };
+
+const NO_REPORT = { currentTerm: null, lastLogIndex: null, commitIndex: null };
+
+interface StoredElection {
+  readonly election: Election;
+  readonly episode: Episode;
+}
+
+/** The episodes that were built so far. They outlive the events that they were built from. */
+export class EpisodeStore {
+  readonly outages: Outages = new Outages();
+  #elections: StoredElection[] = [];
+  #writes: Episode[] = [];
+  /** Elections up to this term are final, and are not built again. */
+  #settledTerm = 0;
+  /** The cuts that the nodes reported when the leader of each recent term appeared. */
+  #cuts: { readonly term: number; readonly cuts: readonly LinkCut[] }[] = [];
+
+  /** Oldest first. */
+  get elections(): readonly Episode[] {
+    return this.#elections.map(({ episode }) => this.outages.annotate(episode));
+  }
+
+  /** Call whenever the cluster's state changes, because a trace does not record cuts or outages. */
+  note(cluster: ClusterState, nowMs: number): void {
+    this.outages.note(cluster, nowMs);
+    const { leader, cuts } = cluster.report;
+    const term = leader?.term ?? 0;
+    if (term <= (this.#cuts.at(-1)?.term ?? 0)) return;
+    // The first leader may have been elected long before these cuts.
+    const termCuts = { term, cuts: this.#cuts.length === 0 ? [] : cuts };
+    this.#cuts = [...this.#cuts.slice(-ELECTIONS_MAX), termCuts];
+  }
+
+  /**
+   * @param leaders - the successive leaders as the dashboard saw them, which give the episodes
+   * their times
+   */
+  addElections(traces: Traces, leaders: readonly LeaderPeriod[], nowMs: number): void {
+    const elections = findElections(traces).filter(({ term }) => term > this.#settledTerm);
+    this.#elections = this.#elections.filter(({ election }) => election.winner !== null);
+    for (const found of elections) {
+      const election = { ...found, afterTerm: Math.max(found.afterTerm, this.#settledTerm) };
+      // One node that campaigns while the others follow a leader is no election.
+      if (election.winner === null && (leaders.at(-1)?.id ?? null) !== null) continue;
+      const cuts = this.#cuts.find(({ term }) => term === election.term)?.cuts;
+      const episode = electionEpisode(traces, election, cuts);
+      if (episode === null) continue;
+      const atMs = electionStartMs(election, leaders, Math.min(episode.atMs, nowMs));
+      // The win is not later than the dashboard's first sight of the winner.
+      const seenMs = leaders.find(({ term }) => term === election.term)?.atMs ?? nowMs;
+      const wonAtMs = Math.max(atMs, Math.min(episode.atMs, seenMs));
+      const won = election.winner === null ? {} : { wonAtMs };
+      this.#store({ election, episode: { ...episode, atMs, ...won } });
+    }
+    this.#settledTerm = elections.at(-5)?.term ?? this.#settledTerm;
+  }
+
+  addWrite(traces: Traces, nowMs: number): void {
+    const write = latestWrite(traces.records, Infinity);
+    if (write === null) return;
+    const episode = writeEpisode(traces, write);
+    if (episode.steps.length === 0) return;
+    const last = this.#writes.at(-1);
+    const name = episode.title.split(",")[0];
+    const earlier = last?.title.split(",")[0] === name ? this.#writes.pop() : undefined;
+    this.#writes.push({ ...episode, atMs: earlier?.atMs ?? Math.min(episode.atMs, nowMs) });
+    if (this.#writes.length > WRITES_MAX) {
+      // Thinning keeps a write for every part of a long recording.
+      this.#writes = this.#writes.filter((_, at) => at % 2 === 0);
+    }
+  }
+
+  latest(kind: Episode["kind"], atMs: number): Episode | null {
+    const episodes =
+      kind === "election" ? this.#elections.map(({ episode }) => episode) : this.#writes;
+    const found = episodes.findLast((episode) => episode.atMs <= atMs);
+    return found === undefined ? null : this.outages.annotate(found);
+  }
+
+  /** The election that `term` came from, or a later one at or before `atMs`. */
+  electionAt(atMs: number, term: number): Episode | null {
+    const found = this.#elections.findLast(
+      ({ election, episode }) => episode.atMs <= atMs || election.term === term,
+    );
+    if (found === undefined || found.election.term < term) return null;
+    return this.outages.annotate(found.episode);
+  }
+
+  #store(entry: StoredElection): void {
+    const { term } = entry.election;
+    const earlier = this.#elections.find(({ election }) => election.term === term);
+    // Keep the more complete version: nodes may since have been killed, or have overwritten part of
+    // their traces.
+    if ((earlier?.episode.steps.length ?? 0) > entry.episode.steps.length + 2) return;
+    if ((earlier?.episode.gaps.length ?? Infinity) < entry.episode.gaps.length) return;
+    this.#elections = [...this.#elections.filter((one) => one !== earlier), entry]
+      .sort((one, other) => one.election.term - other.election.term)
+      .slice(-ELECTIONS_MAX);
+  }
+}
+
+/** When the dashboard saw the previous leader go. Only older elections rely on the nodes' clocks. */
+function electionStartMs(
+  { term }: Election,
+  leaders: readonly LeaderPeriod[],
+  tracedMs: number,
+): number {
+  const previous = leaders.findLastIndex((leader) => leader.id !== null && leader.term < term);
+  const next = leaders[previous + 1];
+  if (next === undefined) return tracedMs;
+  return previous < 0 ? Math.min(tracedMs, next.atMs) : next.atMs;
+}
+
+interface Outage {
+  readonly id: NodeId;
+  readonly fromMs: number;
+  toMs: number;
+  absence: Unavailability;
+}
+
+/** When nodes were unavailable, and what they had last reported. Their traces cannot show that. */
+export class Outages {
+  #outages: Outage[] = [];
+
+  /** Call whenever the cluster's state changes. */
+  note({ report, links, local }: ClusterState, nowMs: number): void {
+    for (const { id, address, health } of report.nodes) {
+      const link = links.get(address);
+      if (link === undefined || (link.verdict === "connecting" && health !== "down")) continue;
+      const killedAtMs = local.find((node) => node.id === id)?.killedAtMs;
+      const condition =
+        health === "down" && killedAtMs !== undefined ? "killed" : CONDITIONS[health];
+      this.#observeNode(id, condition, link, { nowMs, killedAtMs });
+    }
+  }
+
+  #observeNode(
+    id: NodeId,
+    condition: Unavailability["condition"] | undefined,
+    { status, lostAtMs }: NodeLink,
+    { nowMs, killedAtMs = nowMs }: { nowMs: number; killedAtMs: number | undefined },
+  ): void {
+    if (condition === "killed") {
+      this.#attributeToKill(id, Math.max(lostAtMs ?? Infinity, killedAtMs - EXIT_MAX_MS));
+    }
+    const open = this.#outages.findLast((one) => one.id === id && one.toMs === Infinity);
+    if (open !== undefined) {
+      const was = open.absence.condition;
+      if (condition !== undefined && (condition === was || condition === CAUSES[was])) {
+        open.absence = { ...open.absence, condition };
+        return;
+      }
+      open.toMs = nowMs;
+    }
+    if (condition === undefined) return;
+    const { currentTerm: term, lastLogIndex: lastIndex, commitIndex } = status ?? NO_REPORT;
+    const absence = { condition, term, lastIndex, commitIndex };
+    const fromMs = open === undefined ? (lostAtMs ?? killedAtMs) : nowMs;
+    this.#outages = [...this.#outages.slice(-OUTAGES_MAX), { id, fromMs, toMs: Infinity, absence }];
+  }
+
+  #attributeToKill(id: NodeId, sinceMs: number): void {
+    for (const outage of this.#outages) {
+      const { condition } = outage.absence;
+      const isUnexplained = condition === "down" || condition === "unreachable";
+      if (outage.id !== id || outage.fromMs < sinceMs || !isUnexplained) continue;
+      outage.absence = { ...outage.absence, condition: "killed" };
+    }
+  }
+
+  /** `episode`, with the nodes that were unavailable at its end. */
+  annotate(episode: Episode): Episode {
+    const atMs = episode.wonAtMs ?? episode.atMs;
+    const absences = new Map<NodeId, Unavailability>();
+    for (const { id, fromMs, toMs, absence } of this.#outages.toReversed()) {
+      const isLost = episode.steps.some(({ down }) => down?.includes(id) === true);
+      // A leader that shuts down takes part before it exits, but its trace is gone with it.
+      const tookPart =
+        episode.steps.some(({ message }) => message?.from === id) &&
+        episode.steps.some(({ states }) => states.has(id));
+      // A lost leader may have returned in time to take part.
+      const overlaps = fromMs <= atMs + SLACK_MS && toMs >= (isLost ? episode.atMs : atMs);
+      if (overlaps && (isLost || !tookPart)) absences.set(id, absence);
+    }
+    // A user who killed a node needs no warning that its trace is missing.
+    const killed = this.#outages.filter(
+      ({ absence, toMs }) => absence.condition === "killed" && toMs >= episode.atMs,
+    );
+    const gaps = episode.gaps.filter(({ nodeId }) => killed.every(({ id }) => id !== nodeId));
+    return { ...episode, absences, gaps };
+  }
+}

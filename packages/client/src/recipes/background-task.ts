@@ -1,0 +1,221 @@
+import type { Outcome } from "@quorate/wire";
+import { addAbortListener, removeAbortListener } from "../runtime/abort-listeners.ts";
+import type { ClientCalls, ClientPart } from "../connection/client-calls.ts";
+import { denialPause } from "../connection/denial-pause.ts";
+import { atDeadline } from "../runtime/long-timer.ts";
+import type { RequestLimits } from "../arguments/options-argument.ts";
+import { RequestError } from "../runtime/request-error.ts";
+import { isDenied } from "../security/denial.ts";
+
+const BACKOFF_MIN_MS = 20;
+const BACKOFF_MAX_MS = 2000;
+/** Even the first attempt is repeated after these. Not after `historyChanged`: the caller must see it. */
+const ALWAYS_RETRIED_CODES: ReadonlySet<string> = new Set(["compacted", "leaseNotFound"]);
+
+export interface BackgroundTaskOptions<State> {
+  /** For error messages: `the mirror`. */
+  readonly subject: string;
+  /** The state at the start, and after a failure. */
+  readonly failedState: State;
+  readonly signal: AbortSignal | null;
+  readonly onStateChange: (state: State | "closed", error: Error | null) => void;
+}
+
+/** A caller's wait for a condition. */
+export interface Wait {
+  /** Evaluated at each {@link BackgroundTask.wake}. What it throws fails the wait. */
+  readonly isDone: () => boolean;
+  readonly limits: RequestLimits;
+  /** For error messages: `revision 7`. */
+  readonly goal: string;
+  readonly outcome: Outcome;
+}
+
+/**
+ * The background work of a mirror or a registration. It starts the work again after each failure,
+ * reports its state, and ends with the caller's signal or with the client.
+ */
+export class BackgroundTask<State extends string> implements ClientPart {
+  readonly #calls: ClientCalls;
+  readonly #options: BackgroundTaskOptions<State>;
+  readonly #controller: AbortController = new AbortController();
+  readonly #waits = new Set<() => void>();
+  readonly #onAbort = (): void => this.end(this.#error("canceled", "was canceled"));
+  #state: State | "closed";
+  #cause: Error | null = null;
+  #failures = 0;
+  #hasStarted = false;
+  /** Notifications that wait until the caller has its result, which its listener may use. Then null. */
+  #deferredNotifications: (() => void)[] | null = [];
+
+  /** @throws RequestError `closed`. */
+  constructor(calls: ClientCalls, options: BackgroundTaskOptions<State>) {
+    this.#calls = calls;
+    this.#options = options;
+    this.#state = options.failedState;
+    calls.add(this);
+    addAbortListener(options.signal, this.#onAbort);
+    if (options.signal?.aborted === true) this.#onAbort();
+  }
+
+  get state(): State | "closed" {
+    return this.#state;
+  }
+
+  /** The latest failure, until the work recovers. After the end: why it ended, or null for `close`. */
+  get error(): Error | null {
+    return this.#cause;
+  }
+
+  /** Aborts at the end. */
+  get signal(): AbortSignal {
+    return this.#controller.signal;
+  }
+
+  /** Whether the work has succeeded once. */
+  get hasStarted(): boolean {
+    return this.#hasStarted;
+  }
+
+  /**
+   * Repeats `work` until the end, and resolves when it first reports {@link succeeded}. A failure
+   * before that rejects, so that a program with wrong endpoints does not wait forever.
+   */
+  start(work: () => Promise<void>): Promise<void> {
+    void this.#repeat(work);
+    const limits = { timeoutMs: Infinity, signal: null };
+    return this.wait({ isDone: () => this.#hasStarted, limits, goal: "", outcome: "notApplied" });
+  }
+
+  succeeded(state: State): void {
+    this.#failures = 0;
+    this.#report(state, null);
+    // The result reaches the caller through promises, which all settle before this timer fires.
+    if (!this.#hasStarted) {
+      this.#calls.context.platform.stack.soon(() => this.#flushNotifications());
+    }
+    this.#hasStarted = true;
+    this.wake();
+  }
+
+  failed(error: Error): void {
+    this.#report(this.#options.failedState, error);
+    this.wake();
+  }
+
+  /** Call after anything has changed that a wait may depend on. */
+  wake(): void {
+    for (const check of this.#waits) check();
+  }
+
+  /** Rejects with `timeout`, `canceled`, or the reason for the end. */
+  wait({ isDone, limits, goal, outcome }: Wait): Promise<void> {
+    const { timeoutMs, signal } = limits;
+    return new Promise((resolve, reject) => {
+      const finish = (error: unknown): void => {
+        this.#waits.delete(check);
+        removeAbortListener(signal, check);
+        timer?.cancel();
+        if (error === null) resolve();
+        else reject(error);
+      };
+      const check = (): void => {
+        try {
+          if (signal?.aborted === true) {
+            finish(this.#error("canceled", `was waiting for ${goal}, which was canceled`, outcome));
+          } else if (isDone()) finish(null);
+          else if (this.#state === "closed") finish(this.#endError(outcome));
+        } catch (error) {
+          finish(error);
+        }
+      };
+      const timeOut = (): void => {
+        const why = this.#cause === null ? "" : `: ${this.#cause.message}`;
+        finish(this.#error("timeout", `has waited ${timeoutMs} ms for ${goal}${why}`, outcome));
+      };
+      const { stack } = this.#calls.context.platform;
+      const timer = timeoutMs === Infinity ? null : atDeadline(stack, timeoutMs, timeOut);
+      this.#waits.add(check);
+      addAbortListener(signal, check);
+      check();
+    });
+  }
+
+  /** @param error null: the program has asked for the end. */
+  end(error: Error | null): void {
+    if (this.#state === "closed") return;
+    this.#report("closed", error);
+    if (error === null) this.#flushNotifications();
+    this.#calls.remove(this);
+    removeAbortListener(this.#options.signal, this.#onAbort);
+    this.#controller.abort();
+    this.wake();
+  }
+
+  async #repeat(work: () => Promise<void>): Promise<void> {
+    while (!this.signal.aborted) {
+      try {
+        await work();
+      } catch (error) {
+        const canRetry =
+          error instanceof RequestError &&
+          (this.#hasStarted || ALWAYS_RETRIED_CODES.has(error.code));
+        if (canRetry) this.failed(error);
+        else this.end(error as Error);
+        await (isDenied(error) ? denialPause(this.#calls.context, this.signal) : this.#backOff());
+      }
+    }
+  }
+
+  #backOff(): Promise<void> {
+    const { stack, random } = this.#calls.context.platform;
+    const { signal } = this;
+    if (signal.aborted) return Promise.resolve();
+    const fullMs = Math.min(BACKOFF_MAX_MS, BACKOFF_MIN_MS * 2 ** this.#failures);
+    this.#failures += 1;
+    return new Promise((resolve) => {
+      const finish = (): void => {
+        timer.cancel();
+        removeAbortListener(signal, finish);
+        resolve();
+      };
+      const timer = stack.after(fullMs * (0.5 + random() / 2), finish);
+      addAbortListener(signal, finish);
+    });
+  }
+
+  #report(state: State | "closed", error: Error | null): void {
+    if (this.#state === "closed") return;
+    // A restore voids the program's revisions, and a denial needs an operator. So both are reported
+    // even in the middle of an outage.
+    const becomes = (test: typeof isRestore): boolean => test(error) && !test(this.#cause);
+    const shouldNotify = state !== this.#state || becomes(isRestore) || becomes(isDenied);
+    this.#state = state;
+    this.#cause = error;
+    if (!shouldNotify || !this.#hasStarted) return;
+    if (this.#deferredNotifications === null) this.#options.onStateChange(state, error);
+    else this.#deferredNotifications.push(() => this.#options.onStateChange(state, error));
+  }
+
+  #flushNotifications(): void {
+    // A listener may cause further notifications, which must stay in order.
+    while (this.#deferredNotifications !== null && this.#deferredNotifications.length > 0) {
+      this.#deferredNotifications.shift()?.();
+    }
+    this.#deferredNotifications = null;
+  }
+
+  #endError(outcome: Outcome): Error {
+    const cause = this.#cause ?? this.#error("closed", "was closed");
+    if (outcome === "notApplied" || !(cause instanceof RequestError)) return cause;
+    return new RequestError(cause.code, outcome, { message: cause.message });
+  }
+
+  #error(code: RequestError["code"], what: string, outcome: Outcome = "notApplied"): RequestError {
+    return new RequestError(code, outcome, { message: `${this.#options.subject} ${what}` });
+  }
+}
+
+function isRestore(error: Error | null): boolean {
+  return error instanceof RequestError && error.code === "historyChanged";
+}

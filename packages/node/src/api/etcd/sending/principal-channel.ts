@@ -1,0 +1,91 @@
+import type { ClientReply } from "@quorate/wire";
+import type { Caller, RequestContext } from "../../../service/request-context.ts";
+import type { UnaryRequest } from "../../../service/request-router.ts";
+import type { NodeParts } from "../node-parts.ts";
+import { SessionPool } from "./session-pool.ts";
+
+export type CallerContext = RequestContext & { caller: Caller };
+
+export function contextFor(caller: Caller): CallerContext {
+  return {
+    caller,
+    sharesEntries: true,
+    allowsForwarding: true,
+    onLineage: () => undefined,
+    whenWritable: (_requestId, build) => build(),
+    // Concurrent calls have no order.
+    hold: () => () => undefined,
+  };
+}
+
+/**
+ * What the connections of one principal share: sessions, and a follower's connections to the leader.
+ * Kubernetes alone has over 60 connections, and a client of the gateway may open one for each request.
+ */
+export class PrincipalChannel {
+  readonly sessions: SessionPool;
+  readonly #parts: NodeParts;
+  readonly #requests: CallerContext;
+  /** Forwarded separately, so that they do not wait behind other clients' large writes. */
+  readonly #keepAlives: CallerContext;
+  #refCount = 0;
+
+  constructor(parts: NodeParts, caller: Caller) {
+    this.#parts = parts;
+    this.#requests = contextFor(caller);
+    this.#keepAlives = contextFor(caller);
+    this.sessions = new SessionPool(parts.clock, (reply) =>
+      this.handle({ type: "OpenSession", requestId: 1 }, this.#requests.caller, reply),
+    );
+  }
+
+  get isUnused(): boolean {
+    return this.#refCount === 0 && this.sessions.isEmpty;
+  }
+
+  /** `caller` must have the channel's principal. */
+  handle(request: UnaryRequest, caller: Caller, reply: (reply: ClientReply) => void): void {
+    const context = request.type === "LeaseKeepAlive" ? this.#keepAlives : this.#requests;
+    context.caller = caller;
+    this.#parts.service.handle(request, context, reply);
+  }
+
+  /** Adds a reference for a connection, or for a request, which may outlive its connection. */
+  retain(): void {
+    this.#refCount += 1;
+  }
+
+  release(): void {
+    this.#refCount -= 1;
+    if (this.#refCount > 0) return;
+    this.#parts.service.release(this.#requests);
+    this.#parts.service.release(this.#keepAlives);
+  }
+}
+
+/** The channel of each principal. */
+export class PrincipalChannels {
+  readonly #parts: NodeParts;
+  readonly #channels = new Map<string, PrincipalChannel>();
+  #sweepAtSize = 0;
+
+  constructor(parts: NodeParts) {
+    this.#parts = parts;
+  }
+
+  of(caller: Caller): PrincipalChannel {
+    const key = JSON.stringify([caller.principal, caller.node, caller.isEncrypted]);
+    let channel = this.#channels.get(key);
+    if (channel === undefined) {
+      if (this.#channels.size >= this.#sweepAtSize) this.#sweep();
+      channel = new PrincipalChannel(this.#parts, caller);
+      this.#channels.set(key, channel);
+    }
+    return channel;
+  }
+
+  #sweep(): void {
+    for (const [key, channel] of this.#channels) if (channel.isUnused) this.#channels.delete(key);
+    this.#sweepAtSize = 2 * this.#channels.size;
+  }
+}

@@ -1,0 +1,212 @@
+import type {
+  Compare,
+  KeyRange,
+  LeaseId,
+  Operation,
+  PutOperation,
+  RangeSelection,
+  TxnReply,
+} from "@quorate/wire";
+import { KEY_MAX_BYTES, withLegalBounds } from "@quorate/wire";
+import { Code, EtcdError } from "@quorate/wire/etcd";
+import { leaseNumber } from "../../../../kv/primitives/lease-id.ts";
+import type { Backend } from "../../backend.ts";
+import type { Call } from "../../rpc.ts";
+import { DETACHED, type CallDeadline } from "../../sending/retries.ts";
+import type { Sender } from "../../sending/sender.ts";
+import { type RangeReads, type RangeResult, WHOLE_RANGE } from "../kv/range-reads.ts";
+import { grant } from "../lease.ts";
+import { KeyChanges } from "./key-changes.ts";
+
+/** The TTL of the lease that a contender without one gets. Nobody keeps it alive. */
+const DEFAULT_TTL_S = 60;
+const ONE_KEY = new Uint8Array(0);
+const SLASH = 0x2f;
+
+/** A contender's key. */
+export interface Ticket {
+  readonly key: Uint8Array;
+  readonly lease: LeaseId;
+  readonly createRevision: number;
+  readonly modRevision: number;
+  /** Whether the key was created by this call. */
+  readonly isNew: boolean;
+}
+
+/**
+ * The keys under the name of a lock or an election, as one call sees them. The oldest key holds the
+ * lock.
+ */
+export class LockQueue {
+  readonly range: KeyRange;
+  readonly #prefix: Uint8Array;
+  readonly #backend: Backend;
+  readonly #reads: RangeReads;
+  readonly #call: Call;
+  /** Kept, because a wait may outlast the call's token. */
+  readonly #sender: Sender;
+
+  constructor(backend: Backend, reads: RangeReads, name: Uint8Array, call: Call) {
+    this.#backend = backend;
+    this.#reads = reads;
+    this.#call = call;
+    this.#sender = backend.senderOf(call);
+    this.#prefix = Buffer.concat([name, Uint8Array.of(SLASH)]);
+    const rangeEnd = Buffer.concat([name, Uint8Array.of(SLASH + 1)]);
+    this.range = withLegalBounds({ key: this.#prefix, rangeEnd });
+  }
+
+  /** Joins the queue and waits to be first. `revision` is a revision at which the ticket was first. */
+  async acquire(lease: LeaseId | null, value: Uint8Array): Promise<Ticket & { revision: number }> {
+    const call = this.#call;
+    const id =
+      lease ?? (await grant(this.#backend, { id: null, ttl: DEFAULT_TTL_S }, call)).leaseId;
+    const ticket = await this.#join(id, value);
+    // A key that was there before may be a lock that its client holds.
+    let mayWithdraw = ticket.isNew;
+    try {
+      // If the call has ended by then, its write may have landed after that of a retry, which needs the key.
+      const revision = await this.#awaitTurn(ticket, () => void (mayWithdraw ||= !call.isEnded));
+      if (call.isEnded) throw canceled();
+      return { ...ticket, revision };
+    } catch (error) {
+      if (mayWithdraw) await this.#withdraw(ticket);
+      throw error;
+    }
+  }
+
+  /** The oldest key, if there is one. */
+  first(): Promise<RangeResult> {
+    return this.#read({ sortOrder: "ascend", limit: 1 });
+  }
+
+  changes(ranges: readonly KeyRange[], afterRevision: number, onlyDeletes: boolean): KeyChanges {
+    const { parts } = this.#backend;
+    const [sender, call] = [this.#sender, this.#call];
+    return new KeyChanges({ parts, sender, call, ranges, afterRevision, onlyDeletes });
+  }
+
+  /** Runs `operation` if `key` has this revision. */
+  ifRevision(
+    { key, target, operand }: { key: Uint8Array; target: "create" | "mod"; operand: number },
+    operation: Operation,
+    call: CallDeadline = this.#call,
+  ): Promise<TxnReply> {
+    const range = withLegalBounds({ key, rangeEnd: ONE_KEY });
+    const compare = { ...range, result: "equal", target, operand } as const;
+    return this.#transact([compare], operation, call);
+  }
+
+  /**
+   * Unlike etcd, this rewrites the key if it already exists. The key keeps its place, and the late
+   * withdrawal of an earlier call with the same lease, perhaps at another node, can no longer
+   * delete it.
+   */
+  async #join(lease: LeaseId, value: Uint8Array): Promise<Ticket> {
+    const key = Buffer.concat([this.#prefix, Buffer.from(leaseNumber(lease).toString(16))]);
+    if (key.length > KEY_MAX_BYTES) {
+      const message = `quorate: the name, a slash and the lease's id make a key of ${key.length} bytes, but a key has at most ${KEY_MAX_BYTES}: shorten the name`;
+      throw new EtcdError(Code.invalidArgument, message);
+    }
+    const put = { ...putOperation(key, value, lease), prevKv: true };
+    const call = this.#call;
+    const created = { key, rangeEnd: ONE_KEY, target: "create", operand: 0 } as const;
+    // The outcome is needed even if the call ends, to withdraw the key. So this write may land
+    // late, and must not replace a value that its client has proclaimed since.
+    const untilKnown: CallDeadline = {
+      ...DETACHED,
+      needsOutcome: true,
+      onEnd: (listener) => call.onEnd(listener),
+      get isEnded() {
+        return call.isEnded;
+      },
+    };
+    while (!call.isEnded) {
+      const first = await this.#transact([{ ...created, result: "equal" }], put, untilKnown);
+      const { revision, answer } = first.answer.succeeded
+        ? first
+        : await this.#transact([{ ...created, result: "greater" }], put, call);
+      const [response] = answer.responses;
+      // The key was deleted between the two.
+      if (response?.kind !== "put") continue;
+      const createRevision = response.prevKv?.createRevision ?? revision;
+      return { key, lease, createRevision, modRevision: revision, isNew: response.prevKv === null };
+    }
+    throw canceled();
+  }
+
+  /** Watches only its predecessor and itself, so a handover wakes one waiter. */
+  async #awaitTurn(ticket: Ticket, onWait: () => void): Promise<number> {
+    const { key, createRevision } = ticket;
+    for (let hasWaited = false; ; hasWaited = true) {
+      const { revision, kvs } = await this.#read({
+        sortOrder: "descend",
+        limit: 2,
+        keysOnly: true,
+        maxCreateRevision: createRevision,
+      });
+      if (kvs[0]?.createRevision !== createRevision) throw sessionExpired();
+      const ahead = kvs.find((record) => record.createRevision < createRevision);
+      if (ahead === undefined) {
+        if (hasWaited) await this.#checkLease(ticket);
+        return revision;
+      }
+      onWait();
+      this.#call.noteWaiting();
+      const ranges = [ahead.key, key].map((one) => ({ key: one, rangeEnd: ONE_KEY }));
+      const deletes = this.changes(ranges, revision, true);
+      await deletes.next().finally(() => deletes.close());
+    }
+  }
+
+  /** A lease that has expired keeps its keys until the leader revokes it. */
+  async #checkLease({ lease }: Ticket): Promise<void> {
+    const request = { type: "LeaseTimeToLive", requestId: 1, leaseId: lease, keys: false } as const;
+    const { ttlMs } = await this.#sender.send(request, this.#call);
+    if (ttlMs === null || ttlMs === 0) throw sessionExpired();
+  }
+
+  /** If this fails, the key remains until its lease ends. */
+  async #withdraw({ key, modRevision }: Ticket): Promise<void> {
+    try {
+      const condition = { key, target: "mod", operand: modRevision } as const;
+      await this.ifRevision(condition, deleteOperation(key), DETACHED);
+    } catch (error) {
+      if (!(error instanceof EtcdError)) throw error;
+    }
+  }
+
+  #transact(compare: Compare[], operation: Operation, call: CallDeadline): Promise<TxnReply> {
+    const transaction = { compare, success: [operation], failure: [] };
+    return this.#sender.send({ type: "Txn", requestId: 1, session: null, transaction }, call);
+  }
+
+  #read(
+    selection: Pick<RangeSelection, "sortOrder" | "limit"> & Partial<RangeSelection>,
+  ): Promise<RangeResult> {
+    const context = { sender: this.#sender, call: this.#call, isSerializable: false };
+    return this.#reads.read({ ...BY_AGE, ...this.range, ...selection }, context);
+  }
+}
+
+const BY_AGE = { ...WHOLE_RANGE, sortTarget: "create" } as const;
+
+export function putOperation(
+  key: Uint8Array,
+  value: Uint8Array,
+  lease: LeaseId | null,
+): PutOperation {
+  return { kind: "put", key, value, lease, ignoreValue: false, ignoreLease: false, prevKv: false };
+}
+
+export function deleteOperation(key: Uint8Array): Operation {
+  return { kind: "deleteRange", ...withLegalBounds({ key, rangeEnd: ONE_KEY }), prevKv: false };
+}
+
+function canceled(): EtcdError {
+  return new EtcdError(Code.canceled, "context canceled");
+}
+
+function sessionExpired(): EtcdError {
+  return new EtcdError(Code.unknown, "mutex: session is expired");
+}

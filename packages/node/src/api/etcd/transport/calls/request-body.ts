@@ -1,0 +1,47 @@
+import { Readable } from "node:stream";
+
+const EMPTY = Buffer.alloc(0);
+
+/**
+ * The body of a request, with backpressure but without Node's buffer. The chunks of a paused stream
+ * would not be charged to the memory budget, and each keeps a whole socket read alive. So this
+ * replaces the stream's `push`, whose result pauses the source until `_read` resumes it.
+ */
+export class RequestBody {
+  readonly #input: Readable;
+  #isFlowing = false;
+  #hasStarted = false;
+  #isStopped = false;
+  #hasEnded = false;
+
+  /** Chunks arrive even while it is paused: as many as flow control had already allowed. */
+  constructor(input: Readable, onChunk: (chunk: Buffer) => void) {
+    this.#input = input;
+    input.push = (chunk: Buffer | null): boolean => {
+      if (chunk === null) {
+        this.#hasEnded = true;
+        input.resume();
+        return Readable.prototype.push.call(input, null);
+      }
+      onChunk(chunk);
+      this.#isStopped = !this.#isFlowing;
+      return this.#isFlowing;
+    };
+  }
+
+  /** Returns the bytes that arrived before the request's event. Call it right after construction. */
+  takeBuffered(): Buffer | null {
+    const { readableLength } = this.#input;
+    return readableLength > 0 ? (this.#input.read(readableLength) as Buffer) : null;
+  }
+
+  setFlowing(isFlowing: boolean): void {
+    this.#isFlowing = isFlowing;
+    if (!isFlowing || this.#hasEnded) return;
+    if (!this.#hasStarted) this.#input.resume();
+    // An empty chunk ends the current read, so the stream starts another.
+    if (this.#isStopped) Readable.prototype.push.call(this.#input, EMPTY);
+    this.#hasStarted = true;
+    this.#isStopped = false;
+  }
+}

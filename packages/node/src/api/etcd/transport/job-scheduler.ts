@@ -1,0 +1,90 @@
+import { FairQueue } from "@quorate/wire/net";
+import type { Clock } from "../../../ports/clock.ts";
+
+/** Bounds a phase by count too, because the clock misses the promises that a step leaves behind. */
+const STEPS_MAX = 512;
+
+/** Work that was put off, and is called again. */
+export interface Job {
+  resume(): void;
+}
+
+/** One connection's jobs, in order. */
+export type JobQueue = Set<Job>;
+
+/**
+ * Bounds the time spent on requests in each of the two phases of an event loop iteration: while sockets
+ * are read, and afterwards. One step may exceed it. Connections with a backlog are served round-robin.
+ */
+export class JobScheduler {
+  /** Counts the iterations in which there was work. */
+  iteration = 0;
+  /** What Node.js has parsed in this iteration. See {@link noteFrames}. */
+  frames = 0;
+  readonly #clock: Clock;
+  readonly #phaseMs: number;
+  readonly #backlogs: FairQueue<JobQueue>;
+  #currentQueue: JobQueue | null = null;
+  #endMs: number | null = null;
+  #steps = 0;
+  #isStepGuaranteed = false;
+
+  constructor(clock: Clock, phaseMs: number) {
+    this.#clock = clock;
+    this.#phaseMs = phaseMs;
+    this.#backlogs = new FairQueue(clock, () => this.#runRound());
+  }
+
+  /** Whether `job` may take one step now. If not, it is resumed in its turn. */
+  allows(job: Job, queue: JobQueue): boolean {
+    const isNext = this.#currentQueue === null ? queue.size === 0 : this.#currentQueue === queue;
+    this.#backlogs.schedule();
+    if (isNext && (this.#isStepGuaranteed || this.#hasTime())) {
+      this.#isStepGuaranteed = false;
+      this.#steps += 1;
+      return true;
+    }
+    queue.add(job);
+    if (queue !== this.#currentQueue) this.#backlogs.add(queue);
+    return false;
+  }
+
+  noteFrames(count: number): void {
+    this.frames += count;
+    this.#backlogs.schedule();
+  }
+
+  #hasTime(): boolean {
+    const nowMs = this.#clock.nowMs();
+    this.#endMs ??= nowMs + this.#phaseMs;
+    return nowMs < this.#endMs && this.#steps < STEPS_MAX;
+  }
+
+  #runRound(): void {
+    const roundEndMs = this.#clock.nowMs() + this.#phaseMs;
+    this.iteration += 1;
+    this.frames = 0;
+    this.#steps = 0;
+    for (const queue of this.#backlogs.take()) {
+      this.#serve(queue, Math.min(roundEndMs, this.#clock.nowMs() + this.#phaseMs / 2));
+      if (queue.size > 0) this.#backlogs.add(queue);
+      if (this.#steps >= STEPS_MAX || this.#clock.nowMs() >= roundEndMs) break;
+    }
+    this.#endMs = null;
+    this.#steps = 0;
+    if (this.#backlogs.size > 0) this.#backlogs.schedule();
+  }
+
+  #serve(queue: JobQueue, endMs: number): void {
+    this.#currentQueue = queue;
+    this.#endMs = endMs;
+    this.#isStepGuaranteed = true;
+    for (const job of queue) {
+      queue.delete(job);
+      job.resume();
+      if (!this.#hasTime()) break;
+    }
+    this.#currentQueue = null;
+    this.#isStepGuaranteed = false;
+  }
+}

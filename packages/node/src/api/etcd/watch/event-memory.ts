@@ -1,0 +1,88 @@
+import type { Account, Reservation, Shortfall } from "../../../budget/account.ts";
+import type { Clock } from "../../../ports/clock.ts";
+import { MemoryCharge } from "../memory-charge.ts";
+
+/** In JSON, bytes are base64. */
+const ENCODED_RATIO = 1.5;
+/** After this long without memory, the client is told to resume, maybe at another node. */
+const WAIT_MAX_MS = 30_000;
+
+/** The memory of a response with `dataBytes` of keys and values. */
+export function estimateEncodedBytes(dataBytes: number): number {
+  return Math.ceil(ENCODED_RATIO * dataBytes);
+}
+
+/** A wait that was given up. */
+export interface MemoryWaitFailure {
+  readonly shortfall: Shortfall;
+  /** The memory is held by connections and watches, so waiting will not free it. */
+  readonly isLasting: boolean;
+}
+
+/** The part of the memory budget that one stream has for its next response. It holds none while it waits. */
+export class EventMemory {
+  readonly #account: Account;
+  readonly #clock: Clock;
+  readonly #wake: () => void;
+  readonly #held = new MemoryCharge();
+  #wait: Reservation | null = null;
+  #shortfall: Shortfall | null = null;
+  #sinceMs: number | null = null;
+
+  constructor(account: Account, clock: Clock, wake: () => void) {
+    this.#account = account;
+    this.#clock = clock;
+    this.#wake = wake;
+  }
+
+  /** The most that one response can ever get. */
+  get largestBytes(): number {
+    return this.#account.largestBytes;
+  }
+
+  /** Whether `bytes` fit now, including those that it holds. */
+  has(bytes: number): boolean {
+    const moreBytes = bytes - this.#held.bytes;
+    return moreBytes <= 0 || this.#account.hasRoom("replies", moreBytes);
+  }
+
+  /** Ends any wait, and holds `bytes` while the node builds the response. */
+  hold(bytes: number): void {
+    this.#wait?.release();
+    this.#wait = null;
+    this.#shortfall = null;
+    this.#sinceMs = null;
+    this.#held.set(this.#account, "replies", bytes);
+    // This memory waits for the node, so its client is not stalled.
+    if (bytes > 0) this.#account.noteProgress();
+  }
+
+  /**
+   * Call if `bytes` do not fit. Wakes the stream once they are granted or refused. Returns null
+   * unless the caller should give up waiting.
+   */
+  wait(bytes: number): MemoryWaitFailure | null {
+    const account = this.#account;
+    const shortfall = this.#shortfall;
+    this.#held.release();
+    if (this.#wait !== null || account.isClosed) return null;
+    const nowMs = this.#clock.nowMs();
+    this.#sinceMs ??= nowMs;
+    this.#shortfall = null;
+    if (shortfall !== null) {
+      const isLasting = bytes > account.attainableBytes;
+      if (isLasting || nowMs - this.#sinceMs >= WAIT_MAX_MS) return { shortfall, isLasting };
+    }
+    this.#wait = account.reserve("replies", bytes, (refused) => {
+      if (refused === null) this.hold(bytes);
+      this.#wait = null;
+      this.#shortfall = refused;
+      this.#wake();
+    });
+    if (this.#wait.isGranted) {
+      this.hold(bytes);
+      this.#wake();
+    }
+    return null;
+  }
+}

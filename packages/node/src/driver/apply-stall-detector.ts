@@ -1,0 +1,37 @@
+/** The cluster counts as stalled when nothing was applied for this many times the average gap. */
+const STALL_GAPS = 2;
+
+/** After this long, it is more likely that the writes have simply stopped. */
+const STALL_MAX_MS = 60;
+
+/**
+ * Detects from the timing of applied entries that a busy cluster has stalled, on a garbage
+ * collection, a checkpoint or a slow sync. Background work should then yield the CPU and the disk.
+ */
+export class ApplyStallDetector {
+  readonly #sinceMs: number;
+  #lastMs: number;
+  #iterations = 0;
+
+  constructor(nowMs: number) {
+    this.#sinceMs = nowMs;
+    this.#lastMs = nowMs;
+  }
+
+  /** Call after each event loop iteration that applied entries. */
+  applied(nowMs: number): void {
+    this.#iterations += 1;
+    this.#lastMs = nowMs;
+  }
+
+  /**
+   * How much longer the cluster counts as stalled unless an entry is applied; 0 if it is not
+   * stalled.
+   */
+  stallRemainingMs(nowMs: number): number {
+    if (this.#iterations === 0) return 0;
+    const usualGapMs = (this.#lastMs - this.#sinceMs) / this.#iterations;
+    const gapMs = nowMs - this.#lastMs;
+    return gapMs > STALL_GAPS * usualGapMs ? Math.max(0, Math.ceil(STALL_MAX_MS - gapMs)) : 0;
+  }
+}

@@ -1,0 +1,66 @@
+import type { NodeStatus } from "@quorate/client/lib";
+import type { QuorateServer } from "../server/server.ts";
+
+/** How a node that `quorate recover` has sealed starts again. */
+interface RestartOptions {
+  /** Resolves once the node is a member again. */
+  readonly launch: (signal: AbortSignal) => Promise<QuorateServer>;
+  readonly onFailure: (error: Error) => void;
+}
+
+/** An embedded node across a recovery, which ends one server and starts another. */
+export class NodeSupervisor {
+  readonly #stopped = new AbortController();
+  readonly #restart: RestartOptions;
+  /** Between two servers, only the last status is kept, so that the old store can be freed. */
+  #current: QuorateServer | NodeStatus;
+  #restarting: Promise<void> | null = null;
+  #failure: Error | null = null;
+
+  constructor(first: QuorateServer, restart: RestartOptions) {
+    this.#current = first;
+    this.#restart = restart;
+  }
+
+  /** Null while the node is sealed. */
+  get server(): QuorateServer | null {
+    return "stop" in this.#current ? this.#current : null;
+  }
+
+  get failure(): Error | null {
+    return this.#failure ?? this.server?.failure ?? null;
+  }
+
+  status(): NodeStatus {
+    return "stop" in this.#current ? this.#current.status() : this.#current;
+  }
+
+  /** Call once the server has stopped because it was sealed. */
+  restart(): void {
+    const { launch, onFailure } = this.#restart;
+    const { signal } = this.#stopped;
+    if (signal.aborted) return;
+    const last = this.status();
+    const text = "is sealed for a recovery that has not finished: run quorate recover";
+    const waiting = { reason: "init", text, name: last.nodeId, initialCluster: [] } as const;
+    this.#current = {
+      ...last,
+      leaderId: null,
+      waiting: { ...waiting, reservation: null, isSealed: true },
+    };
+    this.#restarting = launch(signal).then(
+      (server) => void (this.#current = server),
+      (error: Error) => {
+        if (error === signal.reason) return;
+        this.#failure = error;
+        setImmediate(onFailure, error);
+      },
+    );
+  }
+
+  async stop(): Promise<void> {
+    this.#stopped.abort();
+    await this.#restarting;
+    await this.server?.stop();
+  }
+}

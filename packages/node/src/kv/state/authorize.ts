@@ -1,0 +1,161 @@
+import type { KeyRange, LeaseId } from "@quorate/wire";
+import { LIMITS } from "@quorate/wire";
+import { visibleStart } from "@quorate/wire/text";
+import type { StoreRefusal } from "../commands/kv-result.ts";
+import type { KvState } from "./kv-state.ts";
+import { endOf, isOneKey } from "../mvcc/key-range.ts";
+import type { Action, RequiredPermission } from "../access/needs.ts";
+import { requiredPermissions } from "../access/needs.ts";
+import type { RangeSet } from "../access/range-set.ts";
+import type { Rights } from "../access/rights.ts";
+import { NO_OWNER } from "../access/rights.ts";
+
+type Leases = Pick<KvState, "leases" | "versions">;
+
+const SHOWN_MAX_BYTES = 80;
+const KEY_CHECK_WORK = 8;
+
+/** The keys would be checked without a pause. */
+const TOO_MANY_LEASED: StoreRefusal = {
+  code: "permissionDenied",
+  message: `over ${LIMITS.listedLeaseKeys.value} keys have leases, so listing the leases needs permission to read every key`,
+};
+
+/** What {@link coversAllLeases} found while the store's changes ended at `end`. */
+const ALL_LEASES_CACHE = new WeakMap<
+  Leases["leases"],
+  { readonly end: number; readonly byKeys: WeakMap<RangeSet, boolean> }
+>();
+
+/** Returns null if `rights` allow `action`. A refusal names no key that the action does not name. */
+export function checkAction(state: Leases, rights: Rights, action: Action): StoreRefusal | null {
+  if (rights.isRoot) return null;
+  const permissions = requiredPermissions(action);
+  if (action.kind === "txn" && !rights.writable.coversAll) {
+    const refusal = checkLeaseScan(state, permissions);
+    if (refusal !== null) return refusal;
+  }
+  let checkedLeases: Set<LeaseId> | undefined;
+  for (const permission of permissions) {
+    if (permission.kind === "writeLease") {
+      if (checkedLeases?.has(permission.leaseId) === true) continue;
+      (checkedLeases ??= new Set()).add(permission.leaseId);
+    }
+    if (permission.kind === "readAllLeases" && hasTooManyLeasedKeys(state, rights)) {
+      return TOO_MANY_LEASED;
+    }
+    if (isGranted(state, rights, permission)) continue;
+    const isLeaseDenied = permission.kind === "writeLease" || permission.kind === "renewLease";
+    return {
+      code: "permissionDenied",
+      ...(isLeaseDenied ? { reason: "leaseDenied" } : {}),
+      user: rights.name,
+      message: `user ${rights.name} ${describeMissing(permission)}`,
+    };
+  }
+  return null;
+}
+
+/** Every member checks these keys without a pause. */
+function checkLeaseScan(
+  { leases }: Leases,
+  permissions: readonly RequiredPermission[],
+): StoreRefusal | null {
+  const leaseIds = new Set<LeaseId>();
+  let keys = 0;
+  for (const permission of permissions) {
+    if (permission.kind !== "writeLease" || leaseIds.has(permission.leaseId)) continue;
+    leaseIds.add(permission.leaseId);
+    keys += leases.keysOf(permission.leaseId).size;
+  }
+  if (keys <= LIMITS.scannedKeys.value) return null;
+  const message = `the leases of one request can have at most ${LIMITS.scannedKeys.value} keys: split the request`;
+  return { code: "tooLarge", reason: "leaseFull", message };
+}
+
+function hasTooManyLeasedKeys({ leases }: Leases, { readable }: Rights): boolean {
+  return !readable.coversAll && leases.hasMoreKeysThan(LIMITS.listedLeaseKeys.value);
+}
+
+function isGranted(state: Leases, rights: Rights, permission: RequiredPermission): boolean {
+  const { readable, writable } = rights;
+  switch (permission.kind) {
+    case "read":
+      return readable.covers(permission.range);
+    case "write":
+      return writable.covers(permission.range);
+    case "role":
+      return rights.hasRole(permission.role);
+    case "readLease":
+      return coversLease(state, readable, permission.leaseId);
+    case "readAllLeases":
+      return readable.coversAll || coversAllLeases(state, readable);
+    case "renewLease":
+      // Otherwise another user's key on the lease would lock its owner out.
+      if (state.leases.find(permission.leaseId)?.owner === rights.owner) return true;
+      return mayWriteLease(state, rights, permission.leaseId);
+    case "writeLease":
+      return mayWriteLease(state, rights, permission.leaseId);
+  }
+}
+
+/** A lease that does not exist needs no right: the action then fails with `leaseNotFound`. */
+function mayWriteLease(state: Leases, rights: Rights, id: LeaseId): boolean {
+  const { leases } = state;
+  if (leases.keysOf(id).size > 0) return coversLease(state, rights.writable, id);
+  const owner = leases.find(id)?.owner ?? NO_OWNER;
+  return owner === NO_OWNER || owner === rights.owner;
+}
+
+function coversLease({ leases, versions }: Leases, keys: RangeSet, id: LeaseId): boolean {
+  if (keys.coversAll) return true;
+  return leases.everyKey(id, keys, (slot) => {
+    versions.work += KEY_CHECK_WORK;
+    return keys.has(versions.keyOf(versions.newestOf(slot)));
+  });
+}
+
+/**
+ * Cached, because a request is checked twice and may be retried. Leases gain and lose keys only
+ * with a change.
+ */
+function coversAllLeases(state: Leases, keys: RangeSet): boolean {
+  const { end } = state.versions.changes;
+  let cache = ALL_LEASES_CACHE.get(state.leases);
+  if (cache?.end !== end) {
+    cache = { end, byKeys: new WeakMap() };
+    ALL_LEASES_CACHE.set(state.leases, cache);
+  }
+  const isCovered =
+    cache.byKeys.get(keys) ?? state.leases.ids().every((id) => coversLease(state, keys, id));
+  cache.byKeys.set(keys, isCovered);
+  return isCovered;
+}
+
+function describeMissing(permission: RequiredPermission): string {
+  switch (permission.kind) {
+    case "read":
+    case "write":
+      return `has no permission to ${permission.kind} ${rangeText(permission.range)}`;
+    case "role":
+      return `does not have the role ${permission.role}`;
+    case "readLease":
+      return `has no permission to read the keys of lease ${permission.leaseId}`;
+    case "readAllLeases":
+      return "has no permission to read the keys of every lease";
+    case "renewLease":
+    case "writeLease":
+      return `has no permission to use lease ${permission.leaseId}: it is another user's, or has keys that this user may not write`;
+  }
+}
+
+function rangeText(range: KeyRange): string {
+  if (isOneKey(range)) return quotedKey(range.key);
+  const end = endOf(range);
+  return `every key from ${quotedKey(range.key)} ${end === null ? "on" : `up to ${quotedKey(end)}`}`;
+}
+
+/** A key as a message shows it: quoted, escaped and shortened. */
+export function quotedKey(key: Uint8Array): string {
+  return `"${visibleStart(key, SHOWN_MAX_BYTES)}"`;
+}

@@ -1,0 +1,118 @@
+import type { DescribedEntry, NodeId } from "@quorate/wire";
+import { type Cells, END, rowsOf, TRACE_VERSION } from "@quorate/wire/trace";
+import type { RaftCore } from "../raft/index.ts";
+import { describeEntry } from "../reports/entry-text.ts";
+import type { ClusterStart } from "../model/stepped/cluster-start.ts";
+import { Cluster } from "../model/stepped/cluster.ts";
+import { Checkpoint } from "../trace/checkpoint.ts";
+import { TracedCore } from "../trace/traced-core.ts";
+import { FLAWED_CORES, type MissingRule } from "./replay/flawed-core.ts";
+import type { SimulatedCue, SimulatedPage } from "./replay/simulated-cue.ts";
+
+interface Trace {
+  readonly bootId: string;
+  readonly cells: Cells;
+  /** Null once it has been handed out. */
+  checkpoint: object | null;
+}
+
+/** A simulated cluster with plain elections, which records its traces and faults for the player. */
+export class RecordingCluster extends Cluster {
+  readonly #traces: ReadonlyMap<NodeId, Trace>;
+  readonly #cues: SimulatedCue[] = [];
+
+  constructor(start: ClusterStart, missingRule: MissingRule | undefined) {
+    const traces = new Map<NodeId, Trace>();
+    super({
+      ...start,
+      config: { plainElections: true },
+      coreClass: recordingCoreClass(traces, missingRule),
+      isChecked: missingRule === undefined,
+    });
+    this.#traces = traces;
+  }
+
+  /** What has happened since the last call. */
+  takeCues(): SimulatedCue[] {
+    this.#readTraces();
+    return this.#cues.splice(0);
+  }
+
+  override crash(id: NodeId): void {
+    this.#addFault({ kind: "crash", id });
+    super.crash(id);
+  }
+
+  override isolate(...side: readonly NodeId[]): void {
+    this.#addFault({ kind: "partition", side });
+    super.isolate(...side);
+  }
+
+  override heal(): void {
+    this.#addFault({ kind: "partition", side: [] });
+    super.heal();
+  }
+
+  /** Gives up after losing in a term that was new to every node. */
+  override campaign(id: NodeId): boolean {
+    const term = Math.max(...this.ids.map((one) => this.core(one).currentTerm));
+    while (this.core(id).currentTerm <= term && this.core(id).role !== "leader") {
+      this.step(id, (core) => core.expireTimer());
+      this.settle();
+    }
+    return this.core(id).role === "leader";
+  }
+
+  #addFault(cue: SimulatedCue): void {
+    this.#readTraces();
+    this.#cues.push(cue);
+  }
+
+  #readTraces(): void {
+    const pages = [...this.#traces].map(([id, trace]): SimulatedPage => {
+      const { bootId, cells, checkpoint } = trace;
+      const line = {
+        kind: "trace",
+        version: TRACE_VERSION,
+        nodeId: id,
+        checkpoint: checkpoint ?? undefined,
+        rows: rowsOf(cells.splice(0)),
+      };
+      trace.checkpoint = null;
+      return {
+        id,
+        bootId,
+        isFresh: checkpoint !== null,
+        line: JSON.stringify(line),
+        entries: describeLog(this.core(id)),
+      };
+    });
+    this.#cues.push({ kind: "traces", pages });
+  }
+}
+
+export function describeLog(core: RaftCore): DescribedEntry[] {
+  const log = Array.from({ length: core.lastLogIndex }, (_, at) => core.entryAt(at + 1) ?? []);
+  return log.flat().map((entry) => describeEntry(entry));
+}
+
+function recordingCoreClass(
+  traces: Map<NodeId, Trace>,
+  missingRule: MissingRule | undefined,
+): typeof RaftCore {
+  const Core = missingRule === undefined ? TracedCore : FLAWED_CORES[missingRule];
+  let inputs = 0;
+  return class extends Core {
+    constructor(...given: ConstructorParameters<typeof RaftCore>) {
+      const cells: Cells = [];
+      // The player needs only the order of the inputs.
+      const stamp = (): void => void cells.push("time", (inputs += 1), END);
+      super({ cells, atRest: () => undefined, beforeTick: stamp, beforeInput: stamp }, ...given);
+      this.recordState();
+      cells.length = 0;
+      stamp();
+      const checkpoint = { ...new Checkpoint(this, null).toJSON(), missingRule };
+      traces.set(given[0].nodeId, { bootId: String(inputs), cells, checkpoint });
+    }
+  };
+}

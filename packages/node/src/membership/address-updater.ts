@@ -1,0 +1,144 @@
+import type { ChangeMembersRequest, NodeId, Hello } from "@quorate/wire";
+import type { RaftView } from "../raft/index.ts";
+import { allMembers } from "../raft/index.ts";
+import type { MemberProbe } from "./member-probe.ts";
+import type { Membership } from "./membership.ts";
+import type { Replica } from "./replica.ts";
+import type { Roster } from "./roster.ts";
+
+const POLL_INTERVAL_MS = 250;
+/** Interval between checks of a member whose address was left as it is. */
+const RECHECK_INTERVAL_MS = 10_000;
+/** A probe that fails at once, as on a failed name lookup, is repeated for this long. */
+const FAILING_MIN_MS = 1000;
+
+interface Dependencies extends Replica {
+  readonly roster: Roster;
+  readonly probe: MemberProbe;
+  readonly membership: Membership;
+}
+
+/** A member whose advertised address is not the one in the configuration. */
+interface Mismatch {
+  readonly bootId: string;
+  /**
+   * Since when the member has responded only at its advertised address. Null if that has not been
+   * observed.
+   */
+  failingSinceMs: number | null;
+  nextCheckMs: number;
+  /** The update only has to wait for another change, so the probes need not be repeated. */
+  isConfirmed?: boolean;
+}
+
+/**
+ * On a leader, writes the new address of a member that has moved into the configuration, where new
+ * members, clients and the CLI find it (docs/internals/decisions/0019-addresses-follow-members.md).
+ */
+export class AddressUpdater {
+  readonly #node: Dependencies;
+  readonly #mismatches = new Map<NodeId, Mismatch>();
+  #nextPollMs = 0;
+  #configurationIndex = 0;
+
+  constructor(node: Dependencies) {
+    this.#node = node;
+  }
+
+  onStep(before: RaftView, view: RaftView): void {
+    if (view.role !== "leader") {
+      if (before.role === "leader") this.#mismatches.clear();
+      return;
+    }
+    if (before.role === "leader" && before.configuration !== view.configuration) {
+      this.#keepChosenAddresses(before, view);
+    }
+    this.#configurationIndex = view.configurationIndex;
+    const nowMs = this.#node.clock.nowMs();
+    if (nowMs < this.#nextPollMs) return;
+    this.#nextPollMs = nowMs + POLL_INTERVAL_MS;
+    for (const id of allMembers(view.configuration)) this.#poll(id, view, nowMs);
+  }
+
+  /** An operator may set an address ahead of a move. It stays until that member restarts. */
+  #keepChosenAddresses(before: RaftView, view: RaftView): void {
+    const { roster } = this.#node;
+    const members = allMembers(view.configuration);
+    for (const id of allMembers(before.configuration)) {
+      const isMember = members.includes(id);
+      if (isMember && roster.addressOf(id, before) === roster.addressOf(id, view)) continue;
+      const bootId = isMember ? this.#advertisementOf(id)?.bootId : undefined;
+      if (bootId === undefined) this.#mismatches.delete(id);
+      else this.#mismatches.set(id, { bootId, failingSinceMs: null, nextCheckMs: Infinity });
+    }
+  }
+
+  #poll(id: NodeId, view: RaftView, nowMs: number): void {
+    const { bootId = "", advertiseAddress = null } = this.#advertisementOf(id) ?? {};
+    const current = this.#node.roster.addressOf(id, view);
+    if (advertiseAddress === null || advertiseAddress === current) return;
+    let mismatch = this.#mismatches.get(id);
+    if (mismatch?.bootId !== bootId) {
+      mismatch = { bootId, failingSinceMs: null, nextCheckMs: nowMs };
+      this.#mismatches.set(id, mismatch);
+    }
+    if (nowMs < mismatch.nextCheckMs) return;
+    mismatch.nextCheckMs = Infinity;
+    if (mismatch.isConfirmed === true) this.#propose(id, advertiseAddress, mismatch);
+    else void this.#check(id, advertiseAddress, view, mismatch);
+  }
+
+  async #check(id: NodeId, address: string, view: RaftView, mismatch: Mismatch): Promise<void> {
+    const { clock } = this.#node;
+    const startMs = clock.nowMs();
+    const hasMoved = await this.#answersOnlyAt(id, address, this.#node.roster.addressOf(id, view));
+    if (this.#mismatches.get(id) !== mismatch) return;
+    if (!hasMoved) {
+      mismatch.failingSinceMs = null;
+      mismatch.nextCheckMs = clock.nowMs() + RECHECK_INTERVAL_MS;
+      return;
+    }
+    mismatch.failingSinceMs ??= startMs;
+    const nowMs = clock.nowMs();
+    if (nowMs - mismatch.failingSinceMs < FAILING_MIN_MS) mismatch.nextCheckMs = nowMs;
+    else this.#propose(id, address, mismatch);
+  }
+
+  /**
+   * An address that works stays: it may be a name or a proxy that the operator prefers. Both are probed at
+   * the same time, so that a member that pauses does not look as if it had moved.
+   */
+  async #answersOnlyAt(id: NodeId, advertised: string, current: string | null): Promise<boolean> {
+    const { probe, transport } = this.#node;
+    if (current !== null && transport.contact(id).address === current) return false;
+    const answers = async (address: string | null): Promise<boolean> =>
+      address !== null && (await probe.ask(id, address)).kind === "answered";
+    const [atAdvertised, atCurrent] = await Promise.all([answers(advertised), answers(current)]);
+    return atAdvertised && !atCurrent;
+  }
+
+  #propose(id: NodeId, address: string, mismatch: Mismatch): void {
+    const { membership, clock } = this.#node;
+    const request: ChangeMembersRequest = {
+      type: "ChangeMembers",
+      requestId: 0,
+      change: { kind: "updateAddress", id, address },
+      expectedConfigurationIndex: this.#configurationIndex,
+      force: false,
+      dryRun: false,
+    };
+    membership.change(request, (outcome) => {
+      const code = outcome.kind === "refused" ? outcome.code : null;
+      mismatch.isConfirmed = code === "conflict" || code === "changeInProgress";
+      const isUnusable = code === "invalid" || code === "quorumAtRisk";
+      mismatch.nextCheckMs = clock.nowMs() + (isUnusable ? RECHECK_INTERVAL_MS : 0);
+    });
+  }
+
+  /** What this node or an admitted peer advertises. Null if the peer is not connected. */
+  #advertisementOf(id: NodeId): Pick<Hello, "bootId" | "advertiseAddress"> | null {
+    const { identity, transport } = this.#node;
+    if (id !== identity.nodeId) return transport.callOf(id);
+    return { bootId: identity.bootId, advertiseAddress: identity.address };
+  }
+}

@@ -1,0 +1,541 @@
+import type {
+  Configuration,
+  LogEntry,
+  LogIndex,
+  NodeId,
+  RaftMessage,
+  RequestId,
+  Term,
+} from "@quorate/wire";
+import { decodeConfiguration } from "@quorate/wire";
+import type { KvResult } from "../../kv/commands/kv-result.ts";
+import type { HardState, RaftConfig, RaftCore, RaftView } from "../../raft/index.ts";
+import { allMembers, checkState, checkTransition, isVoter } from "../../raft/index.ts";
+import type { Coverage } from "./coverage.ts";
+import { requireInvariant } from "./invariant-violation.ts";
+import type { SimDisk } from "../disk/sim-disk.ts";
+import type { Bounds } from "./bounds.ts";
+import { bytesOf, checkMessage, checkUncommitted, checkWindows } from "./bounds.ts";
+import { checkCommitQuorum, checkCommitTerm } from "./commit-quorum.ts";
+import { CommittedLedger } from "./committed-ledger.ts";
+import type { IndexedConfiguration } from "./configuration-mirror.ts";
+import { ConfigurationMirror } from "./configuration-mirror.ts";
+import {
+  checkAppended,
+  checkCampaign,
+  checkCaughtUp,
+  checkInForce,
+  checkNames,
+  checkOrigin,
+} from "./configuration-safety.ts";
+import { checkDurableProgress } from "./durable-progress.ts";
+import { ElectionLedger } from "./election-ledger.ts";
+import { History } from "./history.ts";
+import { checkLeaderAppendOnly } from "./leader-append-only.ts";
+import type { LeaseRead } from "./lease-monitor.ts";
+import { checkLeaseRead, checkLeaseQuorum } from "./lease-monitor.ts";
+import { LogMatching } from "./log-matching.ts";
+import { LogMirror } from "./log-mirror.ts";
+import { checkOwnVote, checkPromise } from "./promises.ts";
+import { checkFollowerProgress } from "./follower-progress.ts";
+import type { StepWorld } from "./steps/step.ts";
+import { StepMonitor } from "./steps/step-monitor.ts";
+import { checkNoLease, checkNoProposals, checkTarget } from "./transfers.ts";
+import { checkViewProgress } from "./view-progress.ts";
+import { VoteLedger } from "./vote-ledger.ts";
+
+/** The checker's record of one process of a node, from start to crash. */
+interface ObservedProcess {
+  readonly node: NodeId;
+  readonly core: RaftCore;
+  readonly mirror: LogMirror;
+  readonly configurations: ConfigurationMirror;
+  view: RaftView;
+  lastApplied: LogIndex;
+  /** An operator requested a membership change in this turn. */
+  isChangeRequested: boolean;
+  /** The term in which it last sent TimeoutNow. */
+  transferTerm: Term | null;
+  /** Null if its individual steps are not checked. */
+  steps: StepMonitor | null;
+}
+
+export interface LineageOptions {
+  /** The entry that the log of a restored lineage begins after. Default: 0. */
+  readonly startIndex?: LogIndex;
+  /** False leaves `history` empty, for commands that its model does not know. Default: true. */
+  readonly checksStore?: boolean;
+}
+
+/**
+ * Observes the memory, disk and messages of every node of one lineage, and checks all invariants
+ * after every event. The cost of a check is proportional to what changed.
+ */
+export class ClusterChecker {
+  readonly history: History = new History(() => this.#coverage.add("clientRetries"));
+  readonly ledger: CommittedLedger;
+  readonly checksStore: boolean;
+  readonly #elections = new ElectionLedger();
+  readonly #votes = new VoteLedger();
+  readonly #logs = new LogMatching();
+  readonly #disks = new Map<NodeId, SimDisk>();
+  readonly #lost = new Set<NodeId>();
+  readonly #processes = new Map<NodeId, ObservedProcess>();
+  readonly #readIds = new Map<NodeId, Set<RequestId>>();
+  readonly #stepWorld: StepWorld = {
+    committedAt: (index) => this.#configurationAt(index).configuration,
+    hasLostEntries: (node) => this.#disks.get(node)?.hasLostEntries ?? true,
+    voteOf: (term, voter) => this.#votes.voteOf(term, voter),
+  };
+  readonly #coverage: Coverage;
+  /** Null disables the checks of limits. */
+  readonly #bounds: Bounds | null;
+  /** Size of the largest entry sent so far. */
+  #largestBytes = 0;
+  /** The committed configurations, oldest first. */
+  readonly #configurations: IndexedConfiguration[];
+  /** Uncommitted configurations that any server ever had. One may be in flight but in no log. */
+  #proposedConfigurations: readonly IndexedConfiguration[] = [];
+
+  constructor(
+    coverage: Coverage,
+    bootstrap: Configuration,
+    bounds: Bounds | null = null,
+    { startIndex = 0, checksStore = true }: LineageOptions = {},
+  ) {
+    this.ledger = new CommittedLedger((entry) => this.#entryCommitted(entry), startIndex);
+    this.checksStore = checksStore;
+    this.#coverage = coverage;
+    this.#bounds = bounds;
+    this.#configurations = [{ index: startIndex, configuration: bootstrap }];
+  }
+
+  /**
+   * The checker of a lineage that goes on from `disks`, some of which are older copies. It shares only
+   * the entries that they know to be committed, and takes over the processes that run on them.
+   */
+  fork(disks: ReadonlyMap<NodeId, SimDisk>): ClusterChecker {
+    const processes = [...this.#processes.values()].filter(
+      ({ node }) => disks.get(node) === this.#disks.get(node),
+    );
+    const index = Math.max(
+      ...[...disks.values()].flatMap((disk) => [
+        disk.hardState.commitIndex,
+        disk.snapshot.lastIncludedIndex,
+      ]),
+      ...processes.map(({ view }) => view.commitIndex),
+    );
+    const { index: startIndex, configuration } = this.#configurationAt(0);
+    const options = { startIndex, checksStore: false };
+    const fork = new ClusterChecker(this.#coverage, configuration, this.#bounds, options);
+    fork.ledger.inherit(this.ledger, index);
+    fork.#configurations.push(...this.#configurations.slice(1).filter((one) => one.index <= index));
+    for (const [node, disk] of disks) fork.nodeAdded(node, disk);
+    for (const observed of processes) {
+      this.#processes.delete(observed.node);
+      fork.#processes.set(observed.node, observed);
+      observed.mirror.committedHashAt = (at) => fork.ledger.chainHashAt(at);
+      if (observed.steps !== null) observed.steps.world = fork.#stepWorld;
+    }
+    return fork;
+  }
+
+  nodeAdded(node: NodeId, disk: SimDisk): void {
+    this.#disks.set(node, disk);
+  }
+
+  /** The disk of `node` is permanently lost. Its past acknowledgements still count. */
+  diskLost(node: NodeId): void {
+    this.#lost.add(node);
+  }
+
+  /**
+   * The latest committed configuration, later ones in any log or on any disk, and those that may
+   * still be in flight.
+   */
+  possibleConfigurations(): readonly [Configuration, ...Configuration[]] {
+    const latest = this.#configurationAt(this.ledger.lastIndex);
+    const inLogs = [...this.#processes.values()].flatMap(({ configurations }) =>
+      configurations.after(latest.index).map(({ configuration }) => configuration),
+    );
+    const onDisks = [...this.#disks].flatMap(([node, { entries }]) =>
+      this.#lost.has(node)
+        ? []
+        : entries
+            .filter(({ kind, index }) => kind === "configuration" && index > latest.index)
+            .map(({ data }) => decodeConfiguration(data)),
+    );
+    const proposed = this.#proposedConfigurations
+      .filter(({ index }) => index > this.ledger.lastIndex)
+      .map(({ configuration }) => configuration);
+    return [latest.configuration, ...inLogs, ...onDisks, ...proposed];
+  }
+
+  /** A process has recovered from its disk. */
+  nodeStarted(node: NodeId, core: RaftCore): void {
+    // Check the recovered commit index as if it had just advanced from 0.
+    const view = { ...core.view(), commitIndex: 0, lastApplied: 0 };
+    const observed = {
+      node,
+      core,
+      mirror: new LogMirror((index) => this.ledger.chainHashAt(index)),
+      configurations: new ConfigurationMirror(),
+      view,
+      lastApplied: core.view().lastApplied,
+      isChangeRequested: false,
+      transferTerm: null,
+      steps: null,
+    };
+    this.#processes.set(node, observed);
+    this.#observe(observed);
+  }
+
+  /** Starts checking every step of `core`, which has just started. */
+  checkSteps(core: RaftCore, config: RaftConfig): void {
+    const observed = this.#processes.get(config.nodeId);
+    if (observed === undefined) return;
+    const readIds = this.#readIds.get(config.nodeId) ?? new Set();
+    this.#readIds.set(config.nodeId, readIds);
+    observed.steps = new StepMonitor(core, { config, world: this.#stepWorld, readIds });
+  }
+
+  /** `node` has restored a snapshot that ends at `index`. */
+  restored(node: NodeId, index: LogIndex, stateHash: string): void {
+    const observed = this.#processes.get(node);
+    if (observed === undefined) return;
+    observed.lastApplied = index;
+    this.ledger.restored(node, index, stateHash);
+  }
+
+  nodeCrashed(node: NodeId): void {
+    this.#processes.delete(node);
+  }
+
+  /** An operator asks `node` for a membership change, so what it appends now is not automatic. */
+  changeRequested(node: NodeId): void {
+    const observed = this.#processes.get(node);
+    if (observed !== undefined) observed.isChangeRequested = true;
+  }
+
+  /** The process of `node` has run a turn of its event loop. */
+  turnEnded(node: NodeId): void {
+    const observed = this.#processes.get(node);
+    if (observed !== undefined) this.#observe(observed);
+  }
+
+  /** `node` sends a message. Whatever the message promises must be durable. */
+  messageSent(node: NodeId, to: NodeId, message: RaftMessage): void {
+    const disk = this.#disks.get(node);
+    if (disk !== undefined) checkPromise(node, to, message, disk);
+    if (this.#bounds !== null) checkMessage(node, message, this.#bounds);
+    if (message.type === "TimeoutNow") this.#checkTransfer(node, to, message.term);
+    if (message.type === "AppendEntries") {
+      this.#elections.leaderSeen(message.term, node);
+      for (const entry of message.entries) {
+        this.#largestBytes = Math.max(this.#largestBytes, bytesOf([entry]));
+      }
+    }
+    if (message.type === "RequestVote") this.#votes.voteGranted(message.term, node, node);
+    if (message.type === "RequestVoteReply" && message.voteGranted) {
+      this.#votes.voteGranted(message.term, node, to);
+    }
+  }
+
+  #checkTransfer(node: NodeId, to: NodeId, term: Term): void {
+    const observed = this.#processes.get(node);
+    const disk = this.#disks.get(to);
+    if (observed === undefined || disk === undefined) return;
+    const view = observed.core.view();
+    observed.transferTerm = term;
+    // The leader cannot know yet about entries that disk damage has just destroyed.
+    const hadAll = disk.chainHashAt(view.lastLogIndex) !== null;
+    const lastIndex = hadAll ? view.lastLogIndex : disk.lastIndex;
+    checkTarget(node, view, { to, lastIndex }, (index) => observed.core.entryAt(index));
+  }
+
+  /**
+   * `node` would serve a read under its lease. That requires a quorum that will not yet vote for
+   * another node (Diss. §6.4.1). A server that is down counts, because it withholds its vote after
+   * a restart.
+   */
+  leaseHeld(node: NodeId, { commitIndex, configuration }: RaftView, read: LeaseRead): void {
+    checkLeaseRead(node, read, this.history.floor);
+    const committed = this.#configurationAt(commitIndex).configuration;
+    checkLeaseQuorum(
+      node,
+      [committed, configuration],
+      (id) => id === node || this.#processes.get(id)?.steps?.withholdsVote !== false,
+    );
+  }
+
+  becameDurable(node: NodeId, before: HardState, disk: SimDisk): void {
+    checkDurableProgress(node, before, disk);
+    this.#checkSnapshotPoint(node, disk);
+    this.#logs.entrySeen(
+      disk.lastIndex,
+      disk.lastTerm,
+      disk.chainHashAt(disk.lastIndex) ?? 0,
+      node,
+    );
+  }
+
+  /** A snapshot contains the configuration as of its last index (Raft §7). */
+  #checkSnapshotPoint(node: NodeId, { snapshot }: SimDisk): void {
+    const { lastIncludedIndex, configurationIndex: index, configuration } = snapshot;
+    if (lastIncludedIndex === 0) return;
+    checkInForce(node, { index, configuration }, this.#configurationAt(lastIncludedIndex));
+  }
+
+  /** `node` has applied the next entry of its log. */
+  applied(node: NodeId, entry: LogEntry, result: KvResult | null, stateHash: string): void {
+    const observed = this.#processes.get(node);
+    if (observed === undefined) return;
+    if (this.ledger.lastIndex < entry.index) this.#observe(observed);
+    requireInvariant(
+      entry.index === observed.lastApplied + 1,
+      "State Machine Safety",
+      () => `${node} applied entry ${entry.index} after entry ${observed.lastApplied}`,
+    );
+    observed.lastApplied = entry.index;
+    this.ledger.applied(node, entry, stateHash);
+    if (result !== null && this.checksStore) this.history.applied(node, entry, result);
+  }
+
+  #observe(observed: ObservedProcess): void {
+    const { node, core, view: before } = observed;
+    const view = core.view();
+    checkState(core, view);
+    observed.view = view;
+    checkTransition(before, view);
+    checkViewProgress(node, before, view);
+    const usedBefore = this.#inForce(observed, before);
+    this.#countSnapshotOverlaps(observed, before, view);
+    const added = this.#followLog(observed, before, view);
+    this.#checkMembers(observed, before, view, added);
+    observed.isChangeRequested = false;
+    if (view.role === "leader") this.#checkLeader(observed, before, view);
+    else if (before.role === "leader") this.#leaderDeposed(node, view);
+    const knownBefore = this.ledger.lastIndex;
+    for (let index = before.commitIndex + 1; index <= view.commitIndex; index++) {
+      this.#committed(observed, view, index);
+    }
+    if (this.ledger.lastIndex > knownBefore) this.#checkCommit(observed, view, usedBefore);
+    observed.steps?.observed(view);
+  }
+
+  /** Must be called before the log mirror is updated. */
+  #countSnapshotOverlaps(
+    { core, mirror }: ObservedProcess,
+    before: RaftView,
+    view: RaftView,
+  ): void {
+    const { snapshotIndex, configurationIndex } = view;
+    if (snapshotIndex === before.snapshotIndex) return;
+    if (configurationIndex > snapshotIndex) this.#coverage.add("changesBehindSnapshots");
+    const replaced = mirror.entryAt(snapshotIndex);
+    if (replaced !== null && replaced.term !== core.termAt(snapshotIndex)) {
+      this.#coverage.add("snapshotsOverOtherLogs");
+      if (before.configurationIndex > snapshotIndex) this.#coverage.add("snapshotsOverChanges");
+    }
+  }
+
+  #followLog(
+    { node, core, mirror, configurations }: ObservedProcess,
+    before: RaftView,
+    view: RaftView,
+  ): readonly IndexedConfiguration[] {
+    const { truncatedFrom, newFrom } = mirror.follow(
+      view.lastLogIndex,
+      (index) => core.entryAt(index),
+      view.firstLogIndex,
+    );
+    if (truncatedFrom !== null) {
+      this.#coverage.add("truncations");
+      checkLeaderAppendOnly(node, before, view, truncatedFrom);
+    }
+    for (let index = newFrom; index <= mirror.lastIndex; index++) {
+      const term = mirror.entryAt(index)?.term ?? 0;
+      this.#logs.entrySeen(index, term, mirror.chainHashAt(index) ?? 0, node);
+    }
+    const added = configurations.follow(newFrom, mirror.lastIndex, (index) =>
+      mirror.entryAt(index),
+    );
+    if (added.length > 0) {
+      this.#proposedConfigurations = [...this.#proposedConfigurations, ...added].filter(
+        ({ index }) => index > this.ledger.lastIndex,
+      );
+    }
+    return added;
+  }
+
+  #checkMembers(
+    observed: ObservedProcess,
+    before: RaftView,
+    view: RaftView,
+    added: readonly IndexedConfiguration[],
+  ): void {
+    const { node, configurations, mirror } = observed;
+    if (view.configurationIndex < before.configurationIndex) {
+      this.#coverage.add("configurationsRolledBack");
+    }
+    if (view.role !== before.role && view.votesGranted !== null) {
+      this.#checkCampaign(observed, before, view);
+    }
+    const beforeFirst = view.firstLogIndex - 1;
+    const latest = configurations.lastAfter(beforeFirst);
+    const changed = added.length > 0 || view.configurationIndex !== before.configurationIndex;
+    if (latest !== null && changed) {
+      const { configurationIndex: index, configuration } = view;
+      checkInForce(node, { index, configuration }, latest);
+    }
+    if (view.role !== "leader" || before.role !== "leader") return;
+    if (view.currentTerm !== before.currentTerm) return;
+    const base = this.#configurationAt(beforeFirst);
+    for (const appended of added) {
+      if (!observed.isChangeRequested) this.#checkPromoted(observed, view, appended);
+      checkAppended({
+        leader: node,
+        leaderTerm: view.currentTerm,
+        before: configurations.between(beforeFirst, appended.index) ?? base,
+        appended,
+        commitIndex: view.commitIndex,
+        commitTerm: mirror.entryAt(view.commitIndex)?.term ?? 0,
+      });
+    }
+  }
+
+  #checkCampaign(
+    { node, configurations }: ObservedProcess,
+    before: RaftView,
+    view: RaftView,
+  ): void {
+    // If several ticks run at once, the first may start the campaign and a later one the stall.
+    requireInvariant(
+      !before.isStalled || !view.isStalled,
+      "No Disruption",
+      () => `${node} campaigns although its disk is stalled`,
+    );
+    const { commitIndex } = view;
+    const known = [this.#configurationAt(commitIndex), ...configurations.after(commitIndex)];
+    checkCampaign(
+      node,
+      known.map(({ configuration }) => configuration),
+    );
+  }
+
+  #checkPromoted(
+    { node, configurations }: ObservedProcess,
+    view: RaftView,
+    to: IndexedConfiguration,
+  ): void {
+    const beforeFirst = view.firstLogIndex - 1;
+    const base = this.#configurationAt(beforeFirst);
+    const before = configurations.between(beforeFirst, to.index) ?? base;
+    for (const id of before.configuration.staging) {
+      const peer = view.peers.find((one) => one.id === id);
+      const stagedAt = configurations.stagedAt(id, to.index, { ...base, index: beforeFirst });
+      if (peer === undefined || stagedAt === null) continue;
+      if (to.configuration.voters.includes(id)) checkCaughtUp(node, stagedAt, peer);
+    }
+  }
+
+  /** The configuration that the process must use, according to its log. */
+  #inForce({ configurations }: ObservedProcess, view: RaftView): Configuration {
+    const beforeFirst = view.firstLogIndex - 1;
+    const indexed = configurations.lastAfter(beforeFirst) ?? this.#configurationAt(beforeFirst);
+    return indexed.configuration;
+  }
+
+  /** The latest committed configuration up to `index`. */
+  #configurationAt(index: LogIndex): IndexedConfiguration {
+    const upTo = Math.max(index, this.ledger.startIndex);
+    const indexed = this.#configurations.findLast((one) => one.index <= upTo);
+    if (indexed === undefined) throw new RangeError(`no configuration at ${index}`);
+    return indexed;
+  }
+
+  #entryCommitted(entry: LogEntry): void {
+    const batch = this.checksStore ? this.history.entryCommitted(entry) : [];
+    if (batch.length > 1) this.#coverage.add("entriesOfSeveralChanges");
+    if (batch.some(({ kind }) => kind === "txn")) this.#coverage.add("entriesWithTransactions");
+    if (entry.kind === "configuration") this.#configurationCommitted(entry);
+  }
+
+  #configurationCommitted({ index, data }: LogEntry): void {
+    const { configuration: before } = this.#configurationAt(index);
+    const configuration = decodeConfiguration(data);
+    checkNames(index, before, configuration);
+    checkOrigin(index, before, configuration);
+    if (before.origin === undefined && configuration.origin !== undefined) {
+      this.#coverage.add("originsMinted");
+    }
+    this.#configurations.push({ index, configuration });
+    const isJoint = configuration.votersOutgoing.length > 0;
+    if (isJoint) this.#coverage.add("configurationsEntered");
+    else if (before.votersOutgoing.length > 0) this.#coverage.add("configurationsLeft");
+    const promoted = before.learners.filter((id) => configuration.voters.includes(id));
+    this.#coverage.add("promotions", promoted.length);
+    const added = configuration.learners.filter((id) => !before.learners.includes(id));
+    this.#coverage.add("learnersAdded", added.length);
+    const members = allMembers(configuration);
+    const removed = allMembers(before).filter((id) => !members.includes(id));
+    this.#coverage.add("removals", removed.length);
+  }
+
+  #leaderDeposed(node: NodeId, view: RaftView): void {
+    this.#coverage.add("leadersDeposed");
+    if (view.isStalled) this.#coverage.add("stalledLeadersDeposed");
+    const isRemoved = !isVoter(view.configuration, node);
+    if (isRemoved && view.configurationIndex <= view.commitIndex) {
+      this.#coverage.add("leadersRemoved");
+    }
+  }
+
+  #checkLeader(observed: ObservedProcess, before: RaftView, view: RaftView): void {
+    const { node, core, mirror, transferTerm } = observed;
+    if (before.role !== "leader" || before.currentTerm !== view.currentTerm) {
+      this.#coverage.add("elections");
+      this.#elections.leaderSeen(view.currentTerm, node);
+      this.ledger.leaderElected(node, view.currentTerm, (index) => mirror.chainHashAt(index));
+      const disk = this.#disks.get(node);
+      if (disk !== undefined) checkOwnVote(node, view.currentTerm, disk);
+    }
+    if (transferTerm === view.currentTerm) checkNoLease(node, core.leaseReadIndex());
+    checkNoProposals(node, before, view, (index) => mirror.entryAt(index));
+    if (this.#bounds !== null) {
+      checkWindows(node, view, this.#bounds, this.#largestBytes);
+      if (view.lastLogIndex > before.lastLogIndex) {
+        checkUncommitted(node, view, this.#bounds, (index) => mirror.entryAt(index));
+      }
+    }
+    for (const peer of view.peers) {
+      const disk = this.#disks.get(peer.id);
+      if (disk === undefined) continue;
+      const own = (index: LogIndex): number | null => mirror.chainHashAt(index);
+      checkFollowerProgress(node, view, peer, { own, peer: disk });
+    }
+  }
+
+  #committed({ node, mirror }: ObservedProcess, view: RaftView, index: LogIndex): void {
+    const entry = mirror.entryAt(index);
+    const chainHash = mirror.chainHashAt(index);
+    if (entry === null || chainHash === null) return;
+    const isFirst = this.ledger.committed(node, view.currentTerm, entry, chainHash);
+    if (isFirst) this.#coverage.add("entriesCommitted");
+  }
+
+  /** This node has advanced the cluster's commit index, so a quorum's disks must hold the entry. */
+  #checkCommit(observed: ObservedProcess, view: RaftView, usedBefore: Configuration): void {
+    const { mirror } = observed;
+    const index = view.commitIndex;
+    checkCommitQuorum(
+      index,
+      mirror.chainHashAt(index) ?? 0,
+      [usedBefore, this.#inForce(observed, view)],
+      (id) => this.#disks.get(id)?.chainHashAt(index) ?? null,
+    );
+    if (view.role === "leader") {
+      checkCommitTerm(index, mirror.entryAt(index)?.term ?? 0, view.currentTerm);
+    }
+  }
+}

@@ -1,0 +1,61 @@
+import type { Configuration, LogEntry, LogIndex, NodeId } from "@quorate/wire";
+import { decodeConfiguration } from "@quorate/wire";
+
+/** A configuration and the index of its entry; 0 for the bootstrap configuration. */
+export interface IndexedConfiguration {
+  readonly index: LogIndex;
+  readonly configuration: Configuration;
+}
+
+/** The configurations in one process's log, as the checker reads them from the entries. */
+export class ConfigurationMirror {
+  #configurations: IndexedConfiguration[] = [];
+
+  /** The log has changed from `newFrom` on. Returns the configurations that were added. */
+  follow(
+    newFrom: LogIndex,
+    lastIndex: LogIndex,
+    entryAt: (index: LogIndex) => LogEntry | null,
+  ): readonly IndexedConfiguration[] {
+    this.#configurations = this.#configurations.filter(({ index }) => index < newFrom);
+    const added: IndexedConfiguration[] = [];
+    for (let index = newFrom; index <= lastIndex; index++) {
+      const entry = entryAt(index);
+      if (entry?.kind !== "configuration") continue;
+      added.push({ index, configuration: decodeConfiguration(entry.data) });
+    }
+    this.#configurations.push(...added);
+    return added;
+  }
+
+  /** The last one above `beforeFirst`, or null. */
+  lastAfter(beforeFirst: LogIndex): IndexedConfiguration | null {
+    const last = this.#configurations.at(-1);
+    return last === undefined || last.index <= beforeFirst ? null : last;
+  }
+
+  /** The last one above `beforeFirst` and below entry `index`, or null: none in this log. */
+  between(beforeFirst: LogIndex, index: LogIndex): IndexedConfiguration | null {
+    const last = this.#configurations.findLast((indexed) => indexed.index < index) ?? null;
+    return last === null || last.index <= beforeFirst ? null : last;
+  }
+
+  /**
+   * The index at which `id` began to catch up. It must be staging in the last configuration below
+   * `index`. Null if it already was in `base`, the configuration at the start of this log.
+   */
+  stagedAt(id: NodeId, index: LogIndex, base: IndexedConfiguration): LogIndex | null {
+    let first: LogIndex | null = null;
+    for (const indexed of [base, ...this.after(base.index)].toReversed()) {
+      if (indexed.index >= index) continue;
+      if (!indexed.configuration.staging.includes(id)) return first;
+      first = indexed.index;
+    }
+    return null;
+  }
+
+  /** The configurations above `index`. */
+  after(index: LogIndex): readonly IndexedConfiguration[] {
+    return this.#configurations.filter((indexed) => indexed.index > index);
+  }
+}

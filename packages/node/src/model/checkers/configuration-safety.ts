@@ -1,0 +1,137 @@
+import type { Configuration, LogIndex, NodeId, Term } from "@quorate/wire";
+import type { PeerView } from "../../raft/index.ts";
+import { allMembers, allVoters, hasQuorum } from "../../raft/index.ts";
+import { requireInvariant } from "./invariant-violation.ts";
+import type { IndexedConfiguration } from "./configuration-mirror.ts";
+
+/** A configuration that a leader appends, and the leader's state at that moment. */
+export interface AppendedConfiguration {
+  readonly leader: NodeId;
+  readonly leaderTerm: Term;
+  /** The previous configuration. */
+  readonly before: IndexedConfiguration;
+  readonly appended: IndexedConfiguration;
+  readonly commitIndex: LogIndex;
+  /** Term of the entry at `commitIndex`. */
+  readonly commitTerm: Term;
+}
+
+/**
+ * One membership change at a time (Raft §6): the previous one is committed, the leader has
+ * committed an entry of its own term (the bug found in 2015), and every quorum of the previous
+ * configuration overlaps every quorum of the next.
+ */
+export function checkAppended(change: AppendedConfiguration): void {
+  const { leader, leaderTerm, before, appended, commitIndex, commitTerm } = change;
+  requireInvariant(
+    before.index <= commitIndex,
+    "Configuration Safety",
+    () =>
+      `${leader} appended a configuration at ${appended.index} while the one at ` +
+      `${before.index} is uncommitted`,
+  );
+  // A joint configuration has only one possible successor, whichever leader appends it.
+  requireInvariant(
+    commitTerm === leaderTerm || before.configuration.votersOutgoing.length > 0,
+    "Configuration Safety",
+    () => `${leader} changes members before it committed an entry of its term ${leaderTerm}`,
+  );
+  requireInvariant(
+    quorumsOverlap(before.configuration, appended.configuration),
+    "Configuration Safety",
+    () =>
+      `${leader} goes from ${describe(before.configuration)} to ` +
+      `${describe(appended.configuration)}: their quorums do not overlap`,
+  );
+}
+
+/** The configuration in force is the latest in the log, committed or not (Raft §6). */
+export function checkInForce(
+  node: NodeId,
+  used: IndexedConfiguration,
+  latest: IndexedConfiguration,
+): void {
+  requireInvariant(
+    used.index === latest.index && describe(used.configuration) === describe(latest.configuration),
+    "Configuration Safety",
+    () =>
+      `${node} uses the configuration of entry ${used.index}, ${describe(used.configuration)}; ` +
+      `the latest is at ${latest.index}, ${describe(latest.configuration)}`,
+  );
+}
+
+/**
+ * A server campaigns only if it is a voter in one of `members`: the configurations from the last
+ * that it knows to be committed to the latest in its log (Diss. §4.2.2).
+ */
+export function checkCampaign(node: NodeId, members: readonly Configuration[]): void {
+  requireInvariant(
+    members.some((one) => allVoters(one).includes(node)),
+    "Configuration Safety",
+    () => `${node} campaigns, but is a voter in none of ${members.map(describe).join(", ")}`,
+  );
+}
+
+/**
+ * An id is never reused. A removed member is retired permanently, or it could return with an empty
+ * disk and forget the votes that it cast.
+ */
+export function checkNames(index: LogIndex, before: Configuration, after: Configuration): void {
+  const members = allMembers(after);
+  const gone = allMembers(before).filter((id) => !members.includes(id));
+  const forgotten = [...before.retired, ...gone].find((id) => !after.retired.includes(id));
+  requireInvariant(
+    forgotten === undefined,
+    "Configuration Safety",
+    () => `the configuration at ${index} does not list ${forgotten ?? ""} as retired`,
+  );
+  const rejoined = members.find((id) => after.retired.includes(id));
+  requireInvariant(
+    rejoined === undefined,
+    "Configuration Safety",
+    () => `${rejoined ?? ""}, which was removed before, is a member again at entry ${index}`,
+  );
+}
+
+/**
+ * A cluster's origin never changes. A server that lost it could mistake another cluster's data for
+ * its own.
+ */
+export function checkOrigin(index: LogIndex, before: Configuration, after: Configuration): void {
+  requireInvariant(
+    before.origin === undefined || before.origin.id === after.origin?.id,
+    "Configuration Safety",
+    () =>
+      `the origin changed from ${before.origin?.id ?? ""} to ${after.origin?.id ?? "none"} at ` +
+      `entry ${index}`,
+  );
+}
+
+/**
+ * A leader promotes a staging server automatically only after a catch-up round (Diss. §4.2.1). The
+ * server then has the leader's log as of the start of the round, which includes the entry that
+ * staged it.
+ */
+export function checkCaughtUp(leader: NodeId, stagedAt: LogIndex, peer: PeerView): void {
+  requireInvariant(
+    peer.matchIndex >= stagedAt,
+    "Configuration Safety",
+    () =>
+      `${leader} promoted ${peer.id}, which was staged at entry ${stagedAt} but has only ` +
+      `${peer.matchIndex} entries`,
+  );
+}
+
+/** Whether each quorum of one shares a server with each quorum of the other. */
+export function quorumsOverlap(one: Configuration, other: Configuration): boolean {
+  const ids = [...new Set([...allVoters(one), ...allVoters(other)])];
+  for (let set = 0; set < 2 ** ids.length; set++) {
+    const isIn = (id: NodeId): boolean => ((set >> ids.indexOf(id)) & 1) === 1;
+    if (hasQuorum(one, isIn) && hasQuorum(other, (id) => !isIn(id))) return false;
+  }
+  return true;
+}
+
+function describe({ voters, votersOutgoing, learners, staging }: Configuration): string {
+  return [voters, votersOutgoing, learners, staging].map((ids) => ids.join(",")).join("/");
+}

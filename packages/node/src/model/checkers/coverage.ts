@@ -1,0 +1,278 @@
+/**
+ * Events that a simulation counts. A campaign (a run of many seeds) in which one never occurred
+ * proves little.
+ */
+export const COVERAGE_MARKS = [
+  "elections",
+  "leadersDeposed",
+  "truncations",
+  "entriesCommitted",
+  "writesAcknowledged",
+  "writesRefused",
+  "writesUnknown",
+  "readsAnswered",
+  "readsByFollowers",
+  "readsBehindWrites",
+  "crashes",
+  "crashesThatLostWrites",
+  "restarts",
+  "pauses",
+  "partitions",
+  "oneWayPartitions",
+  "bridges",
+  "messagesCut",
+  "drops",
+  "duplicates",
+  "reorders",
+  "replays",
+  "slowSyncs",
+  "peerDownNotices",
+  "earlyTimeouts",
+  "transfersMoved",
+  "evenSizedClusters",
+  "snapshotsTaken",
+  "snapshotsInstalled",
+  "snapshotResumes",
+  "snapshotsOverOtherLogs",
+  "snapshotsOverChanges",
+  "changesBehindSnapshots",
+  "snapshotsDamaged",
+  "originsMinted",
+  "configurationsEntered",
+  "configurationsLeft",
+  "configurationsRolledBack",
+  "learnersAdded",
+  "promotions",
+  "removals",
+  "leadersRemoved",
+  "changesRefused",
+  "removedServersReturned",
+  "sessionsOpened",
+  "sessionsExpired",
+  "duplicatesAnswered",
+  "answersOutOfTurn",
+  "commandsThatAreNone",
+  "newcomersPromoted",
+  "silentNewcomersGivenUp",
+  "removedServersTold",
+  "leaseReads",
+  "disksDamaged",
+  "snapshotsRotten",
+  "wipes",
+  "lostServersReplaced",
+  "tornWrites",
+  "sqliteRuns",
+  "databasesRotten",
+  "sqliteRepairs",
+  "snapshotPiecesTorn",
+  "disksFull",
+  "writesThatFoundNoRoom",
+  "writesRefusedByFullDisks",
+  "disksStalled",
+  "stalledLeadersDeposed",
+  "stalledLeadersReplaced",
+  "syncsFailed",
+  "readOnlyDisks",
+  "clockJumps",
+  "clockStalls",
+  "longPauses",
+  "healsUndisturbed",
+  "leadershipHandedOver",
+  "deafLeadersReplaced",
+  "streamResets",
+  "streamsResumed",
+  "halfOpenLinks",
+  "oneByteReads",
+  "slowReaders",
+  "backPressure",
+  "connectionsRefused",
+  "connectionsDropped",
+  "connectionsOverLimit",
+  "strangersRefused",
+  "historiesKeptApart",
+  "clientRetries",
+  "sessionsByClientLibrary",
+  "writesThroughBalancer",
+  "sessionsExpiredInLibrary",
+  "writesUnknownBySession",
+  "eventsFollowed",
+  "streamsFollowedOn",
+  "conditionsMet",
+  "conditionsUnmet",
+  "streamRuns",
+  "thinRuns",
+  "snapshotsOverThinLinks",
+  "clientPauses",
+  "clientCuts",
+  "streamsResetAfterCut",
+  "clocksDrifting",
+  "changedEntriesRefused",
+  "secondProcessesRefused",
+  "secondBootstrapsRefused",
+  "snapshotsForged",
+  "forgedSnapshotsRefused",
+  "tidyingsFailed",
+  "readsAfterHiccups",
+  "formerMembersRefused",
+  "unreadableMembersRefused",
+  "quorumsKept",
+  "wrongAddressesCorrected",
+  "addressesMistaken",
+  "storeChangesAcknowledged",
+  "transactionsUnmet",
+  "storeChangesRefused",
+  "transactionsRepeated",
+  "rangesOfThePast",
+  "rangesCompacted",
+  "changesWatched",
+  "watchesResumed",
+  "changesWatchedInLibrary",
+  "watchesCompacted",
+  "watchesOverSnapshots",
+  "leasesEnded",
+  "leasesEndedByOtherLeaders",
+  "entriesOfSeveralChanges",
+  "entriesWithTransactions",
+  "locksTaken",
+] as const;
+
+/** The marks that a campaign with applications must reach instead. */
+export const APPLICATION_MARKS = [
+  "applicationRuns",
+  "locksLost",
+  "permitsTaken",
+  "clustersRebuilt",
+  "clustersRestored",
+  "disksRolledBack",
+  "outages",
+  "addressesTakenOver",
+  "programsStalled",
+  "transactionsRetried",
+  "historyChangesReported",
+  "watchesEndedByNewHistories",
+  "mirrorsReloaded",
+  "registrationsLost",
+] as const;
+
+/** The marks that a campaign with permissions must reach instead. */
+export const PERMISSION_MARKS = [
+  "permissionRuns",
+  "accessChanges",
+  "permissionsDenied",
+  "credentialsDenied",
+  "deniedWhenApplied",
+  "watchesRevoked",
+] as const;
+
+/** The marks that a campaign with clients of etcd's API must reach instead. */
+export const ETCD_MARKS = [
+  "etcdRuns",
+  "etcdWritesAcknowledged",
+  "etcdWritesForwarded",
+  "etcdWritesRefused",
+  "etcdTimeoutsApplied",
+  "etcdRetriesDeduplicated",
+  "etcdSessionsExpired",
+  "etcdReads",
+  "etcdLeasesRenewed",
+] as const;
+
+const ALL_MARKS: readonly CoverageMark[] = [
+  ...COVERAGE_MARKS,
+  ...APPLICATION_MARKS,
+  ...PERMISSION_MARKS,
+  ...ETCD_MARKS,
+];
+
+/** How often another event must occur before a mark is required. */
+export interface MarkThreshold {
+  readonly of: CoverageMark | "seeds";
+  readonly atLeast: number;
+}
+
+/**
+ * Marks that are required only after enough opportunities. Each threshold is well above 9.2 / p,
+ * where p is the share of opportunities that reach the mark. At 9.2 / p, one correct campaign in
+ * 10,000 would miss the mark by chance.
+ */
+export const RARE_MARKS: Readonly<Partial<Record<CoverageMark, MarkThreshold>>> = {
+  configurationsRolledBack: { of: "seeds", atLeast: 500 },
+  sessionsExpired: { of: "seeds", atLeast: 500 },
+  snapshotsRotten: { of: "seeds", atLeast: 500 },
+  snapshotsForged: { of: "seeds", atLeast: 500 },
+  forgedSnapshotsRefused: { of: "snapshotsForged", atLeast: 20 },
+  writesRefusedByFullDisks: { of: "seeds", atLeast: 500 },
+  entriesWithTransactions: { of: "seeds", atLeast: 1000 },
+  transactionsRepeated: { of: "seeds", atLeast: 1000 },
+  watchesCompacted: { of: "seeds", atLeast: 1000 },
+  watchesOverSnapshots: { of: "seeds", atLeast: 1000 },
+  snapshotResumes: { of: "seeds", atLeast: 1000 },
+  snapshotPiecesTorn: { of: "seeds", atLeast: 1000 },
+  secondBootstrapsRefused: { of: "sqliteRuns", atLeast: 5 },
+  secondProcessesRefused: { of: "secondBootstrapsRefused", atLeast: 50 },
+  databasesRotten: { of: "sqliteRuns", atLeast: 60 },
+  sqliteRepairs: { of: "sqliteRuns", atLeast: 120 },
+  tidyingsFailed: { of: "sqliteRuns", atLeast: 200 },
+  thinRuns: { of: "seeds", atLeast: 1500 },
+  snapshotsOverThinLinks: { of: "thinRuns", atLeast: 10 },
+  streamResets: { of: "streamRuns", atLeast: 30 },
+  oneByteReads: { of: "streamRuns", atLeast: 30 },
+  slowReaders: { of: "streamRuns", atLeast: 30 },
+  connectionsOverLimit: { of: "streamRuns", atLeast: 30 },
+  clientRetries: { of: "streamRuns", atLeast: 40 },
+  clientPauses: { of: "streamRuns", atLeast: 30 },
+  historiesKeptApart: { of: "streamRuns", atLeast: 30 },
+  clientCuts: { of: "streamRuns", atLeast: 30 },
+  streamsResetAfterCut: { of: "streamRuns", atLeast: 30 },
+  eventsFollowed: { of: "streamRuns", atLeast: 30 },
+  streamsFollowedOn: { of: "streamRuns", atLeast: 30 },
+  sessionsExpiredInLibrary: { of: "streamRuns", atLeast: 30 },
+  quorumsKept: { of: "newcomersPromoted", atLeast: 100 },
+  wrongAddressesCorrected: { of: "streamRuns", atLeast: 40 },
+  addressesMistaken: { of: "streamRuns", atLeast: 100 },
+  changesWatchedInLibrary: { of: "streamRuns", atLeast: 40 },
+  locksTaken: { of: "streamRuns", atLeast: 30 },
+  writesUnknownBySession: { of: "streamRuns", atLeast: 100 },
+};
+
+export type CoverageMark = (
+  | typeof COVERAGE_MARKS
+  | typeof APPLICATION_MARKS
+  | typeof PERMISSION_MARKS
+  | typeof ETCD_MARKS
+)[number];
+
+/** Counts by mark. */
+export type CoverageCounts = Readonly<Partial<Record<CoverageMark, number>>>;
+
+/** How often each coverage mark was reached. */
+export class Coverage {
+  readonly #counts = new Map<CoverageMark, number>();
+
+  add(mark: CoverageMark, count = 1): void {
+    this.#counts.set(mark, this.count(mark) + count);
+  }
+
+  count(mark: CoverageMark): number {
+    return this.#counts.get(mark) ?? 0;
+  }
+
+  /** Adds everything that `other` counted. */
+  merge(other: Coverage): void {
+    this.addCounts(other.toJSON());
+  }
+
+  /** Adds counts in the form that {@link toJSON} returns. */
+  addCounts(counts: CoverageCounts): void {
+    for (const mark of ALL_MARKS) this.add(mark, counts[mark] ?? 0);
+  }
+
+  /** The marks that were never reached. */
+  missing(marks: readonly CoverageMark[] = COVERAGE_MARKS): CoverageMark[] {
+    return marks.filter((mark) => this.count(mark) === 0);
+  }
+
+  toJSON(): CoverageCounts {
+    return Object.fromEntries(ALL_MARKS.map((mark) => [mark, this.count(mark)]));
+  }
+}

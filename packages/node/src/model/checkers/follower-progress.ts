@@ -1,0 +1,32 @@
+import type { LogIndex, NodeId } from "@quorate/wire";
+import type { PeerView, RaftView } from "../../raft/index.ts";
+import { requireInvariant } from "./invariant-violation.ts";
+
+/** The part of a disk that this check reads. */
+export interface DurableLog {
+  readonly hardState: { readonly currentTerm: number };
+  chainHashAt(index: LogIndex): number | null;
+}
+
+/**
+ * A leader's record of a follower is accurate (Raft §5.3): the follower's durable log matches the
+ * leader's up to `matchIndex`. A follower in a later term is exempt, as its log may have changed.
+ */
+export function checkFollowerProgress(
+  leader: NodeId,
+  view: RaftView,
+  peer: PeerView,
+  logs: { readonly own: (index: LogIndex) => number | null; readonly peer: DurableLog },
+): void {
+  requireInvariant(
+    peer.nextIndex > peer.matchIndex,
+    "Replication Belief",
+    () => `${leader}: nextIndex of ${peer.id} is not above its matchIndex`,
+  );
+  if (peer.matchIndex === 0 || logs.peer.hardState.currentTerm > view.currentTerm) return;
+  requireInvariant(
+    logs.peer.chainHashAt(peer.matchIndex) === logs.own(peer.matchIndex),
+    "Replication Belief",
+    () => `${leader} believes that ${peer.id} holds its log up to ${peer.matchIndex}: it does not`,
+  );
+}

@@ -1,0 +1,372 @@
+import type { LogEntry, LogIndex, NodeId, SessionOperation } from "@quorate/wire";
+import { decodeCommand, encodeCommand } from "../../kv/commands/command-codec.ts";
+import type {
+  ChangeList,
+  ListedChange,
+  MixedChangeList,
+  CommandEnvelope,
+  DecodedCommand,
+  KeyChange,
+} from "../../kv/commands/kv-command.ts";
+import type { KvResult } from "../../kv/commands/kv-result.ts";
+import type { ModelChange } from "../store/model-store.ts";
+import {
+  lastPositionIn,
+  indexAt,
+  positionBefore,
+  changePosition,
+  withTimesOf,
+} from "./change-position.ts";
+import { requireInvariant } from "./invariant-violation.ts";
+import { SessionLedger } from "./session-ledger.ts";
+import { StoreChecker } from "./store-checker.ts";
+
+/** A client request that has been sent. */
+export interface Operation {
+  readonly client: string;
+  readonly key: Uint8Array;
+  /** The command's bytes, unique to this operation; null for a read. */
+  readonly command: Uint8Array | null;
+  /** The highest index that any client had seen when this was sent. The reply must not be older. */
+  readonly floor: LogIndex;
+}
+
+interface Version {
+  readonly position: number;
+  readonly value: string | null;
+}
+
+/**
+ * Checks the replies to clients against the committed log. The log orders all writes, so three
+ * rules make the history linearizable:
+ * - An acknowledged write is in the log, after everything acknowledged or read before it was sent.
+ * - A read returns the value at some position in the log.
+ * - That position is no earlier than anything acknowledged or read before the read was sent.
+ *
+ * In addition, a write reported as not applied never appears, and no write appears twice.
+ */
+export class History {
+  readonly sessions: SessionLedger = new SessionLedger();
+  readonly store: StoreChecker = new StoreChecker();
+  readonly #versions = new Map<string, Version[]>();
+  readonly #committed = new Map<string, LogIndex>();
+  /** The number of changes in each batched entry. */
+  readonly #changeCounts = new Map<LogIndex, number>();
+  /** Changes whose condition did not hold. */
+  readonly #unmet = new Set<string>();
+  readonly #refused = new Set<string>();
+  /** Entries that contain an invalid command. */
+  readonly #invalid = new Set<LogIndex>();
+  /**
+   * Changes that only one client sends, each with the newest session that had expired when it was
+   * first sent (0: none).
+   */
+  readonly #unique = new Map<string, LogIndex>();
+  /** Changes of which a copy arrived after its session had ended, with the newest such session. */
+  readonly #late = new Map<string, LogIndex>();
+  readonly #onRepeated: () => void;
+  #floor: LogIndex = 0;
+  /** Called with the key of each write when its client receives the acknowledgement. */
+  onAcknowledged: ((key: Uint8Array) => void) | null = null;
+
+  /** `onRepeated` is called when a retry commits a second copy of a unique change in a session. */
+  constructor(onRepeated: () => void = () => undefined) {
+    this.#onRepeated = onRepeated;
+  }
+
+  /** The log index that any operation sent from now on must reach. */
+  get floor(): LogIndex {
+    return this.#floor;
+  }
+
+  /** Records the next committed entry. Returns its changes if it is a batch, and otherwise none. */
+  entryCommitted(entry: LogEntry): readonly ListedChange[] {
+    const command = entry.kind === "command" ? decodeCommand(entry.data) : null;
+    if (command?.kind === "changes" || command?.kind === "mixedChanges") {
+      this.#changesCommitted(entry, command);
+      return command.changes;
+    }
+    this.#commandCommitted(entry, command);
+    return [];
+  }
+
+  #changesCommitted(
+    entry: LogEntry,
+    command: (ChangeList | MixedChangeList) & CommandEnvelope,
+  ): void {
+    this.#changeCounts.set(entry.index, command.changes.length);
+    this.sessions.committed(entry, command);
+    for (const [at, change] of command.changes.entries()) {
+      const data = encodeCommand(change, change);
+      const timed = withTimesOf(command, change);
+      this.#commandCommitted({ ...entry, index: changePosition(entry.index, at), data }, timed);
+    }
+    this.store.committed(entry, command, false);
+  }
+
+  #commandCommitted(entry: LogEntry, command: DecodedCommand | null): void {
+    if (command?.kind === "invalid") this.#invalid.add(entry.index);
+    const isFirst = command !== null && this.sessions.committed(entry, command);
+    const changes = this.store.committed(entry, command, isFirst);
+    for (const change of changes) this.#keyChanged(change);
+    if (command?.kind !== "put" && command?.kind !== "delete") return;
+    const identity = identityOf(command, entry.data);
+    if (command.session !== null) this.#checkSession(identity, command.session, entry.index);
+    const takesEffect = isFirst && !this.store.isUnmet(entry.index);
+    if (isFirst && !takesEffect) this.#unmet.add(identity);
+    else if (command.session === null) this.#committedOnce(identity, entry.index);
+    else this.#committedInSession(identity, entry.index, takesEffect);
+  }
+
+  #keyChanged({ index, record }: ModelChange): void {
+    const version = { position: index, value: record.version === 0 ? null : record.value };
+    const versions = this.#versions.get(record.key);
+    if (versions === undefined) this.#versions.set(record.key, [version]);
+    else versions.push(version);
+  }
+
+  /** `node` has applied a committed entry, with this result. */
+  applied(node: NodeId, entry: LogEntry, result: KvResult): void {
+    const isInvalid = result.kind === "invalid";
+    requireInvariant(
+      isInvalid === this.#invalid.has(entry.index),
+      "Determinism",
+      () =>
+        `${node}: entry ${entry.index} is ${isInvalid ? "valid" : "invalid"}, but its result ` +
+        `is ${result.kind}`,
+    );
+    const changeCount = this.#changeCounts.get(entry.index) ?? 0;
+    const results = result.kind === "changes" ? result.results : [];
+    requireInvariant(
+      results.length === changeCount && (changeCount === 0 || result.kind === "changes"),
+      "Determinism",
+      () =>
+        `${node}: entry ${entry.index} has ${changeCount} changes and ${results.length} results`,
+    );
+    if (result.kind !== "changes") this.#commandApplied(node, entry, result);
+    for (const [at, one] of results.entries()) {
+      this.#commandApplied(node, { ...entry, index: changePosition(entry.index, at) }, one);
+    }
+  }
+
+  #commandApplied(node: NodeId, entry: LogEntry, result: KvResult): void {
+    this.sessions.applied(node, entry, result);
+    this.store.applied(node, entry, result);
+  }
+
+  /** A command outside a session is never retried. */
+  #committedOnce(identity: string, index: LogIndex): void {
+    const first = this.#committed.get(identity);
+    requireInvariant(
+      first === undefined,
+      "Honest Outcomes",
+      () => `a command that was sent once is committed twice: at ${first ?? 0} and ${index}`,
+    );
+    this.#recordEffect(identity, index);
+  }
+
+  /** Once a client has learned that its session expired, it sends no new change in that session. */
+  #checkSession(identity: string, { sessionId }: SessionOperation, index: LogIndex): void {
+    const expiredSession = this.#unique.get(identity) ?? 0;
+    // Random ids have no order, so sessions are compared by the entries that opened them.
+    const openedAt = this.sessions.openedAt(sessionId);
+    requireInvariant(
+      openedAt > expiredSession,
+      "Exactly Once",
+      () =>
+        `the change at ${index} uses the session of entry ${openedAt}, although its client ` +
+        `already knew that the session of entry ${expiredSession} had expired`,
+    );
+    if (this.sessions.isLate(index)) this.#late.set(identity, openedAt);
+  }
+
+  /** Only changes registered as unique are checked, because other clients may send equal ones. */
+  #committedInSession(identity: string, index: LogIndex, takesEffect: boolean): void {
+    if (!this.#unique.has(identity)) return;
+    const first = this.#committed.get(identity);
+    if (first !== undefined) this.#onRepeated();
+    if (!takesEffect) return;
+    requireInvariant(
+      first === undefined,
+      "Exactly Once",
+      () => `a unique change took effect twice: at ${first ?? 0} and ${index}`,
+    );
+    this.#recordEffect(identity, index);
+  }
+
+  #recordEffect(identity: string, index: LogIndex): void {
+    requireInvariant(
+      !this.#refused.has(identity),
+      "Honest Outcomes",
+      () => `the client was told that its write is not applied; it is committed at ${index}`,
+    );
+    this.#committed.set(identity, index);
+  }
+
+  /**
+   * Registers a change as unique: no other client sends it, and it must take effect only once.
+   * `expiredSession` is the newest session that its client knows to have expired; 0: none.
+   */
+  registerUnique({ command }: Operation, expiredSession: LogIndex = 0): void {
+    if (command !== null) this.#unique.set(bytesText(command), expiredSession);
+  }
+
+  /** The newest session that had ended when a copy of this change arrived; 0: none. */
+  expiredSessionFor({ command }: Operation): LogIndex {
+    return command === null ? 0 : (this.#late.get(bytesText(command)) ?? 0);
+  }
+
+  /** A client learned that the session of its change has expired. Returns that session. */
+  sessionExpired(operation: Operation): LogIndex {
+    const expiredSession = this.expiredSessionFor(operation);
+    requireInvariant(
+      expiredSession > 0,
+      "Honest Outcomes",
+      () => `${operation.client} was told that its session expired; the log says otherwise`,
+    );
+    return expiredSession;
+  }
+
+  /**
+   * A unique change was acknowledged at `index`. `isNew`: the put created its key, or the delete
+   * found its key.
+   */
+  uniqueAcknowledged(
+    { client, key, command, floor }: Operation,
+    index: LogIndex,
+    isNew: boolean,
+  ): void {
+    const first = command === null ? undefined : this.#committed.get(bytesText(command));
+    requireInvariant(
+      first !== undefined && indexAt(first) === index && index > floor,
+      "Acknowledged Writes Survive",
+      () =>
+        `a change of ${client}, sent when ${floor} was known, was acknowledged at ${index}; ` +
+        `it took effect at ${first ?? "no index"}`,
+    );
+    const before = this.#valueAt(bytesText(key), positionBefore(first));
+    const isDelete = this.#valueAt(bytesText(key), first) === null;
+    requireInvariant(
+      isNew === (isDelete ? before !== null : before === null),
+      "Exactly Once",
+      () =>
+        `a change of ${client} at ${first} found ${before ?? "no key"}, but its reply disagrees`,
+    );
+    this.#floor = Math.max(this.#floor, index);
+    this.onAcknowledged?.(key);
+  }
+
+  /** A client learned that the key was not at the revision that its change required. */
+  conditionUnmet({ client, command }: Operation): void {
+    const text = command === null ? "" : bytesText(command);
+    requireInvariant(
+      this.#unmet.has(text) && !this.#committed.has(text),
+      "Honest Outcomes",
+      () => `${client} was told that its condition did not hold; the log says otherwise`,
+    );
+  }
+
+  /**
+   * A client received a reply from the state after `index`. That state must include everything that
+   * was known when the request was sent.
+   */
+  reached(client: string, floor: LogIndex, index: LogIndex): void {
+    requireInvariant(
+      index >= floor,
+      "Fresh Reads",
+      () => `${client} got a reply as of ${index}, but ${floor} was known before it asked`,
+    );
+    this.#floor = Math.max(this.#floor, index);
+  }
+
+  /** A client's write was acknowledged at `index`. */
+  writeAcknowledged({ client, key, command, floor }: Operation, index: LogIndex): void {
+    const at = command === null ? undefined : this.#committed.get(bytesText(command));
+    requireInvariant(
+      at === index,
+      "Acknowledged Writes Survive",
+      () => `a write of ${client} was acknowledged at ${index}; the log has it at ${at ?? "none"}`,
+    );
+    requireInvariant(
+      index > floor,
+      "Acknowledged Writes Survive",
+      () => `a write of ${client} was committed at ${index}, but ${floor} was known before it`,
+    );
+    this.#floor = Math.max(this.#floor, index);
+    this.onAcknowledged?.(key);
+  }
+
+  /**
+   * A change in a session was acknowledged by the entry at `index`. `floor` dates from its first
+   * attempt.
+   */
+  changeAcknowledged(
+    change: { readonly sessionId: number; readonly serial: number; readonly floor: LogIndex },
+    index: LogIndex,
+    result: KvResult,
+  ): void {
+    const first = indexAt(this.sessions.acknowledged(change.sessionId, change.serial, result));
+    requireInvariant(
+      first > change.floor && first <= index,
+      "Exactly Once",
+      () =>
+        `a change sent when ${change.floor} was known, and acknowledged at ${index}, took ` +
+        `effect at ${first}`,
+    );
+    this.#floor = Math.max(this.#floor, index);
+  }
+
+  /** A client learned that its write was not applied and never will be. */
+  writeRefused({ client, command }: Operation): void {
+    if (command === null) return;
+    const text = bytesText(command);
+    this.#refused.add(text);
+    const at = this.#committed.get(text);
+    requireInvariant(
+      at === undefined,
+      "Honest Outcomes",
+      () => `${client} was told that its write is not applied; it is committed at ${at ?? 0}`,
+    );
+  }
+
+  /** A client has read `value` (null: no such key) in the state after entry `appliedIndex`. */
+  readAnswered(
+    { client, key, floor }: Operation,
+    appliedIndex: LogIndex,
+    value: Uint8Array | null,
+  ): void {
+    requireInvariant(
+      appliedIndex >= floor,
+      "Fresh Reads",
+      () => `${client} read at ${appliedIndex}, but ${floor} was known before it asked`,
+    );
+    const expected = this.#valueAt(bytesText(key), lastPositionIn(appliedIndex));
+    const actual = value === null ? null : bytesText(value);
+    requireInvariant(
+      actual === expected,
+      "Fresh Reads",
+      () =>
+        `${client} read ${actual ?? "no key"} at ${appliedIndex}; the log implies ` +
+        (expected ?? "no key"),
+    );
+    this.#floor = Math.max(this.#floor, appliedIndex);
+  }
+
+  #valueAt(key: string, at: number): string | null {
+    const versions = this.#versions.get(key) ?? [];
+    return versions.findLast(({ position }) => position <= at)?.value ?? null;
+  }
+}
+
+/** Identifies a change by its content, without the timestamp, condition and session. */
+function identityOf(command: KeyChange & CommandEnvelope, data: Uint8Array): string {
+  const isBare = command.clusterTimeMs === 0 && (command.ifRevision ?? null) === null;
+  if (isBare && command.session === null) return bytesText(data);
+  const { key } = command;
+  if (command.kind === "delete") return bytesText(encodeCommand({ kind: "delete", key }));
+  return bytesText(encodeCommand({ kind: "put", key, value: command.value }));
+}
+
+function bytesText(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString("latin1");
+}

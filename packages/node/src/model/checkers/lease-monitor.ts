@@ -1,0 +1,113 @@
+import type { Configuration, LogIndex, NodeId, RaftMessage, Term } from "@quorate/wire";
+import type { RaftView } from "../../raft/index.ts";
+import { hasQuorum } from "../../raft/index.ts";
+import { requireInvariant } from "./invariant-violation.ts";
+
+/** A confirmation round of a leader. */
+interface Round {
+  readonly term: Term;
+  readonly round: number;
+}
+
+/** The process whose leases are checked. */
+interface MonitoredProcess {
+  readonly isPaused: boolean;
+  /** A clock that keeps running while the process is paused or its machine is suspended. */
+  bootMs(): number;
+}
+
+/**
+ * Checks the leader leases of one process (Diss. §6.4.1). A stalled process cannot know how long it
+ * was stalled, so a round sent before the stall grants no lease after it, whatever the clock shows.
+ * Only a round sent afterwards starts a new lease.
+ */
+export class LeaseMonitor {
+  readonly #node: NodeId;
+  readonly #stallMs: number;
+  readonly #process: MonitoredProcess;
+  #pausedMs = 0;
+  #sent: Round = { term: 0, round: 0 };
+  #sentBeforeStall: Round = { term: 0, round: 0 };
+
+  /** A pause longer than `stallMs` counts as a stall, which the process can detect. */
+  constructor(node: NodeId, stallMs: number, process: MonitoredProcess) {
+    this.#node = node;
+    this.#stallMs = stallMs;
+    this.#process = process;
+  }
+
+  messageSent(message: RaftMessage): void {
+    if (message.type !== "AppendEntries") return;
+    const { term, round } = message;
+    const { term: newest, round: last } = this.#sent;
+    if (term > newest || (term === newest && round > last)) this.#sent = { term, round };
+  }
+
+  /** Must be called before the process is paused. */
+  paused(): void {
+    if (!this.#process.isPaused) this.#pausedMs = this.#process.bootMs();
+  }
+
+  /** Must be called before the process resumes. */
+  resumed(): void {
+    if (!this.#process.isPaused) return;
+    const isStall = this.#process.bootMs() - this.#pausedMs > this.#stallMs;
+    if (isStall) this.#sentBeforeStall = this.#sent;
+  }
+
+  /** The node, in the state `view`, would serve a read under its lease. */
+  check({ currentTerm, confirmedRound }: RaftView): void {
+    const { term, round } = this.#sentBeforeStall;
+    requireInvariant(
+      currentTerm !== term || confirmedRound > round,
+      "Fresh Reads",
+      () =>
+        `${this.#node} holds a lease from round ${confirmedRound} of term ${term}, but it ` +
+        `stalled after round ${round}`,
+    );
+  }
+}
+
+/** The indexes of a read that a leader would serve under its lease now. */
+export interface LeaseRead {
+  readonly readIndex: LogIndex;
+  readonly lastApplied: LogIndex;
+}
+
+/**
+ * A lease read is served immediately from the current state. That state must include the read
+ * index, which must be at least `floor`, the highest index that any client has seen (Diss. §6.4.1).
+ */
+export function checkLeaseRead(
+  node: NodeId,
+  { readIndex, lastApplied }: LeaseRead,
+  floor: LogIndex,
+): void {
+  requireInvariant(
+    readIndex <= lastApplied,
+    "Fresh Reads",
+    () => `${node} would serve a lease read at ${readIndex}, but has applied only ${lastApplied}`,
+  );
+  requireInvariant(
+    readIndex >= floor,
+    "Fresh Reads",
+    () => `${node} would serve a lease read at ${readIndex}, but clients have seen ${floor}`,
+  );
+}
+
+/**
+ * A lease is valid only while no other node can be elected: at this moment of true time, a quorum
+ * must still refuse to vote (Diss. §6.4.1). `inForce` has the committed configuration and its
+ * successor. A new leader needs a quorum of each.
+ */
+export function checkLeaseQuorum(
+  node: NodeId,
+  inForce: readonly Configuration[],
+  withholdsVote: (id: NodeId) => boolean,
+): void {
+  requireInvariant(
+    inForce.some((members) => hasQuorum(members, withholdsVote)),
+    "Fresh Reads",
+    () => `${node} would serve a lease read, but no quorum withholds its votes any more`,
+  );
+}

@@ -1,0 +1,172 @@
+import type { EntryId, LogEntry, LogIndex, NodeId, SessionOperation } from "@quorate/wire";
+import type { DecodedCommand } from "../../kv/commands/kv-command.ts";
+import type { KvResult } from "../../kv/commands/kv-result.ts";
+import { indexAt } from "./change-position.ts";
+import { requireInvariant } from "./invariant-violation.ts";
+
+interface OpenSession {
+  readonly ttlMs: number;
+  lastActiveMs: number;
+  ackedBelow: number;
+  /** Where each serial took effect. */
+  readonly done: Map<number, EntryId>;
+}
+
+/** The expected outcome of an entry in a session. */
+type Verdict =
+  | { readonly kind: "first" }
+  | { readonly kind: "repeat"; readonly of: EntryId }
+  | { readonly kind: "dropped" | "expired" };
+
+/**
+ * Checks exactly-once semantics (Diss. §6.3) from the committed log alone. The first copy of a
+ * change takes effect. Each later copy gets the same reply, with the position of the first. A
+ * change after the end of its session has no effect.
+ */
+export class SessionLedger {
+  readonly #sessions = new Map<number, OpenSession>();
+  readonly #verdicts = new Map<LogIndex, Verdict>();
+  readonly #results = new Map<LogIndex, KvResult>();
+  readonly #firstIndexes = new Map<string, LogIndex>();
+  readonly #openedAt = new Map<number, LogIndex>();
+  #clusterTimeMs = 0;
+
+  /** Records the next committed command. Returns whether it is a write that takes effect. */
+  committed({ index, term }: LogEntry, command: DecodedCommand): boolean {
+    if (command.kind === "invalid") return false;
+    this.#clusterTimeMs = Math.max(this.#clusterTimeMs, command.clusterTimeMs);
+    for (const [id, { lastActiveMs, ttlMs }] of this.#sessions) {
+      if (lastActiveMs + ttlMs < this.#clusterTimeMs) this.#sessions.delete(id);
+    }
+    switch (command.kind) {
+      case "openSession":
+        if (command.sessionId !== undefined) this.#openedAt.set(command.sessionId, index);
+        this.#sessions.set(command.sessionId ?? index, {
+          ttlMs: command.ttlMs,
+          lastActiveMs: this.#clusterTimeMs,
+          ackedBelow: 0,
+          done: new Map(),
+        });
+        return false;
+      case "keepSession": {
+        const session = this.#sessions.get(command.sessionId);
+        if (session !== undefined) session.lastActiveMs = this.#clusterTimeMs;
+        return false;
+      }
+      case "closeSession":
+        this.#sessions.delete(command.sessionId);
+        return false;
+      case "put":
+      case "delete":
+      case "txn":
+      case "compact":
+      case "leaseGrant":
+      case "leaseRevoke": {
+        if (command.session === null) return true;
+        const verdict = this.#classify({ index, term }, command.session);
+        this.#verdicts.set(index, verdict);
+        return verdict.kind === "first";
+      }
+      case "application":
+        // It keeps its session alive. The simulated application checks the rest.
+        if (command.session !== null) this.#classify({ index, term }, command.session);
+        return false;
+      case "changes":
+      case "mixedChanges":
+      case "leaseKeepAlive":
+      case "maintain":
+      case "upgrade":
+      case "beginEpoch":
+      case "markEtcdApi":
+      case "changeAccess":
+        return false;
+    }
+  }
+
+  /** `node` has applied a committed entry, with this result. */
+  applied(node: NodeId, { index, term }: LogEntry, result: KvResult): void {
+    const verdict = this.#verdicts.get(index);
+    if (verdict === undefined) return;
+    const { kind } = result;
+    const isEffect = "at" in result || kind === "refusal";
+    if (verdict.kind === "first" && isEffect && !this.#results.has(index)) {
+      this.#results.set(index, result);
+    }
+    const firstEntry = verdict.kind === "repeat" ? verdict.of : { index, term };
+    const original = this.#results.get(firstEntry.index);
+    const isRight =
+      verdict.kind === "expired"
+        ? kind === "sessionExpired"
+        : verdict.kind === "dropped"
+          ? kind === "serialDropped"
+          : isCompacted(result) ||
+            (isEffect && belongsTo(result, firstEntry) && isSame(result, original));
+    requireInvariant(
+      isRight,
+      "Exactly Once",
+      () =>
+        `${node}: entry ${index} is ${JSON.stringify(verdict)} of its session, but the result is ` +
+        `${JSON.stringify(result)}, not ${JSON.stringify(original ?? null)}`,
+    );
+  }
+
+  /** Index of the entry that opened a session. Below store level 3, that is the id itself. */
+  openedAt(sessionId: number): LogIndex {
+    return this.#openedAt.get(sessionId) ?? sessionId;
+  }
+
+  /** Whether the change at this index came after the end of its session. */
+  isLate(index: LogIndex): boolean {
+    return this.#verdicts.get(index)?.kind === "expired";
+  }
+
+  /** Where this serial took effect, or null. */
+  firstOf(sessionId: number, serial: number): LogIndex | null {
+    return this.#firstIndexes.get(`${sessionId}/${serial}`) ?? null;
+  }
+
+  /** The reply to a change must match the result of its single execution. */
+  acknowledged(sessionId: number, serial: number, result: KvResult): LogIndex {
+    const first = this.firstOf(sessionId, serial);
+    const original = first === null ? undefined : this.#results.get(first);
+    requireInvariant(
+      first !== null && original !== undefined && (isCompacted(result) || isSame(original, result)),
+      "Exactly Once",
+      () =>
+        `serial ${serial} of session ${sessionId} got the reply ${JSON.stringify(result)}, but ` +
+        `its result was ${JSON.stringify(original ?? null)} at ${first ?? "no index"}`,
+    );
+    return first;
+  }
+
+  #classify(entry: EntryId, { sessionId, serial, ackedBelow }: SessionOperation): Verdict {
+    const session = this.#sessions.get(sessionId);
+    if (session === undefined) return { kind: "expired" };
+    session.lastActiveMs = this.#clusterTimeMs;
+    session.ackedBelow = Math.max(session.ackedBelow, ackedBelow);
+    if (serial < session.ackedBelow) return { kind: "dropped" };
+    const of = session.done.get(serial);
+    if (of !== undefined) return { kind: "repeat", of };
+    session.done.set(serial, entry);
+    this.#firstIndexes.set(`${sessionId}/${serial}`, entry.index);
+    return { kind: "first" };
+  }
+}
+
+/** For a refusal, a session retains only the code. */
+function isSame(one: KvResult, other: KvResult | undefined): boolean {
+  if (one.kind === "refusal" && other?.kind === "refusal") {
+    return one.refusal.code === other.refusal.code;
+  }
+  return JSON.stringify(one) === JSON.stringify(other);
+}
+
+/** Whether the result belongs to this entry. True if the result names no entry. */
+function belongsTo(result: KvResult, { index, term }: EntryId): boolean {
+  return !("at" in result) || (result.at.index === indexAt(index) && result.at.term === term);
+}
+
+/** Whether this is the reply to a retry whose original transaction has since been compacted. */
+function isCompacted(result: KvResult): boolean {
+  return result.kind === "refusal" && result.refusal.outcome === "unknown";
+}

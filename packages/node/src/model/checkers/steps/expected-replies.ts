@@ -1,0 +1,194 @@
+import type {
+  AppendEntriesReply,
+  InstallSnapshotReply,
+  LogIndex,
+  NodeId,
+  RaftMessage,
+  Term,
+} from "@quorate/wire";
+import type { Envelope, Output } from "../../../raft/index.ts";
+import { requireRule } from "./step.ts";
+
+/** The reply that Figures 2 and 13 prescribe. */
+export type ExpectedReply = {
+  readonly to: NodeId;
+  readonly term: Term;
+  /** The reply is required. Otherwise it may be omitted, or superseded by a later one. */
+  readonly isRequired: boolean;
+} & (
+  | { readonly type: "RequestVoteReply"; readonly voteGranted: boolean }
+  | {
+      readonly type: "PreVoteReply";
+      readonly preVoteTerm: Term;
+      readonly voteGranted: boolean;
+    }
+  | {
+      readonly type: "AppendEntriesReply";
+      readonly success: boolean;
+      readonly prevLogIndex: LogIndex;
+      readonly round: number;
+      readonly matchIndex: LogIndex;
+      /** What a follower may acknowledge instead, if it is far behind with applying. */
+      readonly heldBackIndex?: LogIndex;
+      readonly conflictTerm: Term | null;
+      /** The highest index that the conflict hint may have. */
+      readonly conflictIndexMax: LogIndex;
+    }
+  | {
+      readonly type: "InstallSnapshotReply";
+      readonly lastIncludedIndex: LogIndex;
+      readonly snapshotId: string;
+      readonly nextOffset: number;
+      readonly installed: boolean;
+    }
+);
+
+const REPLY_TYPES: ReadonlySet<RaftMessage["type"]> = new Set<ExpectedReply["type"]>([
+  "RequestVoteReply",
+  "PreVoteReply",
+  "AppendEntriesReply",
+  "InstallSnapshotReply",
+]);
+
+/**
+ * The replies that one process must send. Every reply sent must be expected, and no required reply
+ * may be omitted. A reply that waits for the disk leaves the core with the batch it depends on.
+ */
+export class ExpectedReplies {
+  readonly #node: NodeId;
+  #expected: ExpectedReply[] = [];
+  /** Expected replies for entries in no batch yet, which another leader may still overwrite. */
+  readonly #unbatched = new Set<ExpectedReply>();
+  /** Expected replies that a later message supersedes. */
+  readonly #superseded = new Set<ExpectedReply>();
+  /** The log up to this index is durable, or is being written. */
+  #batchedIndex: LogIndex;
+
+  constructor(node: NodeId, lastLogIndex: LogIndex) {
+    this.#node = node;
+    this.#batchedIndex = lastLogIndex;
+  }
+
+  expect(reply: ExpectedReply): void {
+    this.#expected.push(reply);
+    const isBatched = reply.type !== "AppendEntriesReply" || reply.matchIndex <= this.#batchedIndex;
+    if (!isBatched) this.#unbatched.add(reply);
+  }
+
+  /**
+   * The log is truncated from `index` on. Truncated entries that were in no batch will never reach
+   * the disk, so they must not be acknowledged (Raft Figure 2, AppendEntries 3).
+   */
+  cut(index: LogIndex): void {
+    this.#expected = this.#expected.filter((reply) => {
+      const isCut = reply.type === "AppendEntriesReply" && reply.matchIndex >= index;
+      return !isCut || !this.#unbatched.has(reply);
+    });
+    this.#batchedIndex = Math.min(this.#batchedIndex, index - 1);
+  }
+
+  /** A snapshot that ends at `index` replaces the whole log (Raft §7). */
+  startedAfter(index: LogIndex): void {
+    this.cut(1);
+    this.#batchedIndex = index;
+  }
+
+  outputTaken({ messages, messagesAfterPersist, persist }: Output): void {
+    for (const { to, message } of messages) this.#sent(to, message);
+    for (const envelope of messagesAfterPersist) {
+      this.#sent(envelope.to, envelope.message);
+      for (const reply of this.#expected) {
+        if (isSupersededBy(reply, envelope)) this.#superseded.add(reply);
+      }
+    }
+    if (persist === null) return;
+    this.#batchedIndex = persist.entries.at(-1)?.index ?? this.#batchedIndex;
+    // Every reply that waited for this batch must be released with it.
+    const required = this.#expected.find((reply) => this.#isRequired(reply));
+    requireRule(
+      required === undefined,
+      () => `${this.#node} never sent the reply ${JSON.stringify(required)}`,
+    );
+    this.#expected = [];
+    this.#unbatched.clear();
+    this.#superseded.clear();
+  }
+
+  #isRequired(reply: ExpectedReply): boolean {
+    return reply.isRequired && !this.#superseded.has(reply);
+  }
+
+  #sent(to: NodeId, message: RaftMessage): void {
+    if (!REPLY_TYPES.has(message.type)) return;
+    const fits = (reply: ExpectedReply): boolean => reply.to === to && matches(reply, message);
+    // If both a required and an optional reply match, count it as the required one.
+    const required = this.#expected.findIndex((reply) => this.#isRequired(reply) && fits(reply));
+    const at = required >= 0 ? required : this.#expected.findIndex(fits);
+    requireRule(
+      at >= 0,
+      () =>
+        `${this.#node} replied to ${to} with ${JSON.stringify(message)}; expected one of ` +
+        JSON.stringify(this.#expected.filter((reply) => reply.to === to)),
+    );
+    this.#expected.splice(at, 1);
+  }
+}
+
+/**
+ * A reply that waits for the disk may be dropped if a message of a later term to the same server is
+ * also waiting. So may a rejection that is repeated.
+ */
+function isSupersededBy(reply: ExpectedReply, { to, message }: Envelope): boolean {
+  if (reply.to !== to) return false;
+  if (reply.term < message.term) return true;
+  return (
+    reply.type === "AppendEntriesReply" &&
+    message.type === reply.type &&
+    reply.round <= message.round &&
+    matchesAppendReply({ ...reply, round: message.round }, message)
+  );
+}
+
+function matches(reply: ExpectedReply, message: RaftMessage): boolean {
+  if (reply.term !== message.term) return false;
+  switch (reply.type) {
+    case "RequestVoteReply":
+      return message.type === reply.type && message.voteGranted === reply.voteGranted;
+    case "PreVoteReply":
+      return (
+        message.type === reply.type &&
+        message.preVoteTerm === reply.preVoteTerm &&
+        message.voteGranted === reply.voteGranted
+      );
+    case "AppendEntriesReply":
+      return message.type === reply.type && matchesAppendReply(reply, message);
+    case "InstallSnapshotReply":
+      return message.type === reply.type && matchesChunkReply(reply, message);
+  }
+}
+
+function matchesAppendReply(
+  reply: Extract<ExpectedReply, { type: "AppendEntriesReply" }>,
+  message: AppendEntriesReply,
+): boolean {
+  return (
+    message.success === reply.success &&
+    message.prevLogIndex === reply.prevLogIndex &&
+    message.round === reply.round &&
+    [reply.matchIndex, reply.heldBackIndex].includes(message.matchIndex) &&
+    message.conflictTerm === reply.conflictTerm &&
+    message.conflictIndex <= reply.conflictIndexMax
+  );
+}
+
+function matchesChunkReply(
+  reply: Extract<ExpectedReply, { type: "InstallSnapshotReply" }>,
+  message: InstallSnapshotReply,
+): boolean {
+  return (
+    message.lastIncludedIndex === reply.lastIncludedIndex &&
+    message.snapshotId === reply.snapshotId &&
+    message.nextOffset === reply.nextOffset &&
+    message.installed === reply.installed
+  );
+}

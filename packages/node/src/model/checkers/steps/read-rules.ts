@@ -1,0 +1,150 @@
+import type { AppendEntriesReply, LogIndex, NodeId, ReadIndex, RequestId } from "@quorate/wire";
+import type { Output, RaftView } from "../../../raft/index.ts";
+import { hasQuorum } from "../../../raft/index.ts";
+import { isForEarlierTerm } from "./replication-rules.ts";
+import type { Step } from "./step.ts";
+import { requireRule } from "./step.ts";
+
+/** A read requested from a leader, by its own clients or by a follower. */
+interface LeaderRead {
+  readonly from: NodeId;
+  readonly id: RequestId;
+  /** The round that a quorum must echo: one sent after the request. */
+  readonly round: number;
+  /** The commit index at the time of the request. The read index must not be lower. */
+  readonly commitIndex: LogIndex;
+  readonly period: number;
+  isConfirmed: boolean;
+}
+
+/**
+ * Checks the reads of one process (Diss. §6.4). Each read completes exactly once. Pending reads are
+ * aborted as soon as the leader or the term changes. A leader serves a read only after a quorum has
+ * echoed a round that began after the request.
+ */
+export class ReadRules {
+  readonly #node: NodeId;
+  /** Read ids across restarts: a late reply must not match a new request with the same id. */
+  readonly #used: Set<RequestId>;
+  /** The node's own pending reads, each with the leadership period it began in; oldest first. */
+  readonly #waiting = new Map<RequestId, number>();
+  /**
+   * Reads that this server received as leader and has not served; oldest first. A request that the
+   * network duplicates counts as a new one.
+   */
+  #leaderReads: LeaderRead[] = [];
+  /** The latest round of this leadership period that each follower has echoed. */
+  readonly #echoed = new Map<NodeId, number>();
+  #period = 0;
+
+  constructor(node: NodeId, used: Set<RequestId>) {
+    this.#node = node;
+    this.#used = used;
+  }
+
+  /** One of the server's own clients requested a read, in the state `view`. */
+  localReadRequested(id: RequestId, view: RaftView): void {
+    requireRule(!this.#used.has(id), () => `${this.#node} reused the read id ${id}`);
+    this.#used.add(id);
+    this.#waiting.set(id, this.#period);
+    this.#addLeaderRead(this.#node, id, view);
+  }
+
+  /** A follower requested a read index for one of its clients. */
+  followerReadRequested(from: NodeId, { term, requestId }: ReadIndex, view: RaftView): void {
+    if (term === view.currentTerm) this.#addLeaderRead(from, requestId, view);
+  }
+
+  changed(before: RaftView, after: RaftView): void {
+    // The view of a leader that is cut off names no leader, but its period of leadership goes on.
+    const isSame =
+      (after.leaderId === before.leaderId || after.role === "leader") &&
+      after.currentTerm === before.currentTerm &&
+      (after.role === "leader") === (before.role === "leader");
+    if (isSame) return;
+    this.#period += 1;
+    this.#echoed.clear();
+  }
+
+  stepped({ input, before, after }: Step): void {
+    if (after.role !== "leader" || before.currentTerm !== after.currentTerm) return;
+    if (input.kind === "message" && input.message.type === "AppendEntriesReply") {
+      this.#echo(input.from, input.message, before);
+    }
+    for (const read of this.#leaderReads) {
+      if (read.isConfirmed || read.period !== this.#period) continue;
+      // If this read is unconfirmed, so are the later ones.
+      const isEchoed = hasQuorum(
+        after.configuration,
+        (id) => id === this.#node || (this.#echoed.get(id) ?? 0) >= read.round,
+      );
+      if (!isEchoed) return;
+      read.isConfirmed = true;
+    }
+  }
+
+  outputTaken({ messages, readStates, abortedReads }: Output): void {
+    for (const { requestId, readIndex } of readStates) {
+      this.#ended(requestId);
+      this.#checkServed(this.#node, requestId, readIndex);
+    }
+    for (const requestId of abortedReads) this.#ended(requestId);
+    for (const { to, message } of messages) {
+      if (message.type !== "ReadIndexReply") continue;
+      const { requestId, readIndex } = message;
+      if (readIndex !== null) this.#checkServed(to, requestId, readIndex);
+    }
+    if (this.#leaderReads[0]?.period !== this.#period) {
+      this.#leaderReads = this.#leaderReads.filter(({ period }) => period === this.#period);
+    }
+    const [oldest] = this.#waiting;
+    if (oldest === undefined) return;
+    const [id, period] = oldest;
+    requireRule(
+      period === this.#period,
+      () => `${this.#node} did not abort read ${id} when its leader was lost`,
+    );
+  }
+
+  #addLeaderRead(from: NodeId, id: RequestId, { role, round, commitIndex }: RaftView): void {
+    if (role !== "leader") return;
+    const needs = { round: round + 1, commitIndex, period: this.#period };
+    this.#leaderReads.push({ from, id, ...needs, isConfirmed: false });
+  }
+
+  #echo(from: NodeId, reply: AppendEntriesReply, before: RaftView): void {
+    const isCurrent =
+      reply.term === before.currentTerm && !isForEarlierTerm(reply) && reply.round <= before.round;
+    if (!isCurrent) return;
+    this.#echoed.set(from, Math.max(this.#echoed.get(from) ?? 0, reply.round));
+  }
+
+  /** A follower has no record of the read, which is checked at its leader. */
+  #checkServed(to: NodeId, id: RequestId, readIndex: LogIndex): void {
+    const read = this.#take(to, id);
+    if (read === null) return;
+    requireRule(
+      read.isConfirmed,
+      () => `${this.#node} served a read of ${to} before a quorum echoed round ${read.round}`,
+    );
+    requireRule(
+      readIndex >= read.commitIndex,
+      () =>
+        `${this.#node} gave ${to} read index ${readIndex}, but had committed ${read.commitIndex} ` +
+        "at the time of the request",
+    );
+  }
+
+  /** Removes and returns the oldest matching read that this server received as leader. */
+  #take(from: NodeId, id: RequestId): LeaderRead | null {
+    const at = this.#leaderReads.findIndex((read) => read.from === from && read.id === id);
+    return this.#leaderReads.splice(at, at < 0 ? 0 : 1)[0] ?? null;
+  }
+
+  #ended(id: RequestId): void {
+    requireRule(
+      this.#waiting.delete(id),
+      () => `${this.#node} completed read ${id}, which is not pending`,
+    );
+  }
+}

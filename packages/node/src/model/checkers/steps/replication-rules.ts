@@ -1,0 +1,256 @@
+import type {
+  AppendEntries,
+  AppendEntriesReply,
+  InstallSnapshotReply,
+  LogIndex,
+  NodeId,
+  Term,
+} from "@quorate/wire";
+import type { PeerView, RaftView } from "../../../raft/index.ts";
+import { checkLeaderCommits } from "./commit-rules.ts";
+import type { ExpectedReply } from "./expected-replies.ts";
+import type { Step, PendingStep, StepWorld, TermAt } from "./step.ts";
+import { requireRule } from "./step.ts";
+import { entrySizeBytes, UNAPPLIED_MAX_BYTES } from "../../../raft/index.ts";
+
+/** Whether `from` is the leader that this server follows from now on (Raft §5.2). */
+export function followsSender(
+  { before }: PendingStep,
+  from: NodeId,
+  { term }: { readonly term: Term },
+): boolean {
+  if (term !== before.currentTerm) return term > before.currentTerm;
+  return before.role !== "leader" && (before.leaderId === null || before.leaderId === from);
+}
+
+/** The expected reply to AppendEntries (Raft Figure 2). Null for a second leader in one term. */
+export function expectedReply(
+  step: PendingStep & { readonly unappliedBytes?: number },
+  from: NodeId,
+  request: AppendEntries,
+  termAt: TermAt,
+): ExpectedReply | null {
+  const { before, referencedTerm, unappliedBytes = 0 } = step;
+  const { prevLogIndex, round, entries } = request;
+  const answer = { type: "AppendEntriesReply", to: from, prevLogIndex, round } as const;
+  const refusal = { ...answer, success: false, matchIndex: 0, isRequired: true };
+  if (request.term < before.currentTerm) {
+    // The stale leader must learn the term. It may lead that term too, so the reply has no hint.
+    return { ...refusal, term: before.currentTerm, conflictTerm: null, conflictIndexMax: 0 };
+  }
+  if (!followsSender(step, from, request)) return null;
+  const { term } = request;
+  if (!prevEntryMatches(step, request)) {
+    const conflictTerm = prevLogIndex > before.lastLogIndex ? null : referencedTerm;
+    const conflictIndexMax = hintMax(step, prevLogIndex, termAt);
+    return { ...refusal, term, conflictTerm, conflictIndexMax };
+  }
+  // A heartbeat reply covers only what is already durable, so it need not wait for the disk.
+  const matchIndex =
+    entries.length === 0
+      ? Math.min(prevLogIndex, before.durableIndex)
+      : prevLogIndex + entries.length;
+  const noConflict = { conflictTerm: null, conflictIndexMax: 0 };
+  const bytes = entries.reduce((sum, entry) => sum + entrySizeBytes(entry), unappliedBytes);
+  const isBehind = bytes > UNAPPLIED_MAX_BYTES;
+  const held = isBehind ? { heldBackIndex: Math.min(matchIndex, before.lastApplied) } : {};
+  return { ...answer, ...noConflict, ...held, term, success: true, matchIndex, isRequired: false };
+}
+
+/**
+ * "If an existing entry conflicts with a new one, delete the existing entry and all that follow it"
+ * (Raft Figure 2). Returns the index at which an accepted request truncates the log, or null.
+ */
+export function truncationIndex(
+  { before }: PendingStep,
+  { entries }: AppendEntries,
+  termAt: TermAt,
+): LogIndex | null {
+  for (const { index, term } of entries) {
+    if (index > before.lastLogIndex) return null;
+    const existing = termAt(index);
+    if (existing !== null && existing !== term) return index;
+  }
+  return null;
+}
+
+/**
+ * A message from the leader resets the election timer (Raft §5.2) and advances the commit index.
+ */
+export function checkAppendEntriesStep(step: Step, from: NodeId, request: AppendEntries): void {
+  if (!followsSender(step, from, request)) return;
+  checkLeaderContact(step, from);
+  const { node, before, after } = step;
+  const lastNewIndex = request.prevLogIndex + request.entries.length;
+  const committed = prevEntryMatches(step, request)
+    ? Math.min(request.leaderCommit, lastNewIndex)
+    : 0;
+  const commitIndex = Math.max(before.commitIndex, committed);
+  requireRule(
+    after.commitIndex === commitIndex,
+    () =>
+      `${node} has commit index ${after.commitIndex}; the message from ${from} implies ` +
+      `${commitIndex}`,
+  );
+}
+
+/** Any message from the leader resets the election timer (Raft §5.2). */
+export function checkLeaderContact({ node, after }: Step, from: NodeId): void {
+  requireRule(
+    after.role === "follower" &&
+      after.leaderId === from &&
+      after.electionTicksLeft === after.electionTimeoutTicks,
+    () => `${node} heard from its leader ${from}, but did not reset its election timer`,
+  );
+}
+
+/** Checks how a leader handles an AppendEntries reply (Raft §5.3). */
+export function checkReplyStep(
+  step: Step,
+  from: NodeId,
+  reply: AppendEntriesReply,
+  { world, termAt }: { readonly world: Pick<StepWorld, "hasLostEntries">; readonly termAt: TermAt },
+): void {
+  const { node, before, after } = step;
+  const peerBefore = peerOf(before, from);
+  if (peerBefore === null || reply.term > before.currentTerm) return;
+  if (reply.term < before.currentTerm || isForEarlierTerm(reply)) {
+    checkReplyIgnored(step, from);
+    return;
+  }
+  const peer = peerOf(after, from);
+  if (reply.success) {
+    if (isForCurrentLeader(before, reply)) checkStored(step, from, reply, termAt);
+    return;
+  }
+  if (peer === null) return;
+  // Figure 2: matchIndex increases monotonically.
+  requireRule(
+    peer.matchIndex >= peerBefore.matchIndex || world.hasLostEntries(from),
+    () => `${node} forgot that ${from} has stored the log up to ${peerBefore.matchIndex}`,
+  );
+  if (hasUsableHint(before, peerBefore, reply)) checkNextIndex(node, peer, reply, termAt);
+}
+
+/** Checks how a leader handles the reply to a snapshot chunk (Raft §7). */
+export function checkChunkReplyStep(step: Step, from: NodeId, reply: InstallSnapshotReply): void {
+  const { currentTerm } = step.before;
+  const isForEarlierChunk = reply.term === currentTerm && reply.lastIncludedIndex === 0;
+  if (reply.term < currentTerm || isForEarlierChunk) checkReplyIgnored(step, from);
+}
+
+/** A reply to a request from an earlier term does not count as contact with the follower (§6.2). */
+function checkReplyIgnored({ node, before, after }: Step, from: NodeId): void {
+  const known = peerOf(before, from);
+  if (known === null) return;
+  const peer = peerOf(after, from);
+  requireRule(
+    peer !== null && isSame(known, peer) && after.confirmedRound === before.confirmedRound,
+    () => `${node} acted in term ${before.currentTerm} on a reply of ${from} from an earlier term`,
+  );
+}
+
+/** A rejection without a hint means that the request was sent in an earlier term. */
+export function isForEarlierTerm({ success, conflictIndex }: AppendEntriesReply): boolean {
+  return !success && conflictIndex === 0;
+}
+
+/** When a follower's process exits, the leader probes again and expects no replies in flight. */
+export function checkPeerDown({ node, config, before, after }: Step, id: NodeId): void {
+  if (config.plainElections === true) return;
+  if (peerOf(before, id) === null || after.role !== "leader") return;
+  const peer = peerOf(after, id);
+  requireRule(
+    peer !== null &&
+      peer.state === "probe" &&
+      peer.nextIndex === peer.matchIndex + 1 &&
+      peer.inFlightMessages === 0 &&
+      !peer.recentlyActive,
+    () => `${node} did not reset replication to ${id}, whose process has exited`,
+  );
+}
+
+/**
+ * The highest valid conflict hint: just past the end of a log that is too short, or else the first
+ * uncommitted entry of the conflicting term (Raft §5.3). Scans only the entries that the hint
+ * skips.
+ */
+function hintMax(
+  { before, referencedTerm }: PendingStep,
+  prevLogIndex: LogIndex,
+  termAt: TermAt,
+): LogIndex {
+  if (prevLogIndex > before.lastLogIndex) return before.lastLogIndex + 1;
+  let first = prevLogIndex;
+  while (first - 1 > before.commitIndex && termAt(first - 1) === referencedTerm) first--;
+  return first;
+}
+
+/** A follower's acknowledgement immediately updates matchIndex and the commit index (Figure 2). */
+function checkStored(step: Step, from: NodeId, reply: AppendEntriesReply, termAt: TermAt): void {
+  const { node, before, after } = step;
+  const peer = peerOf(after, from);
+  requireRule(
+    peer === null || peer.matchIndex >= reply.matchIndex,
+    () => `${node} ignored that ${from} has stored the log up to ${reply.matchIndex}`,
+  );
+  checkLeaderCommits(step, termAt, (id) => {
+    const known = peerOf(before, id)?.matchIndex ?? 0;
+    return id === from ? Math.max(known, reply.matchIndex) : known;
+  });
+}
+
+function prevEntryMatches(
+  { before, referencedTerm }: PendingStep,
+  request: AppendEntries,
+): boolean {
+  if (request.prevLogIndex < before.firstLogIndex - 1) return true;
+  return referencedTerm === request.prevLogTerm;
+}
+
+/** Whether this can be a reply to something that the leader sent since its election. */
+function isForCurrentLeader(view: RaftView, reply: AppendEntriesReply): boolean {
+  const { lastLogIndex, round } = view;
+  const { matchIndex, prevLogIndex } = reply;
+  return reply.round <= round && prevLogIndex <= lastLogIndex && matchIndex <= lastLogIndex;
+}
+
+/** Whether the reply rejects the latest request, and so has a usable hint. */
+function hasUsableHint(view: RaftView, peer: PeerView, reply: AppendEntriesReply): boolean {
+  const { state, nextIndex, matchIndex } = peer;
+  if (!isForCurrentLeader(view, reply)) return false;
+  if (state === "snapshot" || reply.prevLogIndex <= matchIndex) return false;
+  return state === "replicate" || reply.prevLogIndex === nextIndex - 1;
+}
+
+/**
+ * A rejection skips a whole term, not one entry (Raft §5.3). The next probe is at the hint, or just
+ * after an entry of the follower's conflicting term.
+ */
+function checkNextIndex(
+  node: NodeId,
+  { id, matchIndex, nextIndex }: PeerView,
+  { conflictIndex, conflictTerm }: AppendEntriesReply,
+  termAt: TermAt,
+): void {
+  if (nextIndex <= Math.max(1, conflictIndex) || nextIndex === matchIndex + 1) return;
+  const termBefore = termAt(nextIndex - 1);
+  requireRule(
+    conflictTerm !== null && termBefore !== null && termBefore <= conflictTerm,
+    () => `${node} probes ${id} at ${nextIndex}, although its hint was ${conflictIndex}`,
+  );
+}
+
+function peerOf({ peers }: RaftView, id: NodeId): PeerView | null {
+  return peers.find((peer) => peer.id === id) ?? null;
+}
+
+function isSame(a: PeerView, b: PeerView): boolean {
+  return (
+    a.matchIndex === b.matchIndex &&
+    a.nextIndex === b.nextIndex &&
+    a.state === b.state &&
+    a.inFlightMessages === b.inFlightMessages &&
+    a.silentTicks === b.silentTicks
+  );
+}

@@ -1,0 +1,50 @@
+import type { NodeId } from "@quorate/wire";
+import type { Output } from "../../../raft/index.ts";
+import { isVoter } from "../../../raft/index.ts";
+import type { Step } from "./step.ts";
+import { requireRule } from "./step.ts";
+
+/**
+ * A leader steps down once its own removal is committed, and transfers leadership to a remaining
+ * voter, so that the cluster need not wait for an election timeout (Diss. §4.2.2).
+ */
+export class RetirementRules {
+  readonly #node: NodeId;
+  /** The possible successors; empty if no transfer is due. */
+  #successors: readonly NodeId[] = [];
+
+  constructor(node: NodeId) {
+    this.#node = node;
+  }
+
+  stepped({ node, input, before, after }: Step): void {
+    const hasRetired =
+      before.role === "leader" &&
+      after.role === "follower" &&
+      after.currentTerm === before.currentTerm &&
+      before.commitIndex < after.configurationIndex &&
+      after.configurationIndex <= after.commitIndex &&
+      !isVoter(after.configuration, node);
+    if (!hasRetired) return;
+    const { voters } = after.configuration;
+    // The follower whose reply committed the removal counts as active.
+    const sender = input.kind === "message" ? input.from : null;
+    const active = before.peers.filter(
+      ({ id, recentlyActive }) => (recentlyActive || id === sender) && voters.includes(id),
+    );
+    this.#successors = active.map(({ id }) => id);
+  }
+
+  outputTaken({ messages }: Output): void {
+    if (this.#successors.length === 0) return;
+    // An operator's transfer to any node may also have been in progress.
+    const sentTimeoutNow = messages.some(
+      ({ to, message }) => message.type === "TimeoutNow" && this.#successors.includes(to),
+    );
+    requireRule(
+      sentTimeoutNow,
+      () => `${this.#node} is removed and leaves ${this.#successors.join(", ")} without a leader`,
+    );
+    this.#successors = [];
+  }
+}

@@ -1,0 +1,116 @@
+import type { InstallSnapshot, LogIndex, NodeId } from "@quorate/wire";
+import type { Output } from "../../../raft/index.ts";
+import type { ExpectedReply } from "./expected-replies.ts";
+import { followsSender } from "./replication-rules.ts";
+import type { Step, PendingStep } from "./step.ts";
+import { requireRule } from "./step.ts";
+
+/** Whether the log contains the snapshot's entries. By Log Matching, the last one suffices. */
+export function logCoversSnapshot(
+  { before, referencedTerm }: PendingStep,
+  message: InstallSnapshot,
+): boolean {
+  const { lastIncludedIndex, lastIncludedTerm } = message;
+  return lastIncludedIndex <= before.commitIndex || referencedTerm === lastIncludedTerm;
+}
+
+/**
+ * The immediate reply to a chunk (Raft Figure 13, step 1): the current term if the chunk's is
+ * stale, or "installed" if the log already has the entries. Null if the chunk must be stored first.
+ */
+export function expectedChunkReply(
+  step: PendingStep,
+  from: NodeId,
+  message: InstallSnapshot,
+): ExpectedReply | null {
+  const { currentTerm } = step.before;
+  if (message.term < currentTerm) {
+    const rejection = { lastIncludedIndex: 0, nextOffset: 0, installed: false };
+    return { ...baseReply(from, message), ...rejection, term: currentTerm };
+  }
+  if (!followsSender(step, from, message) || !logCoversSnapshot(step, message)) return null;
+  return { ...baseReply(from, message), nextOffset: message.totalBytes, installed: true };
+}
+
+/**
+ * The reply once a chunk is stored (steps 3 to 5 and 8), or null if the leader has changed.
+ * `nextOffset` is the offset of the next chunk; null after the last.
+ */
+export function expectedStoredReply(
+  { before }: PendingStep,
+  from: NodeId,
+  message: InstallSnapshot,
+  nextOffset: number | null,
+): ExpectedReply | null {
+  if (before.currentTerm !== message.term || before.leaderId !== from) return null;
+  const installed = nextOffset === null;
+  return { ...baseReply(from, message), nextOffset: nextOffset ?? message.totalBytes, installed };
+}
+
+function baseReply(
+  to: NodeId,
+  { term, lastIncludedIndex, snapshotId }: InstallSnapshot,
+): Pick<ChunkReply, "to" | "type" | "term" | "lastIncludedIndex" | "snapshotId" | "isRequired"> {
+  return {
+    to,
+    type: "InstallSnapshotReply",
+    term,
+    lastIncludedIndex,
+    snapshotId,
+    isRequired: true,
+  };
+}
+
+type ChunkReply = Extract<ExpectedReply, { type: "InstallSnapshotReply" }>;
+
+/** Chunks are stored only if the log lacks the snapshot's entries (Raft Figure 13). */
+export class ExpectedChunks {
+  readonly #node: string;
+  #expected: InstallSnapshot[] = [];
+
+  constructor(node: string) {
+    this.#node = node;
+  }
+
+  expect(message: InstallSnapshot): void {
+    this.#expected.push(message);
+  }
+
+  outputTaken({ snapshotChunks }: Output): void {
+    for (const { message } of snapshotChunks) {
+      requireRule(
+        this.#expected.includes(message),
+        () =>
+          `${this.#node} stores a snapshot at ${message.lastIncludedIndex} that its log already ` +
+          "covers",
+      );
+    }
+    if (this.#expected.length > 0) this.#expected = [];
+  }
+}
+
+/** "Retain log entries following it" (Raft Figure 13, step 6). */
+export function checkReceivedStep(step: Step, message: InstallSnapshot): void {
+  const { node, before, after } = step;
+  if (before.role === "leader" || !logCoversSnapshot(step, message)) return;
+  requireRule(
+    after.lastLogIndex === before.lastLogIndex && after.firstLogIndex === before.firstLogIndex,
+    () =>
+      `${node} dropped entries for a snapshot at ${message.lastIncludedIndex} that its log ` +
+      "already covers",
+  );
+}
+
+/**
+ * Some entries that a snapshot covers stay in the log, so that a follower that is slightly behind
+ * needs no snapshot (Raft §7).
+ */
+export function checkTakenStep({ node, config, before, after }: Step, index: LogIndex): void {
+  const { trailingEntries } = config;
+  requireRule(
+    after.firstLogIndex <= Math.max(before.firstLogIndex, index + 1 - trailingEntries),
+    () =>
+      `the log of ${node} begins at ${after.firstLogIndex}, its snapshot ends at ${index}: ` +
+      `${trailingEntries} trailing entries should have been kept`,
+  );
+}

@@ -1,0 +1,377 @@
+import type {
+  AppendEntries,
+  Configuration,
+  InstallSnapshot,
+  NodeId,
+  RaftMessage,
+  RequestId,
+} from "@quorate/wire";
+import { decodeConfiguration } from "@quorate/wire";
+import type { Output, RaftConfig, RaftCore, RaftView } from "../../../raft/index.ts";
+import { checkPersistedStep } from "./commit-rules.ts";
+import type { ExpectedReply } from "./expected-replies.ts";
+import { ExpectedReplies } from "./expected-replies.ts";
+import { ReadRules } from "./read-rules.ts";
+import { TransferRules } from "./transfer-rules.ts";
+import {
+  checkAppendEntriesStep,
+  checkLeaderContact,
+  checkPeerDown,
+  checkChunkReplyStep,
+  checkReplyStep,
+  truncationIndex,
+  expectedReply,
+  followsSender,
+} from "./replication-rules.ts";
+import { RetirementRules } from "./retirement-rules.ts";
+import {
+  checkReceivedStep,
+  checkTakenStep,
+  ExpectedChunks,
+  expectedChunkReply,
+  expectedStoredReply,
+  logCoversSnapshot,
+} from "./snapshot-rules.ts";
+import type { Step, PendingStep, StepInput, StepWorld, TermAt } from "./step.ts";
+import { requireRule } from "./step.ts";
+import {
+  checkElected,
+  checkPreVoteReplyStep,
+  checkPreVoteStep,
+  checkTick,
+  checkVoteStep,
+  expectedPreVote,
+  expectedVote,
+} from "./vote-rules.ts";
+import { TRAILING_MAX_BYTES } from "../../../raft/index.ts";
+
+const OTHER: StepInput = { kind: "other" };
+const TICK: StepInput = { kind: "tick" };
+const PERSISTED: StepInput = { kind: "persisted" };
+
+export interface StepMonitorOptions {
+  readonly config: RaftConfig;
+  readonly world: StepWorld;
+  /** The read ids that this server has used, across restarts. */
+  readonly readIds: Set<RequestId>;
+}
+
+/**
+ * Observes one core from outside, input by input, and checks it against an independent
+ * implementation of Figures 2 and 13 and §§5-9. A step is checked when the next one begins or when
+ * a view is supplied, whichever is first, to avoid building extra views.
+ */
+export class StepMonitor {
+  world: StepWorld;
+  readonly #core: RaftCore;
+  readonly #termAt: TermAt;
+  readonly #config: RaftConfig;
+  readonly #replies: ExpectedReplies;
+  readonly #chunks: ExpectedChunks;
+  readonly #reads: ReadRules;
+  readonly #retirement: RetirementRules;
+  readonly #transfer = new TransferRules();
+  #view: RaftView;
+  /** `#view` may be stale, because the core's output was taken since. */
+  #isViewStale = false;
+  #pending: PendingStep | null = null;
+  /** The expected reply to the current step. */
+  #reply: ExpectedReply | null = null;
+  /** Ticks as a non-leader since the server started or last heard from a leader. */
+  #silentTicks = 0;
+  #isWithdrawn = false;
+
+  constructor(core: RaftCore, { config, world, readIds }: StepMonitorOptions) {
+    this.#core = core;
+    this.#termAt = (index) => core.termAt(index);
+    this.#config = config;
+    this.world = world;
+    this.#chunks = new ExpectedChunks(config.nodeId);
+    this.#reads = new ReadRules(config.nodeId, readIds);
+    this.#retirement = new RetirementRules(config.nodeId);
+    this.#view = core.view();
+    this.#replies = new ExpectedReplies(config.nodeId, this.#view.lastLogIndex);
+    this.#intercept();
+  }
+
+  /**
+   * Whether this server must still withhold its vote from other candidates. Valid only with lease
+   * reads: without them, the obligation ends when the leader is lost (Diss. §4.2.3, §6.4.1).
+   */
+  get withholdsVote(): boolean {
+    return this.#silentTicks < this.#config.electionTicks;
+  }
+
+  /** Supplies the core's current view. */
+  observed(view: RaftView): void {
+    const pending = this.#pending;
+    const before = this.#view;
+    this.#pending = null;
+    this.#view = view;
+    this.#isViewStale = false;
+    this.#reads.changed(before, view);
+    if (pending !== null) this.#check({ ...pending, after: view });
+  }
+
+  /** Intercepts all inputs and outputs of the core. */
+  #intercept(): void {
+    Object.assign(
+      this.#core,
+      this.#wrappedInputs(),
+      this.#wrappedRequests(),
+      this.#wrappedOutput(),
+    );
+  }
+
+  #wrappedInputs(): Partial<RaftCore> {
+    const core = this.#core;
+    const tick = core.tick.bind(core);
+    const receive = core.receive.bind(core);
+    const peerDown = core.peerDown.bind(core);
+    const peerDelayed = core.peerDelayed.bind(core);
+    const persisted = core.persisted.bind(core);
+    const snapshotTaken = core.snapshotTaken.bind(core);
+    const snapshotChunkStored = core.snapshotChunkStored.bind(core);
+    const snapshotReceived = core.snapshotReceived.bind(core);
+    return {
+      tick: () => {
+        const { before } = this.#begin(TICK);
+        if (before.role !== "leader") this.#silentTicks += 1;
+        tick();
+      },
+      receive: (from, message) => {
+        this.#received(from, message);
+        try {
+          receive(from, message);
+        } catch (error) {
+          // A server that throws ContradictionError stops in the middle of the step, so there is no
+          // result to check.
+          this.#pending = null;
+          throw error;
+        }
+      },
+      peerDown: (peer) => {
+        this.#begin({ kind: "peerDown", peer });
+        peerDown(peer);
+      },
+      peerDelayed: (peer) => {
+        const { before } = this.#begin(OTHER);
+        const isFromLeader = before.role !== "leader" && before.leaderId === peer;
+        const isLastTick = this.#silentTicks === this.#config.electionTicks - 1;
+        if (isFromLeader && isLastTick) this.#silentTicks -= 1;
+        peerDelayed(peer);
+      },
+      persisted: (sequence) => {
+        this.#begin(PERSISTED);
+        persisted(sequence);
+      },
+      snapshotTaken: (index, keepsTrailing) => {
+        // The rule counts trailing entries, so it applies only while the log is well below the byte
+        // limit.
+        const isSmall = core.bytesAfter(core.view().firstLogIndex) < TRAILING_MAX_BYTES / 2;
+        this.#begin(keepsTrailing !== false && isSmall ? { kind: "snapshotTaken", index } : OTHER);
+        return snapshotTaken(index, keepsTrailing);
+      },
+      snapshotChunkStored: (chunk, nextOffset) => {
+        const pending = this.#begin(OTHER);
+        this.#expect(expectedStoredReply(pending, chunk.from, chunk.message, nextOffset));
+        snapshotChunkStored(chunk, nextOffset);
+      },
+      snapshotReceived: (chunk) => {
+        const { from, message } = chunk;
+        const input = { kind: "snapshotReceived", message } as const;
+        const pending = this.#begin(input, message.lastIncludedIndex);
+        this.#expect(expectedStoredReply(pending, from, message, null));
+        const isInstalled = snapshotReceived(chunk);
+        if (isInstalled) this.#replies.startedAfter(message.lastIncludedIndex);
+        return isInstalled;
+      },
+    };
+  }
+
+  #wrappedRequests(): Partial<RaftCore> {
+    const core = this.#core;
+    const propose = core.propose.bind(core);
+    const changeMembers = core.changeMembers.bind(core);
+    const transferLeadership = core.transferLeadership.bind(core);
+    const readIndex = core.readIndex.bind(core);
+    const withdraw = core.withdraw.bind(core);
+    const expireTimer = core.expireTimer.bind(core);
+    return {
+      expireTimer: () => {
+        const { node, config } = this.#begin(OTHER);
+        const result = expireTimer();
+        requireRule(
+          result !== "expired" || !config.leaseReads || !this.withholdsVote,
+          () => `${node} campaigns while a lease may rely on it`,
+        );
+        return result;
+      },
+      withdraw: () => {
+        this.#begin(OTHER);
+        this.#isWithdrawn = true;
+        withdraw();
+      },
+      propose: (data) => {
+        this.#begin(OTHER);
+        return propose(data);
+      },
+      changeMembers: (target, options) => {
+        this.#begin(OTHER);
+        return changeMembers(target, options);
+      },
+      transferLeadership: (target) => {
+        this.#begin(OTHER);
+        return transferLeadership(target);
+      },
+      readIndex: () => {
+        const { before } = this.#begin(OTHER);
+        const id = readIndex();
+        this.#reads.localReadRequested(id, before);
+        return id;
+      },
+    };
+  }
+
+  #wrappedOutput(): Partial<RaftCore> {
+    const core = this.#core;
+    const hasOutput = core.hasOutput.bind(core);
+    const takeOutput = core.takeOutput.bind(core);
+    return {
+      hasOutput: () => {
+        this.#finishStep();
+        return hasOutput();
+      },
+      takeOutput: () => {
+        this.#finishStep();
+        const output = takeOutput();
+        this.#isViewStale = true;
+        this.#checkOutput(output);
+        return output;
+      },
+    };
+  }
+
+  #begin(input: StepInput, referencedIndex: number | null = null): PendingStep {
+    if (this.#pending !== null || this.#isViewStale) this.observed(this.#core.view());
+    this.#pending = {
+      node: this.#config.nodeId,
+      config: this.#config,
+      input,
+      before: this.#view,
+      referencedTerm: referencedIndex === null ? null : this.#core.termAt(referencedIndex),
+    };
+    this.#reply = null;
+    return this.#pending;
+  }
+
+  #finishStep(): void {
+    if (this.#pending !== null) this.observed(this.#core.view());
+  }
+
+  #received(from: NodeId, message: RaftMessage): void {
+    const pending = this.#begin({ kind: "message", from, message }, indexReferencedBy(message));
+    if (from === this.#config.nodeId) return;
+    this.#reply = this.#expectedReply(pending, from, message);
+    if (message.type === "AppendEntries") this.#recordTruncation(pending, message);
+    if (message.type === "ReadIndex") {
+      this.#reads.followerReadRequested(from, message, pending.before);
+    }
+    this.#expect(this.#reply);
+    const isFromLeader = message.type === "AppendEntries" || message.type === "InstallSnapshot";
+    if (!isFromLeader || !followsSender(pending, from, message)) return;
+    this.#silentTicks = 0;
+    if (message.type === "InstallSnapshot" && !logCoversSnapshot(pending, message)) {
+      this.#chunks.expect(message);
+    }
+  }
+
+  #recordTruncation(pending: PendingStep, request: AppendEntries): void {
+    if (this.#reply?.type !== "AppendEntriesReply" || !this.#reply.success) return;
+    const index = truncationIndex(pending, request, this.#termAt);
+    if (index !== null) this.#replies.cut(index);
+  }
+
+  #expect(answer: ExpectedReply | null): void {
+    if (answer !== null) this.#replies.expect(answer);
+  }
+
+  #expectedReply(pending: PendingStep, from: NodeId, message: RaftMessage): ExpectedReply | null {
+    switch (message.type) {
+      case "RequestVote":
+        return expectedVote(pending, from, message, this.#silentTicks);
+      case "PreVote":
+        return expectedPreVote(pending, from, message, this.#silentTicks);
+      case "AppendEntries":
+        return expectedReply(
+          { ...pending, unappliedBytes: this.#core.bytesAfter(pending.before.lastApplied + 1) },
+          from,
+          message,
+          this.#termAt,
+        );
+      case "InstallSnapshot":
+        return expectedChunkReply(pending, from, message);
+      default:
+        return null;
+    }
+  }
+
+  #checkOutput(output: Output): void {
+    this.#replies.outputTaken(output);
+    this.#chunks.outputTaken(output);
+    this.#reads.outputTaken(output);
+    this.#retirement.outputTaken(output);
+  }
+
+  #check(step: Step): void {
+    const { input } = step;
+    this.#retirement.stepped(step);
+    this.#reads.stepped(step);
+    this.#transfer.stepped(step);
+    checkElected(step, this.world);
+    if (input.kind === "message") this.#checkMessage(step, input.from, input.message);
+    else if (input.kind === "tick") this.#checkTick(step);
+    else if (input.kind === "persisted") checkPersistedStep(step, this.#termAt);
+    else if (input.kind === "peerDown") checkPeerDown(step, input.peer);
+    else if (input.kind === "snapshotTaken") checkTakenStep(step, input.index);
+    else if (input.kind === "snapshotReceived") checkReceivedStep(step, input.message);
+  }
+
+  #checkTick(step: Step): void {
+    const { node, after } = step;
+    if (!this.#isWithdrawn) checkTick(step, this.world, () => this.#uncommitted(step));
+    else requireRule(after.role === "follower", () => `${node} campaigns after it withdrew`);
+  }
+
+  /** The configurations in the log beyond the commit index. A tick never changes them. */
+  #uncommitted({ before: { commitIndex, lastLogIndex } }: Step): Configuration[] {
+    const members: Configuration[] = [];
+    for (let index = commitIndex + 1; index <= lastLogIndex; index++) {
+      const entry = this.#core.entryAt(index);
+      if (entry?.kind === "configuration") members.push(decodeConfiguration(entry.data));
+    }
+    return members;
+  }
+
+  #checkMessage(step: Step, from: NodeId, message: RaftMessage): void {
+    if (from === step.node) return;
+    if (message.type === "RequestVote") checkVoteStep(step, message, this.#reply);
+    else if (message.type === "PreVote") checkPreVoteStep(step, message);
+    else if (message.type === "PreVoteReply") checkPreVoteReplyStep(step, message);
+    else if (message.type === "AppendEntries") checkAppendEntriesStep(step, from, message);
+    else if (message.type === "InstallSnapshot") this.#checkChunk(step, from, message);
+    else if (message.type === "InstallSnapshotReply") checkChunkReplyStep(step, from, message);
+    else if (message.type === "AppendEntriesReply") {
+      checkReplyStep(step, from, message, { world: this.world, termAt: this.#termAt });
+    }
+  }
+
+  #checkChunk(step: Step, from: NodeId, message: InstallSnapshot): void {
+    if (followsSender(step, from, message)) checkLeaderContact(step, from);
+  }
+}
+
+function indexReferencedBy(message: RaftMessage): number | null {
+  if (message.type === "AppendEntries") return message.prevLogIndex;
+  return message.type === "InstallSnapshot" ? message.lastIncludedIndex : null;
+}

@@ -1,0 +1,54 @@
+import type {
+  Configuration,
+  InstallSnapshot,
+  LogIndex,
+  NodeId,
+  RaftMessage,
+  Term,
+} from "@quorate/wire";
+import type { RaftConfig, RaftView } from "../../../raft/index.ts";
+import { requireInvariant } from "../invariant-violation.ts";
+
+/** An input to a core. Nothing else changes its state. */
+export type StepInput =
+  | { readonly kind: "message"; readonly from: NodeId; readonly message: RaftMessage }
+  | { readonly kind: "tick" }
+  | { readonly kind: "persisted" }
+  | { readonly kind: "peerDown"; readonly peer: NodeId }
+  | { readonly kind: "snapshotTaken"; readonly index: LogIndex }
+  | { readonly kind: "snapshotReceived"; readonly message: InstallSnapshot }
+  /** An input from the disk, a client or an operator that has no rule of its own. */
+  | { readonly kind: "other" };
+
+/** An input to a core whose effect has not been observed yet. */
+export interface PendingStep {
+  readonly node: NodeId;
+  readonly config: RaftConfig;
+  readonly input: StepInput;
+  readonly before: RaftView;
+  /** The term that the log had, before the step, at the index that the input refers to; or null. */
+  readonly referencedTerm: Term | null;
+}
+
+/** An input to a core, and the resulting state. */
+export interface Step extends PendingStep {
+  readonly after: RaftView;
+}
+
+/** The term of an entry in the core's log; null if it is absent or compacted. */
+export type TermAt = (index: LogIndex) => Term | null;
+
+/** Global knowledge that no single server has. */
+export interface StepWorld {
+  /** The latest configuration up to `index`, which is committed. */
+  committedAt(index: LogIndex): Configuration;
+  /** Whether the disk of `node` has ever lost entries. */
+  hasLostEntries(node: NodeId): boolean;
+  /** The candidate that `voter` voted for in `term`, possibly itself; or null. */
+  voteOf(term: Term, voter: NodeId): NodeId | null;
+}
+
+/** Ends the run unless a step did what the paper prescribes. */
+export function requireRule(condition: boolean, message: () => string): asserts condition {
+  requireInvariant(condition, "Rules Of A Step", message);
+}

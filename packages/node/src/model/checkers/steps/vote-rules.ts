@@ -1,0 +1,183 @@
+import type { Configuration, NodeId, PreVote, PreVoteReply, RequestVote } from "@quorate/wire";
+import type { RaftView } from "../../../raft/index.ts";
+import { hasQuorum, isVoter } from "../../../raft/index.ts";
+import type { ExpectedReply } from "./expected-replies.ts";
+import type { Step, PendingStep, StepWorld } from "./step.ts";
+import { requireRule } from "./step.ts";
+
+/**
+ * The expected reply to RequestVote (Raft Figure 2, §5.2, §5.4.1). The voter's configuration does
+ * not matter for its own right to vote, since it may have been promoted without knowing. Null if the request is ignored (§6).
+ */
+export function expectedVote(
+  { before, config }: PendingStep,
+  from: NodeId,
+  request: RequestVote,
+  silentTicks: number,
+): ExpectedReply | null {
+  const { currentTerm, votedFor } = before;
+  const isLater = request.term > currentTerm;
+  const withholdsVote = !request.leadershipTransfer && hasRecentLeader(before, config, silentTicks);
+  const allowsDisruption =
+    config.plainElections === true && !config.leaseReads && isVoter(before.configuration, from);
+  if (isLater && withholdsVote && !allowsDisruption) return null;
+  // With lease reads, the promise also holds in a term that was learned another way (§6.4.1).
+  const isBoundByLease = config.leaseReads && withholdsVote;
+  const isFree =
+    isLater || votedFor === request.candidateId || (votedFor === null && !isBoundByLease);
+  return {
+    type: "RequestVoteReply",
+    to: from,
+    term: Math.max(currentTerm, request.term),
+    voteGranted: request.term >= currentTerm && isFree && isUpToDate(before, request),
+    isRequired: true,
+  };
+}
+
+/** The expected reply to PreVote: what the corresponding RequestVote would get (Diss. §9.6). */
+export function expectedPreVote(
+  { before, config }: PendingStep,
+  from: NodeId,
+  request: PreVote,
+  silentTicks: number,
+): ExpectedReply {
+  return {
+    type: "PreVoteReply",
+    to: from,
+    term: before.currentTerm,
+    preVoteTerm: request.term,
+    voteGranted:
+      request.term > before.currentTerm &&
+      isUpToDate(before, request) &&
+      !hasRecentLeader(before, config, silentTicks),
+    isRequired: true,
+  };
+}
+
+/**
+ * A voter restarts its election timer only for a candidate that it votes for (Raft §5.2, Figure 2:
+ * "If election timeout elapses without receiving AppendEntries RPC from current leader or granting
+ * vote to candidate"). `answer` is the expected reply.
+ */
+export function checkVoteStep(
+  { node, config, before, after }: Step,
+  request: RequestVote,
+  answer: ExpectedReply | null,
+): void {
+  if (answer?.type === "RequestVoteReply" && answer.voteGranted) {
+    const { candidateId } = request;
+    requireRule(
+      after.votedFor === candidateId && after.electionTicksLeft === after.electionTimeoutTicks,
+      () => `${node} voted for ${candidateId}, but did not reset its election timer`,
+    );
+    return;
+  }
+  requireRule(
+    answer !== null || after.currentTerm === before.currentTerm,
+    () => `${node} has an active leader, but ${request.candidateId} changed its term`,
+  );
+  // A candidate or leader that becomes a follower in a later term restarts its election timer.
+  if (before.role !== "follower" && after.currentTerm > before.currentTerm) return;
+  // A later term restores the length of a timer that the leader's exit shortened.
+  const isRestored =
+    after.currentTerm > before.currentTerm && before.electionTimeoutTicks < config.electionTicks;
+  requireRule(
+    hasSameTimer(before, after, isRestored ? config.electionTicks : 0),
+    () => `${node} changed its election timer for ${request.candidateId}, without voting for it`,
+  );
+}
+
+/** A PreVote does not change the receiver's state (Diss. §9.6). */
+export function checkPreVoteStep({ node, before, after }: Step, { candidateId }: PreVote): void {
+  requireRule(
+    hasSameTimer(before, after) &&
+      after.currentTerm === before.currentTerm &&
+      after.votedFor === before.votedFor &&
+      after.role === before.role &&
+      after.leaderId === before.leaderId,
+    () => `a pre-vote request from ${candidateId} changed the state of ${node}`,
+  );
+}
+
+/** Replies about other terms belong to an earlier pre-vote, and do not count (Diss. §9.6). */
+export function checkPreVoteReplyStep({ node, before, after }: Step, reply: PreVoteReply): void {
+  if (reply.term > before.currentTerm || reply.preVoteTerm === before.currentTerm + 1) return;
+  requireRule(
+    after.role === before.role &&
+      after.votesGranted === before.votesGranted &&
+      after.currentTerm === before.currentTerm,
+    () =>
+      `${node} counted a pre-vote for term ${reply.preVoteTerm} towards term ` +
+      `${before.currentTerm + 1}`,
+  );
+}
+
+/**
+ * A leader has the votes of a quorum of the configuration that it campaigned with (Raft §5.2, §6).
+ * If it is the only voter, its own vote appears in no message.
+ */
+export function checkElected({ node, before, after }: Step, world: StepWorld): void {
+  if (before.role === "leader" || after.role !== "leader") return;
+  const { currentTerm } = after;
+  requireRule(
+    hasQuorum(before.configuration, (id) => id === node || world.voteOf(currentTerm, id) === node),
+    () => `${node} leads in term ${currentTerm}, but no quorum voted for it`,
+  );
+}
+
+/**
+ * A voter campaigns when its election timer expires, and no earlier. A removed voter still
+ * campaigns until it knows that its removal is committed, because the others may need it to commit
+ * or undo the change (Diss. §4.2.2). `uncommitted` returns the uncommitted configurations in its
+ * log.
+ */
+export function checkTick(
+  { node, before, after }: Step,
+  world: StepWorld,
+  uncommitted: () => readonly Configuration[],
+): void {
+  if (before.role === "leader") return;
+  if (before.electionTicksLeft > 1) {
+    requireRule(
+      after.role === before.role && after.electionTicksLeft === before.electionTicksLeft - 1,
+      () => `${node} did not count down its election timer from ${before.electionTicksLeft} ticks`,
+    );
+    return;
+  }
+  if (after.isStalled || before.voteFloor !== null) return;
+  const known = [world.committedAt(before.commitIndex), ...uncommitted()];
+  if (!known.some((members) => isVoter(members, node))) return;
+  requireRule(
+    after.role !== "follower",
+    () => `the election timer of ${node} expired, but it did not campaign`,
+  );
+}
+
+/**
+ * Whether a voter has heard from a leader recently (Diss. §4.2.3). With lease reads it withholds
+ * its vote for the full period, whatever it learns meanwhile, and also just after a start (§6.4.1).
+ */
+function hasRecentLeader(
+  { role, leaderId }: RaftView,
+  { leaseReads, electionTicks }: PendingStep["config"],
+  silentTicks: number,
+): boolean {
+  if (role === "leader") return true;
+  return (leaderId !== null || leaseReads) && silentTicks < electionTicks;
+}
+
+/** At least as up to date as the voter's log, including entries lost to damage (Raft §5.4.1). */
+function isUpToDate(view: RaftView, request: PreVote | RequestVote): boolean {
+  const { voteFloor, lastLogTerm, lastLogIndex } = view;
+  const isAtLeast = (term: number, index: number): boolean =>
+    request.lastLogTerm > term || (request.lastLogTerm === term && request.lastLogIndex >= index);
+  const meetsFloor = voteFloor === null || isAtLeast(voteFloor.term, voteFloor.index);
+  return meetsFloor && isAtLeast(lastLogTerm, lastLogIndex);
+}
+
+function hasSameTimer(before: RaftView, after: RaftView, addedTicks = 0): boolean {
+  return (
+    after.electionTicksLeft === before.electionTicksLeft + addedTicks &&
+    after.electionTimeoutTicks === before.electionTimeoutTicks + addedTicks
+  );
+}

@@ -1,0 +1,275 @@
+import { isDeepStrictEqual } from "node:util";
+import type { KeyRange, LogEntry, LogIndex, NodeId, RangeSelection } from "@quorate/wire";
+import type { DecodedCommand } from "../../kv/commands/kv-command.ts";
+import type { KvResult } from "../../kv/commands/kv-result.ts";
+import { hasFeature } from "../../kv/primitives/features.ts";
+import { KvStateMachine } from "../../kv/kv-state-machine.ts";
+import type { ChangeSelection } from "../../kv/mvcc/change-lister.ts";
+import { expectedHistory } from "../store/model-history.ts";
+import type { ModelChange } from "../store/model-store.ts";
+import { textOf } from "../store/model-store.ts";
+import type { ModelPoint } from "../store/store-model.ts";
+import { StoreModel } from "../store/store-model.ts";
+import { readAll, restoreInto } from "../store/whole-snapshot.ts";
+import { requireInvariant } from "./invariant-violation.ts";
+
+/** A node's whole state and history are checked at this interval, in entries. */
+const FULL_CHECK_INTERVAL = 64;
+const CHUNK_BYTES = 64 * 1024;
+
+const EVERYTHING: RangeSelection = {
+  key: Uint8Array.of(0),
+  rangeEnd: Uint8Array.of(0),
+  revision: 0,
+  limit: 0,
+  sortOrder: "none",
+  sortTarget: "key",
+  keysOnly: false,
+  countOnly: false,
+  minModRevision: 0,
+  maxModRevision: 0,
+  minCreateRevision: 0,
+  maxCreateRevision: 0,
+};
+
+const ALL_CHANGES = {
+  key: EVERYTHING.key,
+  rangeEnd: EVERYTHING.rangeEnd,
+  fromRevision: 0,
+  toRevision: 0,
+  cursor: null,
+};
+
+/**
+ * Compares every node's store with a simple model that applies the committed log: the result and
+ * the changes of each entry, and periodically the whole state and its history.
+ */
+export class StoreChecker {
+  readonly model: StoreModel = new StoreModel();
+  /** The changes of entries up to this index have been checked. */
+  #checkedIndex = 0;
+  /** The newest compaction point at which a store was saved and loaded. */
+  #savedCompactRevision = -1;
+
+  /** Records the next committed entry. Returns its changes. */
+  committed(
+    entry: LogEntry,
+    command: DecodedCommand | null,
+    takesEffect: boolean,
+  ): readonly ModelChange[] {
+    return this.model.committed(entry, command, takesEffect);
+  }
+
+  /** Whether the condition of the change at `index` did not hold. */
+  isUnmet(index: LogIndex): boolean {
+    const { outcome } = this.model.pointAt(index);
+    return outcome?.kind === "done" && outcome.fields["kind"] === "conditionFailed";
+  }
+
+  /** `node` has applied a committed entry, with this result. */
+  applied(node: NodeId, { index }: LogEntry, result: KvResult): void {
+    const { outcome, revision } = this.model.pointAt(index);
+    if (outcome === null) return;
+    const isRight =
+      outcome.kind === "refused"
+        ? result.kind === "refusal" && result.refusal.code === outcome.code
+        : Object.entries({ ...outcome.fields, revision }).every(([name, expected]) =>
+            isDeepStrictEqual(
+              toPlain((result as Readonly<Record<string, unknown>>)[name]),
+              expected,
+            ),
+          );
+    requireInvariant(
+      isRight,
+      "Store As Modelled",
+      () =>
+        `${node}: entry ${index} returned ${JSON.stringify(toPlain(result))}; the model has ` +
+        `${JSON.stringify(outcome)} at revision ${revision}`,
+    );
+  }
+
+  /** Checks the store of `node` after the entry at `index`. `isRestored`: it loaded a snapshot. */
+  checkStore(node: NodeId, index: LogIndex, machine: KvStateMachine, isRestored = false): void {
+    const { revision, compactRevision } = this.model.pointAt(index);
+    requireInvariant(
+      machine.revision === revision && machine.compactRevision === compactRevision,
+      "Store As Modelled",
+      () =>
+        `${node} is at revision ${machine.revision} after entry ${index}, and can be read from ` +
+        `${machine.compactRevision} on; the model has ${revision} and ${compactRevision}`,
+    );
+    if (compactRevision > this.#savedCompactRevision && hasFeature(machine, "mvcc")) {
+      this.#savedCompactRevision = compactRevision;
+      this.#checkSnapshot(node, index, machine);
+    }
+    const isFullCheck = isRestored || index % FULL_CHECK_INTERVAL === 0;
+    // Another node was checked at this index, and the state hashes catch any difference from it.
+    if (!isFullCheck && index <= this.#checkedIndex) return;
+    this.#checkedIndex = Math.max(this.#checkedIndex, index);
+    const before = this.model.pointAt(index - 1).revision;
+    const { retainedFrom } = this.model;
+    const from = isFullCheck ? Math.max(compactRevision, retainedFrom) : before + 1;
+    if (from <= revision) this.#checkChanges(node, machine, from, revision);
+    if (!isFullCheck) return;
+    // Check the oldest readable revision and the current one.
+    const oldest = Math.max(compactRevision, 1);
+    for (const at of new Set([oldest, revision])) {
+      if (at > 0 && at <= revision) this.#checkState(node, machine, at);
+    }
+    if (index === this.model.lastIndex) this.#checkLeases(node, machine);
+    this.#sampleHistory(node, machine);
+  }
+
+  /** Only at some revisions, because it costs as much as the other checks together. */
+  #sampleHistory(node: NodeId, machine: KvStateMachine): void {
+    const { revision } = machine;
+    if (revision % 4 > 0) return;
+    const isOldestFirst = revision % 8 === 0;
+    this.checkHistory(node, machine, { ...ALL_CHANGES, isOldestFirst, limit: 16 });
+  }
+
+  /**
+   * Reads every page of the selected history, each of at most `limit` changes, and compares it with
+   * the model.
+   */
+  checkHistory(node: NodeId, machine: KvStateMachine, wanted: ChangeSelection): void {
+    const { revision, compactRevision } = machine;
+    const { retainedFrom } = this.model;
+    if (!hasFeature(machine, "mvcc")) return;
+    const known = compactRevision < retainedFrom ? retainedFrom : 0;
+    const selection = { ...wanted, fromRevision: Math.max(wanted.fromRevision, known) };
+    const made = this.model.changesFrom(0).filter(({ record }) => record.modRevision <= revision);
+    const expected = expectedHistory(made, compactRevision, selection).map(
+      ({ record, timeMs }) => ({
+        kv: record,
+        timeMs,
+      }),
+    );
+    const found = readHistory(machine, selection);
+    requireInvariant(
+      isDeepStrictEqual(found, expected),
+      "Store As Modelled",
+      () =>
+        `${node} lists ${JSON.stringify(found)} for ${JSON.stringify(toPlain(selection))}; the ` +
+        `model has ${JSON.stringify(expected)}`,
+    );
+  }
+
+  /** A range at `wanted` must be refused exactly if that revision is compacted or in the future. */
+  checkRangeRefusal(
+    client: string,
+    wanted: number,
+    store: Pick<ModelPoint, "revision" | "compactRevision">,
+    answer: object,
+  ): void {
+    const { revision, compactRevision } = store;
+    const isPast = wanted < compactRevision ? "compacted" : null;
+    const expected = wanted > revision ? "futureRevision" : isPast;
+    const code = "code" in answer ? answer.code : null;
+    requireInvariant(
+      code === expected,
+      "Fresh Reads",
+      () =>
+        `${client} read at revision ${wanted} and was told ${String(code)}; the store was at ` +
+        `${revision}, and could be read from ${compactRevision} on`,
+    );
+  }
+
+  /** Checks the reply to a range read at `revision`. */
+  rangeAnswered(
+    client: string,
+    selection: RangeSelection,
+    revision: number,
+    answer: { readonly kvs: readonly unknown[]; readonly count: number; readonly more?: boolean },
+  ): void {
+    const { kvs, count, more } = this.model.select(selection, revision);
+    const expected = answer.more === undefined ? { kvs, count } : { kvs, count, more };
+    const actual = toPlain(answer);
+    requireInvariant(
+      isDeepStrictEqual(actual, expected),
+      "Fresh Reads",
+      () =>
+        `${client} read ${JSON.stringify(actual)} at revision ${revision}; the model has ` +
+        JSON.stringify(expected),
+    );
+  }
+
+  /** A node loads few of its snapshots, so one is tried at every compaction point. */
+  #checkSnapshot(node: NodeId, index: LogIndex, machine: KvStateMachine): void {
+    const copy = new KvStateMachine();
+    restoreInto(copy, readAll(machine.storeView(), CHUNK_BYTES), CHUNK_BYTES);
+    this.checkStore(`a snapshot of ${node}`, index, copy, true);
+  }
+
+  #checkChanges(node: NodeId, machine: KvStateMachine, from: number, to: number): void {
+    const { changes } = machine;
+    const expected = this.model
+      .changesFrom(from)
+      .filter(({ record }) => record.modRevision <= to)
+      .map(({ record }) => this.model.eventOf(record, machine.compactRevision));
+    const found: unknown[] = [];
+    const start = changes.placeOf(from);
+    for (let at = start; at < changes.end; at++) found.push(toPlain(machine.eventAt(at, true)));
+    requireInvariant(
+      isDeepStrictEqual(found, expected),
+      "Store As Modelled",
+      () =>
+        `${node} has these changes from revision ${from} on: ${JSON.stringify(found)}; the ` +
+        `model has ${JSON.stringify(expected)}`,
+    );
+  }
+
+  #checkState(node: NodeId, machine: KvStateMachine, revision: number): void {
+    const expected = this.model.select(EVERYTHING, revision).kvs;
+    const found = toPlain(readEverything(machine, revision));
+    requireInvariant(
+      isDeepStrictEqual(found, expected),
+      "Store As Modelled",
+      () =>
+        `${node} held ${JSON.stringify(found)} at revision ${revision}; the model has ` +
+        JSON.stringify(expected),
+    );
+  }
+
+  #checkLeases(node: NodeId, machine: KvStateMachine): void {
+    const found = machine.leases().map(({ id, ttlMs, endsAtMs }) => ({ id, ttlMs, endsAtMs }));
+    const expected = this.model.leases();
+    requireInvariant(
+      isDeepStrictEqual(found, expected),
+      "Store As Modelled",
+      () => `${node} has the leases ${JSON.stringify(found)}, not ${JSON.stringify(expected)}`,
+    );
+  }
+}
+
+/** All records at `revision`, read page by page, or the code of the refusal. */
+function readEverything(machine: KvStateMachine, revision: number): unknown[] | string {
+  const kvs: unknown[] = [];
+  for (let rest: KeyRange | null = EVERYTHING; rest !== null;) {
+    const part = machine.readRange({ ...EVERYTHING, ...rest, revision });
+    if ("code" in part) return part.code;
+    kvs.push(...part.kvs);
+    ({ rest } = part);
+  }
+  return kvs;
+}
+
+function readHistory(machine: KvStateMachine, selection: ChangeSelection): unknown[] | string {
+  const changes: unknown[] = [];
+  let { cursor } = selection;
+  do {
+    const part = machine.history.list({ ...selection, cursor });
+    if ("code" in part) return part.code;
+    changes.push(...part.changes.map(({ kv, timeMs }) => ({ kv: toPlain(kv), timeMs })));
+    cursor = part.rest;
+  } while (cursor !== null);
+  return changes;
+}
+
+/** Converts bytes to text and records to plain objects. */
+export function toPlain(value: unknown): unknown {
+  if (value instanceof Uint8Array) return textOf(value);
+  if (Array.isArray(value)) return value.map(toPlain);
+  if (value === null || typeof value !== "object" || value instanceof Map) return value;
+  return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, toPlain(field)]));
+}

@@ -1,0 +1,313 @@
+import assert from "node:assert/strict";
+import type {
+  Configuration,
+  InstallSnapshot,
+  LogEntry,
+  LogIndex,
+  NodeId,
+  RaftMessage,
+  RequestId,
+} from "@quorate/wire";
+import type { KvResult } from "../../kv/commands/kv-result.ts";
+import { KvStateMachine } from "../../kv/kv-state-machine.ts";
+import type {
+  DeferredEnvelope,
+  HardState,
+  Output,
+  PersistBatch,
+  RaftConfig,
+  Random,
+  SnapshotChunk,
+  SnapshotPoint,
+} from "../../raft/index.ts";
+import type { RaftCore } from "../../raft/index.ts";
+import type { Coverage } from "../checkers/coverage.ts";
+import type { ClusterChecker } from "../checkers/cluster-checker.ts";
+import { requireInvariant } from "../checkers/invariant-violation.ts";
+import { SimDisk } from "../disk/sim-disk.ts";
+import { readAll, restoreInto } from "../store/whole-snapshot.ts";
+import { CODEC, installSnapshot } from "./inputs.ts";
+
+/** Receives notifications of what a server does. */
+export interface ServerObserver {
+  readonly coverage: Coverage;
+  readonly checker: ClusterChecker;
+  messageSent(from: NodeId, to: NodeId, message: RaftMessage): void;
+  entryApplied(id: NodeId, entry: LogEntry, result: KvResult | null): void;
+  readAnswered(id: NodeId, requestId: RequestId, readIndex: LogIndex): void;
+  readAborted(id: NodeId, requestId: RequestId): void;
+  stepped(id: NodeId): void;
+  report(line: string): void;
+}
+
+/** A server's initial disk contents and settings. */
+export interface ServerStart {
+  readonly config: RaftConfig;
+  readonly random: Random;
+  readonly coreClass: typeof RaftCore;
+  /** The bootstrap configuration. With no voters, the server waits to be added. */
+  readonly configuration: Configuration;
+  readonly hardState: HardState;
+  readonly entries: readonly LogEntry[];
+  readonly diskPace: DiskPace;
+  readonly isChecked: boolean;
+}
+
+/** When writes complete: immediately, when the cluster settles, or when the test decides. */
+export type DiskPace = "atOnce" | "whenSettled" | "whenTold";
+
+/** A write of a snapshot file, or of a log batch. */
+export type Write = "file" | "batch";
+
+interface ServerProcess {
+  readonly core: RaftCore;
+  readonly machine: KvStateMachine;
+  lastApplied: LogIndex;
+  isRestoring: boolean;
+  batch: PersistBatch | null;
+  held: DeferredEnvelope[];
+  /** Completions of pending snapshot work: writing, receiving or restoring one. */
+  files: (() => void)[];
+}
+
+/**
+ * One server: the real core and state machine on a simulated disk, driven according to the driver's
+ * duties (src/raft/README.md).
+ */
+export class ClusterServer {
+  readonly id: NodeId;
+  readonly disk: SimDisk;
+  diskPace: DiskPace;
+  isUp = false;
+  readonly #start: ServerStart;
+  readonly #observer: ServerObserver;
+  readonly #checker: ClusterChecker | null;
+  /** Snapshots, each stored as the single message that carries it to a follower. */
+  readonly #files = new Map<LogIndex, InstallSnapshot>();
+  #snapshotIndex: LogIndex = 0;
+  #process: ServerProcess;
+
+  constructor(start: ServerStart, observer: ServerObserver) {
+    this.id = start.config.nodeId;
+    this.diskPace = start.diskPace;
+    this.#start = start;
+    this.#observer = observer;
+    const { checker } = observer;
+    this.#checker = start.isChecked ? checker : null;
+    this.disk = new SimDisk(
+      start.configuration,
+      (before, disk) => {
+        this.#checker?.becameDurable(this.id, before, disk);
+        this.#checkSnapshot();
+      },
+      (index) => checker.ledger.chainHashAt(index),
+    );
+    checker.nodeAdded(this.id, this.disk);
+    const { hardState, entries } = start;
+    this.disk.write({ sequence: 0, hardState, entries });
+    this.disk.sync(1);
+    this.#process = this.#begin();
+  }
+
+  /** If the server is down, this is its last core. */
+  get core(): RaftCore {
+    return this.#process.core;
+  }
+
+  get machine(): KvStateMachine {
+    return this.#process.machine;
+  }
+
+  /** The state machine's position. The core is ahead of it while a snapshot is being restored. */
+  get lastApplied(): LogIndex {
+    return this.#process.lastApplied;
+  }
+
+  isWriting(what: Write): boolean {
+    return (
+      this.isUp && (what === "file" ? this.#process.files.length > 0 : this.#process.batch !== null)
+    );
+  }
+
+  get hasWrite(): boolean {
+    return this.isWriting("file") || this.isWriting("batch");
+  }
+
+  restart(): void {
+    if (this.isUp) throw new Error(`${this.id} is already running`);
+    this.#process = this.#begin();
+    this.#drain();
+  }
+
+  /** Loses the process and the page cache. `survives`: the write in flight reached the disk. */
+  crash(survives = false): void {
+    this.isUp = false;
+    this.disk.crash(survives ? this.disk.unsyncedBatches : 0);
+    this.#checker?.nodeCrashed(this.id);
+  }
+
+  /** Gives the core one input, and processes all resulting output. */
+  step<Result>(input: (core: RaftCore) => Result): Result {
+    const result = input(this.#running.core);
+    this.#drain();
+    return result;
+  }
+
+  /** Completes the oldest write of this kind. By default, files come before batches. */
+  finishWrite(what: Write = this.isWriting("file") ? "file" : "batch"): void {
+    this.#finish(this.#running, what);
+    this.#drain();
+  }
+
+  /** Writes a snapshot of the applied state, and notifies the core once the file is durable. */
+  takeSnapshot(): void {
+    const proc = this.#running;
+    if (proc.isRestoring) return;
+    const snapshot = proc.machine.snapshot();
+    const data = readAll(snapshot);
+    snapshot.release();
+    const { lastApplied: index } = proc;
+    proc.files.push(() => {
+      const point = proc.core.snapshotTaken(index);
+      if (point === null) this.#observer.report(`${this.id} needs no snapshot at ${index}`);
+      else this.#files.set(index, this.#snapshotMessage(point, data));
+    });
+    this.#drain();
+  }
+
+  /** Sends the newest snapshot. */
+  sendSnapshot(to: NodeId): void {
+    const { core } = this.#running;
+    const { snapshotIndex, currentTerm: term } = core.view();
+    const file = this.#files.get(snapshotIndex);
+    if (file === undefined) throw new Error(`${this.id} has no snapshot`);
+    this.#send(to, { ...file, term, leaderId: this.id });
+  }
+
+  get #running(): ServerProcess {
+    if (!this.isUp) throw new Error(`${this.id} is down`);
+    return this.#process;
+  }
+
+  #begin(): ServerProcess {
+    const { config, random, coreClass } = this.#start;
+    const core = new coreClass(config, this.disk.recover(), random, CODEC);
+    const machine = new KvStateMachine();
+    const empty = { lastApplied: 0, isRestoring: false, batch: null };
+    const proc: ServerProcess = { core, machine, ...empty, held: [], files: [] };
+    this.isUp = true;
+    this.#checker?.nodeStarted(this.id, core);
+    this.#restore(proc, this.disk.snapshot);
+    return proc;
+  }
+
+  #drain(): void {
+    const proc = this.#running;
+    this.#checker?.turnEnded(this.id);
+    for (;;) {
+      while (proc.core.hasOutput()) {
+        this.#handleOutput(proc, proc.core.takeOutput());
+        this.#checker?.turnEnded(this.id);
+      }
+      if (this.diskPace !== "atOnce" || !this.hasWrite) break;
+      this.#finish(proc, this.isWriting("file") ? "file" : "batch");
+      this.#checker?.turnEnded(this.id);
+    }
+    this.#observer.stepped(this.id);
+  }
+
+  #handleOutput(proc: ServerProcess, output: Output): void {
+    for (const { to, message } of output.messages) this.#send(to, message);
+    proc.held.push(...output.messagesAfterPersist);
+    if (output.persist !== null) {
+      assert(proc.batch === null, `${this.id}: two batches in flight`);
+      proc.batch = output.persist;
+      this.disk.write(output.persist);
+    }
+    for (const chunk of output.snapshotChunks) this.#receiveSnapshot(proc, chunk);
+    for (const to of output.snapshotsToSend) this.sendSnapshot(to);
+    if (output.installed !== null) this.#install(proc, output.installed);
+    for (const entry of output.committedEntries) this.#apply(proc, entry);
+    for (const { requestId, readIndex } of output.readStates) {
+      this.#observer.readAnswered(this.id, requestId, readIndex);
+    }
+    for (const requestId of output.abortedReads) this.#observer.readAborted(this.id, requestId);
+  }
+
+  #finish(proc: ServerProcess, what: Write): void {
+    if (!this.isWriting(what)) throw new Error(`${this.id} has no write in flight`);
+    if (what === "file") proc.files.shift()?.();
+    else if (proc.batch !== null) this.#finishBatch(proc, proc.batch);
+  }
+
+  #finishBatch(proc: ServerProcess, { sequence }: PersistBatch): void {
+    this.disk.sync(1);
+    proc.batch = null;
+    const freed = proc.held.filter(({ afterSequence }) => afterSequence <= sequence);
+    proc.held = proc.held.filter(({ afterSequence }) => afterSequence > sequence);
+    for (const { to, message } of freed) this.#send(to, message);
+    proc.core.persisted(sequence);
+  }
+
+  #send(to: NodeId, message: RaftMessage): void {
+    this.#checker?.messageSent(this.id, to, message);
+    this.#observer.messageSent(this.id, to, message);
+  }
+
+  #apply(proc: ServerProcess, entry: LogEntry): void {
+    assert(!proc.isRestoring, `${this.id} applies while it restores a snapshot`);
+    const result = entry.kind === "command" ? proc.machine.apply(entry) : null;
+    proc.lastApplied = entry.index;
+    this.#checker?.applied(this.id, entry, result, proc.machine.stateHash());
+    this.#observer.entryApplied(this.id, entry, result);
+  }
+
+  #receiveSnapshot(proc: ServerProcess, chunk: SnapshotChunk): void {
+    const { lastIncludedIndex } = chunk.message;
+    proc.files.push(() => {
+      this.#files.set(lastIncludedIndex, chunk.message);
+      const verb = proc.core.snapshotReceived(chunk) ? "installs" : "does not need";
+      this.#observer.report(`${this.id} ${verb} the snapshot at ${lastIncludedIndex}`);
+    });
+  }
+
+  #snapshotMessage(point: SnapshotPoint, data: Uint8Array): InstallSnapshot {
+    const snapshotId = `${point.lastIncludedIndex}-${point.lastIncludedTerm}`;
+    const { currentTerm: term } = this.core.view();
+    return installSnapshot({ ...point, term, snapshotId, totalBytes: data.length, data });
+  }
+
+  /** Nothing is applied until the state machine has restored the snapshot. */
+  #install(proc: ServerProcess, point: SnapshotPoint): void {
+    this.#observer.coverage.add("snapshotsInstalled");
+    proc.core.pauseApplying(true);
+    proc.isRestoring = true;
+    proc.files.unshift(() => {
+      this.#restore(proc, point);
+      proc.isRestoring = false;
+      proc.core.pauseApplying(false);
+    });
+  }
+
+  #restore(proc: ServerProcess, { lastIncludedIndex }: SnapshotPoint): void {
+    if (lastIncludedIndex === 0) return;
+    assert(lastIncludedIndex >= proc.lastApplied, `${this.id} restores an older state`);
+    const { machine } = proc;
+    restoreInto(machine, this.#files.get(lastIncludedIndex)?.data ?? new Uint8Array(0), 4096);
+    proc.lastApplied = lastIncludedIndex;
+    this.#checker?.restored(this.id, lastIncludedIndex, machine.stateHash());
+  }
+
+  /** The log may depend on a snapshot only once the whole file is durable. */
+  #checkSnapshot(): void {
+    const { lastIncludedIndex } = this.disk.snapshot;
+    assert(lastIncludedIndex >= this.#snapshotIndex, "an older snapshot");
+    assert(lastIncludedIndex <= this.disk.lastIndex, "the log ends before its snapshot");
+    this.#snapshotIndex = lastIncludedIndex;
+    requireInvariant(
+      lastIncludedIndex === 0 || this.#files.has(lastIncludedIndex),
+      "Snapshot Durable",
+      () => `the log of ${this.id} follows a snapshot at ${lastIncludedIndex} that has no file`,
+    );
+  }
+}

@@ -1,0 +1,86 @@
+import type { Configuration, LogEntry, LogIndex, NodeId, Term } from "@quorate/wire";
+import { configurationOf } from "@quorate/wire";
+import { encodeCommand } from "../../kv/commands/command-codec.ts";
+import type { RaftConfig } from "../../raft/index.ts";
+import { RaftCore } from "../../raft/index.ts";
+import type { Bounds } from "../checkers/bounds.ts";
+import type { DiskPace, ServerStart } from "./cluster-server.ts";
+import { TICKS } from "./inputs.ts";
+
+export interface ClusterStart {
+  /** The terms of the entries in each server's log, so that a figure of the paper can be set up. */
+  readonly logs: Readonly<Record<NodeId, readonly Term[]>>;
+  /**
+   * The voters at the start; default: all. A server that is neither voter nor learner waits to be
+   * added.
+   */
+  readonly voters?: readonly NodeId[];
+  readonly learners?: readonly NodeId[];
+  /** Default: the term of the last entry. */
+  readonly currentTerms?: Readonly<Record<NodeId, Term>>;
+  readonly votedFor?: Readonly<Record<NodeId, NodeId | null>>;
+  readonly config?: Partial<RaftConfig>;
+  /** Default: `whenSettled`. */
+  readonly diskPace?: DiskPace;
+  /**
+   * Every server's random source. By default it picks the longest election timeout, so voters are
+   * willing to vote for another candidate well before they campaign themselves.
+   */
+  readonly below?: (exclusiveMax: number) => number;
+  /** For tests of the checker: a faulty core, and the limits to enforce. */
+  readonly coreClass?: typeof RaftCore;
+  readonly bounds?: Bounds;
+  /** False disables the checker. */
+  readonly isChecked?: boolean;
+}
+
+/** Small limits, which a test reaches quickly. */
+const CONFIG: Omit<RaftConfig, "nodeId"> = {
+  ...TICKS,
+  appendEntriesMaxBytes: 1024,
+  inFlightMaxMessages: 4,
+  inFlightMaxBytes: 4096,
+  uncommittedMaxBytes: 64 * 1024,
+  applyMaxBytes: 256,
+  trailingEntries: 4,
+  leaseReads: false,
+};
+
+/** The range from which a core draws its first read id. */
+const READ_IDS = 2 ** 48;
+
+/** An entry of a server's initial log. Its value identifies it. */
+export function preparedEntry(index: LogIndex, term: Term, valueMinBytes = 0): LogEntry {
+  const value = Buffer.from(`${index}@${term}`.padEnd(valueMinBytes));
+  const data = encodeCommand({ kind: "put", key: Buffer.from("log"), value });
+  return { index, term, kind: "command", data };
+}
+
+/** The initial configuration. */
+export function initialConfiguration({ logs, voters, learners = [] }: ClusterStart): Configuration {
+  const voting = voters ?? Object.keys(logs);
+  return configurationOf({ voters: voting.toSorted(), learners: learners.toSorted() });
+}
+
+/** The initial state of each server. */
+export function initialServers(start: ClusterStart): ServerStart[] {
+  const bootstrap = initialConfiguration(start);
+  const members = [...bootstrap.voters, ...bootstrap.learners];
+  return Object.entries(start.logs).map(([nodeId, log], at) => {
+    const below = (max: number): number => (max === READ_IDS ? (at + 1) * 1_000_000 : max - 1);
+    return {
+      config: { ...CONFIG, ...start.config, nodeId },
+      random: { below: start.below ?? below },
+      coreClass: start.coreClass ?? RaftCore,
+      configuration: members.includes(nodeId) ? bootstrap : configurationOf({ voters: [] }),
+      hardState: {
+        currentTerm: start.currentTerms?.[nodeId] ?? log.at(-1) ?? 0,
+        votedFor: start.votedFor?.[nodeId] ?? null,
+        commitIndex: 0,
+      },
+      entries: log.map((term, offset) => preparedEntry(offset + 1, term)),
+      isChecked: start.isChecked ?? true,
+      diskPace: start.diskPace ?? "whenSettled",
+    };
+  });
+}

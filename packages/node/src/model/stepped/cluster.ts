@@ -1,0 +1,289 @@
+import assert from "node:assert/strict";
+import type { LogEntry, LogIndex, NodeId, RaftMessage, RequestId, Term } from "@quorate/wire";
+import type { KvResult } from "../../kv/commands/kv-result.ts";
+import type { ChangeOptions, ChangeResult, RaftCore, RaftView } from "../../raft/index.ts";
+import { Coverage } from "../checkers/coverage.ts";
+import { ClusterChecker } from "../checkers/cluster-checker.ts";
+import { requireInvariant } from "../checkers/invariant-violation.ts";
+import type { ClusterStart } from "./cluster-start.ts";
+import { initialConfiguration, initialServers } from "./cluster-start.ts";
+import { createTarget, TICKS } from "./inputs.ts";
+import type { ServerObserver } from "./cluster-server.ts";
+import { ClusterServer } from "./cluster-server.ts";
+
+/** A message in flight. */
+export interface InFlightMessage {
+  readonly from: NodeId;
+  readonly to: NodeId;
+  readonly message: RaftMessage;
+}
+
+/** A linearizable read and its outcome. */
+export interface Read {
+  readonly name: string;
+  /** The highest index committed on any server when the read was requested. */
+  readonly floor: LogIndex;
+  answeredAt: LogIndex | null;
+  isAborted: boolean;
+}
+
+/** Far more steps than any test needs to settle. */
+const STEPS_MAX = 100_000;
+
+/**
+ * Whole servers on a network where the test delivers, delays or drops each message. After every
+ * step, the simulator's checkers inspect all memory, disks and messages.
+ */
+export class Cluster implements ServerObserver {
+  readonly coverage: Coverage = new Coverage();
+  readonly checker: ClusterChecker;
+  readonly ids: readonly NodeId[];
+  /** Messages in flight, oldest first. */
+  network: InFlightMessage[] = [];
+  /** Selects the messages that stay in flight when the cluster settles. */
+  shouldHold: (envelope: InFlightMessage) => boolean = () => false;
+  readonly #servers: ReadonlyMap<NodeId, ClusterServer>;
+  readonly #blocked = new Set<string>();
+  readonly #reads = new Map<string, Read>();
+
+  constructor(start: ClusterStart) {
+    this.ids = Object.keys(start.logs);
+    this.checker = new ClusterChecker(this.coverage, initialConfiguration(start), start.bounds);
+    const servers = initialServers(start).map((one) => new ClusterServer(one, this));
+    this.#servers = new Map(servers.map((server) => [server.id, server]));
+    for (const id of this.ids) this.step(id, () => undefined);
+  }
+
+  server(id: NodeId): ClusterServer {
+    const server = this.#servers.get(id);
+    if (server === undefined) throw new Error(`there is no ${id}`);
+    return server;
+  }
+
+  core(id: NodeId): RaftCore {
+    return this.server(id).core;
+  }
+
+  view(id: NodeId): RaftView {
+    return this.core(id).view();
+  }
+
+  isUp(id: NodeId): boolean {
+    return this.server(id).isUp;
+  }
+
+  /** Entries that this server's state machine has applied, in order. */
+  applied(id: NodeId): LogEntry[] {
+    const { ledger } = this.checker;
+    return Array.from({ length: this.server(id).lastApplied }, (_, at) => {
+      const entry = ledger.entryAt(at + 1);
+      assert(entry !== null, `${id} applied what is not committed`);
+      return entry;
+    });
+  }
+
+  logTerms(id: NodeId): Term[] {
+    const runs = this.core(id).termRuns(Number.MAX_SAFE_INTEGER);
+    return runs.flatMap(({ term, count }) => Array.from({ length: count }, () => term));
+  }
+
+  step<Result>(id: NodeId, input: (core: RaftCore) => Result): Result {
+    return this.server(id).step(input);
+  }
+
+  hasWrite(id: NodeId): boolean {
+    return this.server(id).hasWrite;
+  }
+
+  finishWrite(id: NodeId): void {
+    this.server(id).finishWrite();
+  }
+
+  /** Kills the process. Anything that was not durable is lost. */
+  crash(id: NodeId): void {
+    this.server(id).crash();
+  }
+
+  restart(id: NodeId): void {
+    this.server(id).restart();
+  }
+
+  /** Proposes a command, which the leader must accept. Returns its index. */
+  propose(id: NodeId, text: string): LogIndex {
+    const result = this.step(id, (core) => core.propose(Buffer.from(text)));
+    assert(result.kind === "accepted", `${id} refused: ${result.kind}`);
+    return result.index;
+  }
+
+  /** An operator's membership change. New voters are added immediately, unless they are staged. */
+  changeMembers(
+    id: NodeId,
+    target: Parameters<typeof createTarget>[0],
+    options: Partial<ChangeOptions> = {},
+  ): ChangeResult {
+    this.checker.changeRequested(id);
+    const all = { expectedIndex: null, force: false, ...options };
+    return this.step(id, (core) => core.changeMembers(createTarget(target), all));
+  }
+
+  /** Requests a read, which must reflect everything committed so far (Diss. §6.4). */
+  read(id: NodeId): Read {
+    const name = `read ${this.#reads.size + 1}`;
+    const floor = this.checker.ledger.lastIndex;
+    const read = { name, floor, answeredAt: null, isAborted: false };
+    this.step(id, (core) => this.#reads.set(`${id}/${core.readIndex()}`, read));
+    return read;
+  }
+
+  /** Takes a durable snapshot of the applied state. Returns false if nothing new was applied. */
+  compact(id: NodeId): boolean {
+    const { snapshotIndex } = this.view(id);
+    this.server(id).takeSnapshot();
+    this.server(id).finishWrite("file");
+    return this.view(id).snapshotIndex > snapshotIndex;
+  }
+
+  /** Sends the newest snapshot to each follower that still waits for one. */
+  sendSnapshots(id: NodeId): void {
+    for (const peer of this.view(id).peers) {
+      const isSent = this.network.some(
+        ({ from, to, message }) =>
+          from === id && to === peer.id && message.type === "InstallSnapshot",
+      );
+      if (peer.state === "snapshot" && !isSent) this.server(id).sendSnapshot(peer.id);
+    }
+  }
+
+  /** Messages in this direction are dropped on delivery. */
+  block(from: NodeId, to: NodeId): void {
+    this.#blocked.add(`${from}>${to}`);
+  }
+
+  /** Cuts some servers off from all others, both ways. */
+  isolate(...ids: readonly NodeId[]): void {
+    for (const id of ids) {
+      for (const other of this.ids.filter((one) => !ids.includes(one))) {
+        this.block(this.server(id).id, other);
+        this.block(other, id);
+      }
+    }
+  }
+
+  heal(): void {
+    this.#blocked.clear();
+  }
+
+  isLost({ from, to }: InFlightMessage): boolean {
+    return this.#blocked.has(`${from}>${to}`) || !this.isUp(to);
+  }
+
+  /** Delivers a message, in any order, even one that was already removed from the network. */
+  deliver(envelope: InFlightMessage): void {
+    const at = this.network.indexOf(envelope);
+    if (at >= 0) this.network.splice(at, 1);
+    if (this.isLost(envelope)) return;
+    this.step(envelope.to, (core) => core.receive(envelope.from, envelope.message));
+  }
+
+  /** Delivers and writes until only held messages remain. Returns the number delivered. */
+  settle(deliver: (posted: InFlightMessage) => void = (posted) => this.deliver(posted)): number {
+    const servers = [...this.#servers.values()];
+    let delivered = 0;
+    for (let steps = 0; steps < STEPS_MAX; steps += 1) {
+      const writer = servers.find((one) => one.diskPace === "whenSettled" && one.hasWrite);
+      const envelope = this.network.find((one) => !this.shouldHold(one));
+      if (writer !== undefined) writer.finishWrite();
+      else if (envelope === undefined) return delivered;
+      else {
+        deliver(envelope);
+        delivered += 1;
+      }
+    }
+    throw new Error("the cluster does not settle");
+  }
+
+  /** Ticks the given servers, or all running ones, and settles after every tick. */
+  tick(count: number, ids: readonly NodeId[] = this.ids): void {
+    for (let done = 0; done < count; done += 1) {
+      for (const id of ids.filter((one) => this.isUp(one))) {
+        this.step(id, (core) => core.tick());
+        this.sendSnapshots(id);
+      }
+      this.settle();
+    }
+  }
+
+  /**
+   * Ticks all running servers until `id` leads. It campaigns first, at a time when the others are
+   * free to vote. Returns false if it lost every election.
+   */
+  campaign(id: NodeId): boolean {
+    for (let ticks = 0; ticks < 10 * TICKS.electionTicks; ticks += 1) {
+      if (this.view(id).role === "leader") return true;
+      // The others tick so that they become free to vote, but stop short of campaigning.
+      const others = this.ids.filter(
+        (other) => other !== id && this.isUp(other) && this.view(other).electionTicksLeft > 1,
+      );
+      this.tick(1, [id, ...others]);
+    }
+    return this.view(id).role === "leader";
+  }
+
+  /** Like `campaign`, but fails unless `id` wins. */
+  elect(id: NodeId): void {
+    assert.ok(this.campaign(id), `${id} was not elected`);
+  }
+
+  /** Log Matching: logs that agree in one entry agree in all before it (Figure 3). */
+  checkLogMatching(): void {
+    for (const [at, one] of this.ids.entries()) {
+      for (const other of this.ids.slice(at + 1)) this.#checkPair(one, other);
+    }
+  }
+
+  messageSent(from: NodeId, to: NodeId, message: RaftMessage): void {
+    this.network.push({ from, to, message });
+  }
+
+  readAnswered(id: NodeId, requestId: RequestId, readIndex: LogIndex): void {
+    const read = this.#readOf(id, requestId);
+    const { name, floor } = read;
+    requireInvariant(
+      readIndex >= floor,
+      "Fresh Reads",
+      () => `${name} is answered at ${readIndex}, but ${floor} was committed when it was asked`,
+    );
+    read.answeredAt = readIndex;
+    this.report(`${id} may answer ${name} once ${readIndex} is applied`);
+  }
+
+  readAborted(id: NodeId, requestId: RequestId): void {
+    const read = this.#readOf(id, requestId);
+    read.isAborted = true;
+    this.report(`${id} gives ${read.name} up`);
+  }
+
+  /** Receives a description of each event. A subclass may print it, as the scenarios do. */
+  report(_line: string): void {}
+
+  entryApplied(_id: NodeId, _entry: LogEntry, _result: KvResult | null): void {}
+
+  stepped(_id: NodeId): void {}
+
+  #readOf(id: NodeId, requestId: RequestId): Read {
+    const read = this.#reads.get(`${id}/${requestId}`);
+    if (read === undefined) throw new Error(`${id} answers a read that was never requested`);
+    return read;
+  }
+
+  #checkPair(one: NodeId, other: NodeId): void {
+    const [a, b] = [this.view(one), this.view(other)];
+    let isAgreed = false;
+    let index = Math.min(a.lastLogIndex, b.lastLogIndex);
+    for (; index >= Math.max(a.firstLogIndex, b.firstLogIndex); index -= 1) {
+      const [left, right] = [this.core(one).entryAt(index), this.core(other).entryAt(index)];
+      isAgreed ||= left?.term === right?.term;
+      if (isAgreed) assert.deepEqual(left, right, `${one} and ${other} at ${index}`);
+    }
+  }
+}

@@ -1,0 +1,38 @@
+import type { InstallSnapshot } from "@quorate/wire";
+import { configurationOf, decodeConfiguration, encodeConfiguration } from "@quorate/wire";
+import type { ConfigurationCodec, ConfigurationTarget } from "../../raft/index.ts";
+
+/** The wire's own encoding of configurations. */
+export const CODEC: ConfigurationCodec = {
+  encode: encodeConfiguration,
+  decode: decodeConfiguration,
+};
+
+/** Small numbers: the shortest election timeout is ten ticks, which a random value of 0 selects. */
+export const TICKS = { heartbeatTicks: 2, electionTicks: 10 } as const;
+
+/** The target of a membership change. Omitted lists are empty. */
+export function createTarget(
+  parts: Partial<ConfigurationTarget> & Pick<ConfigurationTarget, "voters">,
+): ConfigurationTarget {
+  return { learners: [], staging: [], addresses: [], ...parts };
+}
+
+/** By default, a single-chunk snapshot from n2. */
+export function installSnapshot(
+  parts: Partial<InstallSnapshot> & Pick<InstallSnapshot, "term" | "lastIncludedIndex">,
+): InstallSnapshot {
+  return {
+    type: "InstallSnapshot",
+    leaderId: "n2",
+    lastIncludedTerm: parts.term,
+    configuration: configurationOf({ voters: ["n1", "n2", "n3"] }),
+    configurationIndex: 0,
+    snapshotId: "s1",
+    totalBytes: 8,
+    offset: 0,
+    data: new Uint8Array(8),
+    done: true,
+    ...parts,
+  };
+}

@@ -1,0 +1,87 @@
+import type { KeyRange, Operation, Transaction } from "@quorate/wire";
+import type { ModelRefusal } from "./model-refusal.ts";
+import { refusal } from "./model-refusal.ts";
+import type { ByteText } from "./model-store.ts";
+import { isIn, textOf } from "./model-store.ts";
+
+const OPERATIONS_MAX = 128;
+const DEPTH_MAX = 128;
+/** From store level 7 on. */
+export const LONG_OPERATIONS_MAX = 10_000;
+const KEY_MAX_BYTES = 4096;
+
+/** Validates a transaction independently of the store's contents. Null if it is valid. */
+export function validateTransaction(
+  transaction: Transaction,
+  operationsMax: number = OPERATIONS_MAX,
+): ModelRefusal | null {
+  const { success, failure } = transaction;
+  const isValid = changesOf(success) !== null && changesOf(failure) !== null;
+  return (
+    checkStructure(transaction, operationsMax, DEPTH_MAX) ??
+    (isValid ? null : refusal("duplicateKey"))
+  );
+}
+
+function checkStructure(
+  { compare, success, failure }: Transaction,
+  operationsLeft: number,
+  levelsLeft: number,
+): ModelRefusal | null {
+  const operations = Math.max(compare.length, success.length, failure.length);
+  if (operations > (levelsLeft > 0 ? operationsLeft : 0)) return refusal("tooManyOperations");
+  const faults = [...success, ...failure].map((step) =>
+    step.kind === "txn"
+      ? checkStructure(step, operationsLeft - operations, levelsLeft - 1)
+      : checkStep(step),
+  );
+  return [...compare.map(checkKey), ...faults].find((fault) => fault !== null) ?? null;
+}
+
+function checkKey({ key }: Pick<KeyRange, "key">): ModelRefusal | null {
+  if (key.length === 0) return refusal("invalid", "key is not provided");
+  return key.length > KEY_MAX_BYTES ? refusal("tooLarge") : null;
+}
+
+function checkStep(step: Exclude<Operation, { kind: "txn" }>): ModelRefusal | null {
+  const fault = checkKey(step);
+  if (fault !== null || step.kind !== "put") return fault;
+  if (step.ignoreValue && step.value.length > 0) return refusal("invalid", "value is provided");
+  return step.ignoreLease && step.lease !== null ? refusal("invalid", "lease is provided") : null;
+}
+
+interface Changes {
+  readonly puts: ReadonlySet<ByteText>;
+  readonly deletes: readonly KeyRange[];
+}
+
+/** Null: a key is put twice, or put and deleted. */
+function changesOf(steps: readonly Operation[]): Changes | null {
+  const puts = new Set<ByteText>();
+  const deletes: KeyRange[] = steps.filter((step) => step.kind === "deleteRange");
+  /** Adds the keys, and returns whether none of them was already changed. */
+  const add = (keys: ReadonlySet<ByteText>): boolean => {
+    const isValid = [...keys].every(
+      (key) => !puts.has(key) && !deletes.some((range) => covers(range, key)),
+    );
+    for (const key of keys) puts.add(key);
+    return isValid;
+  };
+  for (const step of steps) {
+    if (step.kind !== "txn") continue;
+    const success = changesOf(step.success);
+    const failure = changesOf(step.failure);
+    if (success === null || failure === null) return null;
+    // Only one of the two is run, so both may put the same key.
+    if (!add(new Set([...success.puts, ...failure.puts]))) return null;
+    // As in etcd, a nested delete conflicts only with what follows it.
+    deletes.push(...success.deletes, ...failure.deletes);
+  }
+  const isValid = steps.every((step) => step.kind !== "put" || add(new Set([textOf(step.key)])));
+  return isValid ? { puts, deletes } : null;
+}
+
+/** An open-ended range covers nothing here, because etcd allows a put alongside such a delete. */
+function covers(range: KeyRange, key: ByteText): boolean {
+  return textOf(range.rangeEnd) !== "\0" && isIn(range, key);
+}

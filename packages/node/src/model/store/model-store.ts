@@ -1,0 +1,100 @@
+import type { KeyRange, LeaseId, LogIndex } from "@quorate/wire";
+
+/** A string with one character per byte, so that string comparison matches byte order. */
+export type ByteText = string;
+
+/** A version of a key. In a deletion, all but `key` and `modRevision` are 0, null or empty. */
+export interface ModelRecord {
+  readonly key: ByteText;
+  readonly value: ByteText;
+  readonly createRevision: number;
+  readonly modRevision: number;
+  readonly version: number;
+  readonly lease: LeaseId | null;
+}
+
+/** A change of a key, and the entry of the log that made it. */
+export interface ModelChange {
+  readonly index: LogIndex;
+  readonly record: ModelRecord;
+  /** The wall-clock time of that entry, if the store records it. */
+  readonly timeMs: number | null;
+}
+
+export function textOf(bytes: Uint8Array): ByteText {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString("latin1");
+}
+
+/** Every change of every key, in the simplest form. It is never compacted. */
+export class ModelStore {
+  /** The revision of the newest change, including a transaction in progress. */
+  revision = 0;
+  /** The wall-clock time of the entry that is being applied. */
+  timeMs: number | null = null;
+  readonly changes: ModelChange[] = [];
+  readonly #byKey = new Map<ByteText, ModelRecord[]>();
+
+  /** The record of `key` at `revision`; null if the key did not exist. */
+  find(key: ByteText, revision: number = this.revision): ModelRecord | null {
+    const records = this.#byKey.get(key) ?? [];
+    const found = records.findLast(({ modRevision }) => modRevision <= revision);
+    return found === undefined || found.version === 0 ? null : found;
+  }
+
+  /** Sorted by key. */
+  findAll(range: KeyRange, revision: number = this.revision): ModelRecord[] {
+    const key = textOf(range.key);
+    if (range.rangeEnd.length === 0) {
+      const found = this.find(key, revision);
+      return found === null ? [] : [found];
+    }
+    return [...this.#byKey.keys()]
+      .filter((one) => isIn(range, one))
+      .toSorted((a, b) => (a < b ? -1 : 1))
+      .flatMap((one) => this.find(one, revision) ?? []);
+  }
+
+  /** The changes from `revision` on. */
+  changesFrom(revision: number): readonly ModelChange[] {
+    let low = 0;
+    let high = this.changes.length;
+    while (low < high) {
+      const middle = Math.floor((low + high) / 2);
+      if ((this.changes[middle]?.record.modRevision ?? 0) < revision) low = middle + 1;
+      else high = middle;
+    }
+    return this.changes.slice(low);
+  }
+
+  /** Sets `key` as a part of the next revision, `revision`. */
+  put(
+    index: LogIndex,
+    revision: number,
+    { key, value, lease }: Pick<ModelRecord, "key" | "value" | "lease">,
+  ): void {
+    const before = this.find(key, revision);
+    const createRevision = before?.createRevision ?? revision;
+    const version = (before?.version ?? 0) + 1;
+    this.#add(index, { key, value, createRevision, modRevision: revision, version, lease });
+  }
+
+  delete(index: LogIndex, revision: number, key: ByteText): void {
+    const gone = { value: "", createRevision: 0, version: 0, lease: null };
+    this.#add(index, { key, modRevision: revision, ...gone });
+  }
+
+  #add(index: LogIndex, record: ModelRecord): void {
+    this.revision = record.modRevision;
+    this.changes.push({ index, record, timeMs: this.timeMs });
+    const records = this.#byKey.get(record.key);
+    if (records === undefined) this.#byKey.set(record.key, [record]);
+    else records.push(record);
+  }
+}
+
+/** Whether `one` is in an etcd-style range: see `KeyRange`. */
+export function isIn({ key, rangeEnd }: KeyRange, one: ByteText): boolean {
+  const end = textOf(rangeEnd);
+  if (end === "") return one === textOf(key);
+  return one >= textOf(key) && (end === "\0" || one < end);
+}

@@ -1,0 +1,170 @@
+import type { Compare, LogIndex, Operation, Transaction } from "@quorate/wire";
+import { validateTransaction } from "./model-checks.ts";
+import type { ModelSelection } from "./model-range.ts";
+import { applySelection } from "./model-range.ts";
+import type { ByteText, ModelRecord, ModelStore } from "./model-store.ts";
+import { isIn, textOf } from "./model-store.ts";
+import type { ModelRefusal } from "./model-refusal.ts";
+import { refusal } from "./model-refusal.ts";
+
+/** A transaction's reply, with the model's records. */
+export interface ModelTransactionAnswer {
+  readonly succeeded: boolean;
+  readonly responses: readonly (
+    | { readonly kind: "put"; readonly prevKv: ModelRecord | null }
+    | {
+        readonly kind: "deleteRange";
+        readonly deleted: number;
+        readonly prevKvs: readonly ModelRecord[];
+      }
+    | ({ readonly kind: "range" } & ModelSelection)
+    | ({ readonly kind: "txn" } & ModelTransactionAnswer)
+  )[];
+}
+
+/** The state that a transaction depends on, other than keys. */
+export interface TransactionContext {
+  readonly compactRevision: number;
+  readonly operationsMax?: number;
+  isAlive(lease: string): boolean;
+}
+
+type Step = Exclude<Operation, { kind: "txn" }>;
+
+/** Executes a transaction as one revision, or returns why it is refused as a whole. */
+export function transact(
+  store: ModelStore,
+  index: LogIndex,
+  transaction: Transaction,
+  context: TransactionContext,
+): ModelTransactionAnswer | ModelRefusal {
+  const malformed = validateTransaction(transaction, context.operationsMax);
+  if (malformed !== null) return malformed;
+  const { revision } = store;
+  const steps = takenSteps(store, revision, transaction);
+  const faults = [
+    ...steps.map((step, at) => checkPut(store, step, steps.slice(0, at), context)),
+    ...steps.map((step) => checkRange(revision, step, context)),
+  ];
+  const fault = faults.find((one) => one !== null);
+  return fault ?? run(store, { index, revision: revision + 1 }, transaction);
+}
+
+/** Every compare, including nested ones, sees the store as it was before the transaction. */
+export function selectBranch(
+  store: ModelStore,
+  revisionBefore: number,
+  { compare, success, failure }: Transaction,
+): { readonly succeeded: boolean; readonly branch: readonly Operation[] } {
+  const succeeded = compare.every((one) => holds(store, revisionBefore, one));
+  return { succeeded, branch: succeeded ? success : failure };
+}
+
+function takenSteps(store: ModelStore, revisionBefore: number, transaction: Transaction): Step[] {
+  const { branch } = selectBranch(store, revisionBefore, transaction);
+  return branch.flatMap((step) =>
+    step.kind === "txn" ? takenSteps(store, revisionBefore, step) : [step],
+  );
+}
+
+function checkPut(
+  store: ModelStore,
+  step: Step,
+  before: readonly Step[],
+  context: TransactionContext,
+): ModelRefusal | null {
+  if (step.kind !== "put") return null;
+  const key = textOf(step.key);
+  const keepsOld = step.ignoreValue || step.ignoreLease;
+  // Validation lets only an open-ended delete precede a put of the same key.
+  const isGone = before.some((one) => one.kind === "deleteRange" && isIn(one, key));
+  if (keepsOld && (isGone || store.find(key) === null)) return refusal("keyNotFound");
+  return step.lease === null || context.isAlive(step.lease) ? null : refusal("leaseNotFound");
+}
+
+function checkRange(
+  newest: number,
+  step: Step,
+  { compactRevision }: TransactionContext,
+): ModelRefusal | null {
+  if (step.kind !== "range" || step.revision === 0) return null;
+  if (step.revision > newest) return refusal("futureRevision", `not yet at ${step.revision}`);
+  return step.revision < compactRevision ? refusal("compacted") : null;
+}
+
+function run(
+  store: ModelStore,
+  at: { readonly index: LogIndex; readonly revision: number },
+  transaction: Transaction,
+): ModelTransactionAnswer {
+  const { succeeded, branch } = selectBranch(store, at.revision - 1, transaction);
+  const responses = branch.map((step): ModelTransactionAnswer["responses"][number] => {
+    switch (step.kind) {
+      case "txn":
+        return { kind: "txn", ...run(store, at, step) };
+      case "put": {
+        const key = textOf(step.key);
+        const before = store.find(key);
+        const value = step.ignoreValue ? (before?.value ?? "") : textOf(step.value);
+        const lease = step.ignoreLease ? (before?.lease ?? null) : step.lease;
+        store.put(at.index, at.revision, { key, value, lease });
+        return { kind: "put", prevKv: step.prevKv ? before : null };
+      }
+      case "deleteRange": {
+        const found = store.findAll(step);
+        for (const { key } of found) store.delete(at.index, at.revision, key);
+        return { kind: "deleteRange", deleted: found.length, prevKvs: step.prevKv ? found : [] };
+      }
+      case "range": {
+        const all = store.findAll(step, step.revision === 0 ? store.revision : step.revision);
+        return { kind: "range", ...applySelection(all, step) };
+      }
+    }
+  });
+  return { succeeded, responses };
+}
+
+function holds(store: ModelStore, revision: number, compare: Compare): boolean {
+  const found = store.findAll(compare, revision);
+  if (found.length > 0) return found.every((record) => matches(record, compare));
+  const key = textOf(compare.key);
+  const missing = { value: "", createRevision: 0, modRevision: 0, version: 0, lease: null };
+  return compare.target !== "value" && matches({ key, ...missing }, compare);
+}
+
+function matches(record: ModelRecord, compare: Compare): boolean {
+  const [found, operand] = operandsOf(record, compare);
+  switch (compare.result) {
+    case "equal":
+      return found === operand;
+    case "notEqual":
+      return found !== operand;
+    case "greater":
+      return found > operand;
+    case "less":
+      return found < operand;
+  }
+}
+
+function operandsOf(
+  record: ModelRecord,
+  compare: Compare,
+): [number, number] | [ByteText, ByteText] | [bigint, bigint] {
+  switch (compare.target) {
+    case "version":
+      return [record.version, compare.operand];
+    case "create":
+      return [record.createRevision, compare.operand];
+    case "mod":
+      return [record.modRevision, compare.operand];
+    case "value":
+      return [record.value, textOf(compare.operand)];
+    case "lease":
+      return [leaseNumber(record.lease), leaseNumber(compare.operand)];
+  }
+}
+
+/** etcd compares lease ids as signed integers; 0 means no lease. */
+function leaseNumber(lease: string | null): bigint {
+  return lease === null ? 0n : BigInt.asIntN(64, BigInt(`0x${lease}`));
+}

@@ -1,0 +1,279 @@
+import type { EntryId, LeaseId, LogIndex, RangeSelection, Term, Transaction } from "@quorate/wire";
+import type { DecodedCommand, KeyChange } from "../../kv/commands/kv-command.ts";
+import type { ModelSelection } from "./model-range.ts";
+import { applySelection } from "./model-range.ts";
+import type { ModelChange, ModelRecord } from "./model-store.ts";
+import { ModelStore, textOf } from "./model-store.ts";
+import { LONG_OPERATIONS_MAX } from "./model-checks.ts";
+import type { ModelRefusal } from "./model-refusal.ts";
+import { refusal } from "./model-refusal.ts";
+import { selectBranch, transact } from "./model-transaction.ts";
+
+const LEASE_TTL_MIN_MS = 2000;
+const LEASE_TTL_MAX_MS = 9e12;
+
+const EVERYTHING = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
+
+/** The watch event for a change. */
+export interface ModelEvent {
+  readonly type: "put" | "delete";
+  readonly kv: ModelRecord;
+  readonly prevKv: ModelRecord | null;
+}
+
+export interface ModelLease {
+  readonly id: LeaseId;
+  readonly ttlMs: number;
+  readonly endsAtMs: number;
+}
+
+/** A command's outcome: the fields that the store's result must have, or a refusal. */
+export type ModelOutcome =
+  | ModelRefusal
+  | { readonly kind: "done"; readonly fields: Readonly<Record<string, unknown>> };
+
+/** The store's state after one log entry. */
+export interface ModelPoint {
+  readonly revision: number;
+  /** The oldest readable revision; -1 if nothing is compacted. */
+  readonly compactRevision: number;
+  /** Null if the entry was not a change that took effect. */
+  readonly outcome: ModelOutcome | null;
+}
+
+/**
+ * The simplest model of an etcd store that applies the committed log (docs/reference/store.md). It
+ * shares no code with the real store, and records its state after each entry.
+ */
+export class StoreModel {
+  readonly #store = new ModelStore();
+  readonly #leases = new Map<LeaseId, ModelLease>();
+  /** Keyed by log position. An entry with several changes has several positions. */
+  readonly #points = new Map<number, ModelPoint>();
+  #lastIndex = 0;
+  #level = 1;
+  #clusterTimeMs = 0;
+  #compactRevision = -1;
+  #retainedFrom = Infinity;
+  /** Called with each lease that expires, and the term of the entry that expires it. */
+  onLeaseEnded: (lease: ModelLease, term: Term) => void = () => undefined;
+
+  get revision(): number {
+    return this.#store.revision;
+  }
+
+  get compactRevision(): number {
+    return this.#compactRevision;
+  }
+
+  get clusterTimeMs(): number {
+    return this.#clusterTimeMs;
+  }
+
+  /** Stores retain all changes from this revision on. 0.1 does not record deletions. */
+  get retainedFrom(): number {
+    return this.#retainedFrom;
+  }
+
+  get lastIndex(): LogIndex {
+    return this.#lastIndex;
+  }
+
+  /** Sorted by expiry time. */
+  leases(): ModelLease[] {
+    return [...this.#leases.values()].toSorted((a, b) => a.endsAtMs - b.endsAtMs);
+  }
+
+  /** The state after the entry at `index`, or after one of its changes. */
+  pointAt(index: number): ModelPoint {
+    return this.#points.get(index) ?? { revision: 0, compactRevision: -1, outcome: null };
+  }
+
+  /** The index of the first entry after which the store is at `revision` or later. */
+  indexOf(revision: number): LogIndex {
+    return Math.floor(this.#store.changesFrom(revision)[0]?.index ?? 0);
+  }
+
+  /** Whether the compares of `transaction` hold at `revision`. */
+  succeeds(transaction: Transaction, revision: number): boolean {
+    return selectBranch(this.#store, revision, transaction).succeeded;
+  }
+
+  /** All changes from `revision` on, in order. */
+  changesFrom(revision: number): readonly ModelChange[] {
+    return this.#store.changesFrom(revision);
+  }
+
+  /** The keys attached to a lease, sorted. */
+  keysOf(lease: LeaseId): string[] {
+    const found = this.#store.findAll(EVERYTHING).filter((record) => record.lease === lease);
+    return found.map(({ key }) => key);
+  }
+
+  /** The watch event for a change, from a store that is readable from `compactRevision` on. */
+  eventOf(record: ModelRecord, compactRevision: number): ModelEvent {
+    const before = record.modRevision - 1;
+    // etcd does not look up a previous value for the first version of a key.
+    const isKnown = before >= compactRevision && record.version !== 1;
+    const prevKv = isKnown ? this.find(record.key, before) : null;
+    return { type: record.version === 0 ? "delete" : "put", kv: record, prevKv };
+  }
+
+  /** The record of `key` at `revision`, or null. */
+  find(key: string, revision: number): ModelRecord | null {
+    return this.#store.find(key, revision);
+  }
+
+  /** The reply to a range request at `revision`. */
+  select(selection: RangeSelection, revision: number): ModelSelection {
+    return applySelection(this.#store.findAll(selection, revision), selection);
+  }
+
+  /**
+   * Applies the next committed entry, and returns its changes. `command` is null if the entry has
+   * none. `takesEffect` is false for a duplicate, or for a change in an expired session.
+   */
+  committed(
+    entry: EntryId,
+    command: DecodedCommand | null,
+    takesEffect: boolean,
+  ): readonly ModelChange[] {
+    const { revision } = this.#store;
+    const outcome =
+      command === null || command.kind === "invalid"
+        ? null
+        : this.#command(entry, command, takesEffect);
+    // At level 1, as in 0.1, the store keeps only the latest values.
+    if (this.#level === 1 && this.revision > revision) this.#compactRevision = this.revision;
+    const { revision: newest } = this.#store;
+    this.#points.set(entry.index, {
+      revision: newest,
+      compactRevision: this.#compactRevision,
+      outcome,
+    });
+    this.#lastIndex = Math.floor(entry.index);
+    return this.revision > revision ? this.#store.changesFrom(revision + 1) : [];
+  }
+
+  #command(
+    { index, term }: EntryId,
+    command: Exclude<DecodedCommand, { kind: "invalid" }>,
+    takesEffect: boolean,
+  ): ModelOutcome | null {
+    this.#clusterTimeMs = Math.max(this.#clusterTimeMs, command.clusterTimeMs);
+    this.#store.timeMs = this.#level < 8 ? null : (command.proposedAtMs ?? null);
+    switch (command.kind) {
+      case "put":
+      case "delete":
+        return takesEffect ? this.#changeKey(index, command) : null;
+      case "txn":
+      case "compact":
+      case "leaseGrant":
+      case "leaseRevoke":
+        if (!takesEffect) return null;
+        return this.#level < 2 ? refusal("notUpgraded") : this.#change(index, command);
+      case "leaseKeepAlive":
+        return this.#keepLeases(command.leaseIds);
+      case "maintain":
+        for (const lease of this.leases().toSorted(byExpiry)) {
+          if (lease.endsAtMs > this.#clusterTimeMs) break;
+          this.onLeaseEnded(lease, term);
+          this.#endLease(index, lease.id);
+        }
+        if (command.compactRevision > 0 && command.compactRevision <= this.revision) {
+          this.#compactRevision = Math.max(this.#compactRevision, command.compactRevision);
+        }
+        return done({ kind: "maintained", difference: null });
+      case "upgrade":
+        if (this.#level < 2) this.#retainedFrom = this.revision + 1;
+        this.#level = Math.max(this.#level, command.level);
+        return done({ kind: "upgraded" });
+      case "markEtcdApi":
+        if (this.#level < 6) return done({ kind: "invalid" });
+        // An empty etcd is at revision 1.
+        if (command.isServed && this.revision === 0) this.#store.revision = 1;
+        return done({ kind: "upgraded" });
+      default:
+        return null;
+    }
+  }
+
+  #changeKey(index: LogIndex, command: KeyChange): ModelOutcome {
+    const key = textOf(command.key);
+    const found = this.#store.find(key);
+    const { ifRevision = null } = command;
+    const currentRevision = found?.modRevision ?? 0;
+    if (ifRevision !== null && ifRevision !== currentRevision) {
+      return done({ kind: "conditionFailed", currentRevision });
+    }
+    if (command.kind === "put") {
+      const record = { key, value: textOf(command.value), lease: null };
+      this.#store.put(index, this.revision + 1, record);
+      return done({ kind: "put", created: found === null });
+    }
+    if (found !== null) this.#store.delete(index, this.revision + 1, key);
+    return done({ kind: "deleted", deleted: found !== null });
+  }
+
+  #change(
+    index: LogIndex,
+    command: Extract<DecodedCommand, { kind: "txn" | "compact" | "leaseGrant" | "leaseRevoke" }>,
+  ): ModelOutcome {
+    switch (command.kind) {
+      case "txn": {
+        const answer = transact(this.#store, index, command.transaction, {
+          compactRevision: this.#compactRevision,
+          ...(this.#level < 7 ? {} : { operationsMax: LONG_OPERATIONS_MAX }),
+          isAlive: (id) => (this.#leases.get(id)?.endsAtMs ?? 0) > this.#clusterTimeMs,
+        });
+        return "kind" in answer ? answer : done({ kind: "txnAnswer", answer });
+      }
+      case "compact":
+        if (command.revision <= this.#compactRevision) return refusal("compacted");
+        if (command.revision > this.revision) return refusal("futureRevision");
+        this.#compactRevision = command.revision;
+        return done({ kind: "compacted" });
+      case "leaseGrant": {
+        const { leaseId: id } = command;
+        if (command.ttlMs > LEASE_TTL_MAX_MS) return refusal("leaseTtlTooLarge");
+        if (this.#leases.has(id)) return refusal("leaseExists");
+        const ttlMs = Math.max(command.ttlMs, LEASE_TTL_MIN_MS);
+        this.#leases.set(id, { id, ttlMs, endsAtMs: this.#clusterTimeMs + ttlMs });
+        return done({ kind: "leaseGranted", ttlMs });
+      }
+      case "leaseRevoke":
+        if (!this.#leases.has(command.leaseId)) return refusal("leaseNotFound");
+        this.#endLease(index, command.leaseId);
+        return done({ kind: "leaseRevoked" });
+    }
+  }
+
+  /** An expired lease cannot be renewed. */
+  #keepLeases(ids: readonly LeaseId[]): ModelOutcome {
+    const ttls = new Map<LeaseId, number>();
+    for (const id of ids) {
+      const lease = this.#leases.get(id);
+      if (lease === undefined || lease.endsAtMs <= this.#clusterTimeMs) continue;
+      this.#leases.set(id, { ...lease, endsAtMs: this.#clusterTimeMs + lease.ttlMs });
+      ttls.set(id, lease.ttlMs);
+    }
+    return done({ kind: "leasesKept", ttls });
+  }
+
+  /** Deletes the lease's keys in one revision, in key order. */
+  #endLease(index: LogIndex, id: LeaseId): void {
+    this.#leases.delete(id);
+    const revision = this.revision + 1;
+    for (const key of this.keysOf(id)) this.#store.delete(index, revision, key);
+  }
+}
+
+function done(fields: Readonly<Record<string, unknown>>): ModelOutcome {
+  return { kind: "done", fields };
+}
+
+/** Leases that expire together end in the order of their ids. */
+function byExpiry(a: ModelLease, b: ModelLease): number {
+  if (a.endsAtMs !== b.endsAtMs) return a.endsAtMs - b.endsAtMs;
+  return a.id.padStart(16, "0") < b.id.padStart(16, "0") ? -1 : 1;
+}

@@ -1,0 +1,100 @@
+import type { LogIndex, NodeId, RaftMessage } from "@quorate/wire";
+import type { DriverObserver } from "../../driver/driver-outcomes.ts";
+import type { Replica } from "../../membership/replica.ts";
+import { hasQuorum, isVoter, type RaftView } from "../../raft/index.ts";
+import { type DiskSpace, fitsSnapshot } from "./disk-space.ts";
+
+/** Fits in the preallocated write-ahead log, so that deletes reach a disk with no free space. */
+const SMALL_BACKLOG_BYTES = 2 * 1024 * 1024;
+
+interface SpaceReport {
+  readonly freeBytes: number;
+  readonly windowBytes: number;
+  /** The window begins after this entry. */
+  readonly storedIndex: LogIndex;
+}
+
+/**
+ * Flow control for followers that lack disk space for their next snapshot. Each advertises how many
+ * bytes of entries it still accepts. The leader withholds a larger backlog, which to Raft is a loss
+ * of messages.
+ */
+export class LowSpaceFollowers implements DriverObserver<unknown> {
+  readonly #node: Replica;
+  readonly #space: DiskSpace;
+  readonly #reports = new Map<NodeId, SpaceReport>();
+  #needed: readonly NodeId[] = [];
+
+  constructor(node: Replica, space: DiskSpace) {
+    this.#node = node;
+    this.#space = space;
+  }
+
+  /** The voters that are low on space, if there is no quorum without them. */
+  get needed(): readonly NodeId[] {
+    return this.#needed;
+  }
+
+  /**
+   * Whether a follower has disk space for a snapshot of `bytes`, but not for what it would be sent
+   * now.
+   */
+  needSnapshotOf(bytes: number): boolean {
+    const { driver } = this.#node;
+    return driver.view().peers.some(({ id, state }) => {
+      const report = this.#reports.get(id);
+      if (report === undefined || !fitsSnapshot(bytes, report.freeBytes)) return false;
+      if (state !== "snapshot") return !this.#fitsBacklog(id, report);
+      const { bytes: storedBytes, sending } = driver.snapshotStatus();
+      const sentBytes = sending.get(id)?.bytes ?? 0;
+      return sentBytes === 0 && !fitsSnapshot(storedBytes, report.freeBytes);
+    });
+  }
+
+  /** The message to send, or null to drop it. */
+  outbound(to: NodeId, message: RaftMessage): RaftMessage | null {
+    if (message.type === "AppendEntriesReply") {
+      return this.#space.isShort ? { ...message, ...this.#space.report() } : message;
+    }
+    if (message.type !== "AppendEntries" || message.entries.length === 0) return message;
+    const report = this.#reports.get(to);
+    return report === undefined || this.#fitsBacklog(to, report) ? message : null;
+  }
+
+  onMessageReceived(from: NodeId, message: RaftMessage): void {
+    if (message.type !== "AppendEntriesReply") return;
+    const { freeBytes, windowBytes = 0, success, matchIndex, conflictIndex } = message;
+    const storedIndex = success ? matchIndex : conflictIndex - 1;
+    if (freeBytes === undefined) this.#reports.delete(from);
+    else this.#reports.set(from, { freeBytes, windowBytes, storedIndex });
+  }
+
+  onStep(_before: RaftView, { role, peers, configuration }: RaftView): void {
+    if (this.#reports.size === 0 && this.#needed.length === 0) return;
+    const isActive = (id: NodeId): boolean =>
+      role === "leader" && peers.some((peer) => peer.id === id && peer.recentlyActive);
+    for (const id of this.#reports.keys()) if (!isActive(id)) this.#reports.delete(id);
+    // Commits must not wait for the transfer of a snapshot.
+    const takesEntries = (id: NodeId): boolean =>
+      isActive(id) && peers.some((peer) => peer.id === id && peer.state !== "snapshot");
+    const hasSpace = (id: NodeId): boolean =>
+      id === this.#node.identity.nodeId
+        ? !this.#space.isShort
+        : takesEntries(id) && !this.#reports.has(id);
+    this.#needed = hasQuorum(configuration, hasSpace)
+      ? []
+      : [...this.#reports.keys()].filter((id) => isVoter(configuration, id));
+  }
+
+  /**
+   * All or nothing: part of a backlog restores no quorum, and uses the space for a snapshot that
+   * would.
+   */
+  #fitsBacklog(id: NodeId, { freeBytes, windowBytes, storedIndex }: SpaceReport): boolean {
+    const { driver } = this.#node;
+    const firstIndex = Math.max(storedIndex + 1, driver.view().firstLogIndex);
+    const bytes = (driver.entryAt(firstIndex)?.data.length ?? 0) + driver.bytesAfter(firstIndex);
+    if (bytes <= windowBytes) return true;
+    return this.#needed.includes(id) && bytes <= Math.max(freeBytes, SMALL_BACKLOG_BYTES);
+  }
+}

@@ -1,0 +1,169 @@
+import type { ClientReply, ClientRequest, KeyRecord, OperationAnswer } from "@quorate/wire";
+import type { Account, Reservation } from "../budget/account.ts";
+import type { MemoryBudget } from "../budget/memory-budget.ts";
+import { RECORD_BYTES } from "../kv/reply-size.ts";
+import type { AccessControl } from "./access/access-control.ts";
+import type { ServiceDependencies } from "./member-parts.ts";
+import type { Refusal } from "./refusal.ts";
+import type { Caller, CallerMemory, RequestContext } from "./request-context.ts";
+import { isEssential, traitsOf } from "./request-traits.ts";
+
+/** A smaller reply needs no reservation: it is of the order of what its pending request is charged. */
+const SMALL_BYTES = 2048;
+/**
+ * Rate limit on command replies that exceed their reservation, while unread replies fill a quarter
+ * of the budget.
+ */
+const PACED_BYTES_PER_MS = 32 * 1024;
+
+interface Dependencies extends ServiceDependencies {
+  readonly access: AccessControl;
+  readonly budget: MemoryBudget;
+}
+
+type Reply = (reply: ClientReply) => void;
+type Done = (result: ClientReply | Refusal) => void;
+
+/** The memory of one request's reply. */
+interface Allocation {
+  readonly caller: Caller;
+  readonly memory: CallerMemory | undefined;
+  readonly isEssential: boolean;
+  readonly isReadOnly: boolean;
+  /** Opened on demand, if there is no `memory`. */
+  account: Account | null;
+  reservation: Reservation | null;
+  reservedBytes: number;
+}
+
+/**
+ * Reserves memory for replies that cannot wait for their client: a write's exists once its entry is
+ * applied, and a forwarded one once the leader has sent it.
+ */
+export class ReplyMemory {
+  readonly #node: Dependencies;
+
+  constructor(node: Dependencies) {
+    this.#node = node;
+  }
+
+  /** The memory that the records of the reply to `request` would take, if it were built now. */
+  estimate(request: ClientRequest): number {
+    return traitsOf(request.type).replyBytes(request, this.#node.store);
+  }
+
+  /** Calls `serve` once memory is reserved for the reply. `done` gets that reply, or a refusal. */
+  admit(
+    request: ClientRequest,
+    context: RequestContext,
+    serve: (reply: Reply) => void,
+    done: Done,
+  ): void {
+    const bytes = this.estimate(request);
+    const allocation: Allocation = {
+      caller: context.caller,
+      memory: context.memory,
+      isEssential: isEssential(request),
+      isReadOnly: traitsOf(request.type).isReadOnly,
+      account: null,
+      reservation: null,
+      reservedBytes: 0,
+    };
+    const reply = this.#createDone(allocation, done);
+    if (bytes <= SMALL_BYTES) return serve(reply);
+    const memory = this.#memoryOf(allocation);
+    // An estimate may be too high, so it alone never makes a request too large.
+    allocation.reservedBytes = Math.min(bytes, memory.largestBytes / 2);
+    let resume: (() => void) | null = null;
+    const onReserved = (shortfall: Refusal | null): void => {
+      if (shortfall === null) serve(reply);
+      else reply(shortfall);
+      resume?.();
+    };
+    allocation.reservation = memory.reserve(
+      "pending",
+      allocation.reservedBytes,
+      onReserved,
+      allocation.isEssential,
+    );
+    if (allocation.reservation.isGranted) serve(reply);
+    else resume = context.hold();
+  }
+
+  /** Separate from `admit`, so that the closure does not retain the request. */
+  #createDone(allocation: Allocation, done: Done): Done {
+    return (result) => {
+      const refusal = "type" in result ? this.#chargeExcess(allocation, result) : null;
+      const { account } = allocation;
+      // A front end without its own account charges the reply only in a promise callback. Keep the
+      // reservation until then, because the other replies of this event loop iteration accumulate
+      // meanwhile.
+      if (account === null) allocation.reservation?.release();
+      else void Promise.resolve().then(() => close(account));
+      done(refusal ?? result);
+    };
+  }
+
+  /** Writes that were ahead in the log may have made the reply larger than its estimate. */
+  #chargeExcess(allocation: Allocation, reply: ClientReply): Refusal | null {
+    const bytes = bytesOf(reply) - allocation.reservedBytes;
+    if (bytes <= SMALL_BYTES) return null;
+    const memory = this.#memoryOf(allocation);
+    // Unlike a transaction's reply, a command's cannot be built again for a retry.
+    const isCommand = reply.type === "ApplyReply";
+    const shortfall = memory.tryCharge("pending", bytes, allocation.isEssential || isCommand);
+    if (shortfall === null) {
+      if (isCommand) this.#paceCommands(bytes);
+      if (allocation.account === null) memory.release("pending", bytes);
+      return null;
+    }
+    if (allocation.isReadOnly) return shortfall;
+    // A retry in the same session gets the original reply.
+    const message = `the request was executed, but for its reply ${shortfall.message}`;
+    return { code: shortfall.code, outcome: "unknown", message };
+  }
+
+  /** More commands without a reservation may be in the log, so clients get time to read. */
+  #paceCommands(excessBytes: number): void {
+    const { budget, driver } = this.#node;
+    const { usage, capacityBytes } = budget.users;
+    if (usage.replies < capacityBytes / 4 || excessBytes < PACED_BYTES_PER_MS) return;
+    if (driver.live.role === "leader") driver.delayApplying(excessBytes / PACED_BYTES_PER_MS);
+  }
+
+  #memoryOf(allocation: Allocation): CallerMemory {
+    // The account holds only pending memory, which is never taken back.
+    return (
+      allocation.memory ??
+      (allocation.account ??= this.#node.access.openAccount(allocation.caller, () => undefined))
+    );
+  }
+}
+
+function close(account: Account): void {
+  account.release("pending", account.usage.pending);
+  account.close();
+}
+
+function bytesOf(reply: ClientReply): number {
+  if (reply.type === "TxnReply") return bytesOfSteps(reply.answer?.responses ?? []);
+  if (reply.type === "ApplyReply") return reply.answer?.length ?? 0;
+  if (reply.type !== "LeaseTimeToLiveReply") return 0;
+  return reply.keys.reduce((sum, key) => sum + RECORD_BYTES / 2 + key.length, 0);
+}
+
+function bytesOfSteps(steps: readonly OperationAnswer[]): number {
+  let bytes = 0;
+  for (const step of steps) {
+    if (step.kind === "txn") bytes += bytesOfSteps(step.responses);
+    else if (step.kind === "put") bytes += step.prevKv === null ? 0 : bytesOfRecord(step.prevKv);
+    else {
+      for (const kv of step.kind === "range" ? step.kvs : step.prevKvs) bytes += bytesOfRecord(kv);
+    }
+  }
+  return bytes;
+}
+
+function bytesOfRecord({ key, value }: KeyRecord): number {
+  return RECORD_BYTES + key.length + value.length;
+}

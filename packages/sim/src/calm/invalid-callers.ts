@@ -1,0 +1,336 @@
+import type { Hello, HelloRefused, NodeId, WireMessage } from "@quorate/wire";
+import {
+  ACCESS_CAPABILITY,
+  BATCHES_CAPABILITY,
+  decodeBody,
+  encodeFrame,
+  FRAME_BODY_MAX_BYTES,
+  FrameDecoder,
+  HELLO_BODY_MAX_BYTES,
+  HISTORY_CAPABILITY,
+  LARGE_REVISIONS_CAPABILITY,
+  LARGE_VALUES_CAPABILITY,
+  ORIGIN_CAPABILITY,
+  PROTOCOL_VERSION,
+  VALUE_MAX_BYTES,
+} from "@quorate/wire";
+import type { Connection } from "@quorate/wire/net";
+import { ConnectionError, dial } from "@quorate/wire/net";
+import { NEWEST_LEVEL } from "@quorate/node/internal/kv/primitives/features";
+import type { RaftView } from "@quorate/node/internal/raft/index";
+import { allMembers } from "@quorate/node/internal/raft/index";
+import type { PeerStart } from "@quorate/node/internal/transport/peer-admission";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import type { SimCluster } from "../machine/sim-cluster.ts";
+import { SIM_CLUSTER_ID, SIM_PORT, simAddress } from "../network/sim-fabric.ts";
+import type { SimNode } from "../machine/sim-node.ts";
+import type { SimIdentity } from "../disk/sim-identity.ts";
+import { FULL_RETRY_MS } from "../disk/sim-storage.ts";
+import { SimProcess } from "../machine/sim-process.ts";
+import { SimStack, ROGUE_HOST } from "../network/sim-stack.ts";
+import type { SimStreams } from "../network/sim-streams.ts";
+
+const CONNECT_TIMEOUT_MS = 2000;
+const PROBES_LIMIT_US = 60_000_000;
+/** The retry of a write, and time to catch up after it. */
+const DISK_CATCH_UP_US = (FULL_RETRY_MS + 100) * 1000;
+
+type RefusalCode = HelloRefused["code"];
+
+/** A caller that must be refused, and the expected refusal code. */
+interface InvalidCaller {
+  readonly description: string;
+  readonly hello: Hello;
+  readonly code: RefusalCode;
+}
+
+/** The state of the node under test, from which the invalid hellos are built. */
+interface ProbeTarget {
+  readonly id: NodeId;
+  readonly view: RaftView;
+  /** The members that it has admitted, each with its last known boot. */
+  readonly peers: readonly (readonly [id: NodeId, start: PeerStart])[];
+  /** Removed servers, each with the identity of its next boot. */
+  readonly retired: readonly (readonly [id: NodeId, start: PeerStart])[];
+}
+
+/**
+ * Admission (rules 35 to 38): once faults have ended and the cluster has converged, every kind of
+ * invalid caller dials every member in turn, and must be refused with the right code. A caller that
+ * does not speak the protocol is refused immediately, and so is a value that is too large for the
+ * log.
+ */
+export async function checkInvalidCallers(cluster: SimCluster): Promise<void> {
+  const { streams, scheduler } = cluster;
+  const leader = cluster.leader();
+  const view = leader?.view() ?? null;
+  if (streams === null || leader === null || view === null) return;
+  const process = new SimProcess(scheduler, 1, () => undefined);
+  const prober = new AdmissionProber(cluster, streams, process);
+  const waiting = new Set(allMembers(view.configuration));
+  for (const id of waiting) {
+    const node = cluster.node(id);
+    const probes = node === null ? Promise.resolve() : prober.probe(node, node === leader);
+    probes.then(
+      () => waiting.delete(id),
+      (error: unknown) => cluster.promises.failed(error),
+    );
+  }
+  requireInvariant(
+    await cluster.runUntil(() => waiting.size === 0, PROBES_LIMIT_US),
+    "Admission",
+    () => `strangers got no reply from ${[...waiting].join(", ")}`,
+  );
+  // Even an idle leader writes its commit index. If that write met the full disk, the node is
+  // stalled until the retry, and later checks assume that every node is healthy.
+  await cluster.runUntil(() => false, DISK_CATCH_UP_US);
+}
+
+class AdmissionProber {
+  readonly #cluster: SimCluster;
+  readonly #streams: SimStreams;
+  readonly #process: SimProcess;
+
+  constructor(cluster: SimCluster, streams: SimStreams, process: SimProcess) {
+    this.#cluster = cluster;
+    this.#streams = streams;
+    this.#process = process;
+  }
+
+  async probe(node: SimNode, isLeader: boolean): Promise<void> {
+    const target = inspect(node, this.#cluster);
+    if (target === null) return;
+    const { id } = target;
+    for (const caller of createInvalidCallers(target)) await this.#sendHello(id, caller);
+    const tooLong = Buffer.alloc(4);
+    tooLong.writeUInt32BE(HELLO_BODY_MAX_BYTES + 1);
+    await this.#sendBytes(id, "announces a hello that is too long", tooLong);
+    await this.#sendBytes(id, "begins with a ping", encodeFrame({ type: "Ping", nonce: 1 }));
+    if (!isLeader) return;
+    await this.#putOversizedValue(id);
+    await this.#putOnFullDisk(node);
+  }
+
+  async #sendHello(id: NodeId, { description, hello, code }: InvalidCaller): Promise<void> {
+    const answer = await this.#dial(id, hello).then(() => "let in", refusalCode);
+    this.#checkReply(id, description, answer, code);
+  }
+
+  /** Sends bytes that are not a hello. */
+  async #sendBytes(id: NodeId, what: string, bytes: Uint8Array): Promise<void> {
+    const address = { host: id, port: SIM_PORT };
+    const stream = this.#streams.connect(ROGUE_HOST, this.#process, address);
+    const decoder = new FrameDecoder(FRAME_BODY_MAX_BYTES);
+    const { promise, resolve } = Promise.withResolvers<string>();
+    stream.on("data", (chunk) => {
+      decoder.push(chunk, (body) => {
+        const message = decodeBody(body);
+        resolve(message.type === "HelloRefused" ? message.code : message.type);
+      });
+    });
+    stream.once("close", () => resolve("no answer"));
+    stream.write(bytes);
+    this.#checkReply(id, what, await promise, "helloExpected");
+    stream.destroy();
+  }
+
+  /** A client can send a value of any size, but no log may contain one that nodes cannot read. */
+  async #putOversizedValue(id: NodeId): Promise<void> {
+    const answer = await this.#put(id, Buffer.alloc(VALUE_MAX_BYTES + 1));
+    this.#checkReply(id, "puts too large a value", answer, "tooLarge, notApplied");
+  }
+
+  /** A leader with a full disk could not complete a write, so it refuses immediately (rule 54). */
+  async #putOnFullDisk(leader: SimNode): Promise<void> {
+    const before = leader.view();
+    const { trouble } = leader.disk;
+    trouble.isFull = true;
+    const answer = await this.#put(leader.id, Buffer.from("no room"));
+    trouble.isFull = false;
+    const after = leader.view();
+    // A server that no longer leads refuses for that reason, whether or not its disk is full.
+    if (after?.role !== "leader" || after.currentTerm !== before?.currentTerm) return;
+    this.#checkReply(leader.id, "writes to a full disk", answer, "storageFull, notApplied");
+  }
+
+  async #put(id: NodeId, value: Uint8Array): Promise<string> {
+    const { promise, resolve } = Promise.withResolvers<string>();
+    const connection = await this.#dial(id, clientHello(null), (reply) => {
+      resolve(reply.type === "ErrorReply" ? `${reply.code}, ${reply.outcome}` : reply.type);
+    });
+    const key = Buffer.from(ROGUE_HOST);
+    connection.send({ type: "Put", requestId: 1, key, value, ifRevision: null, session: null });
+    const answer = await promise;
+    connection.close();
+    return answer;
+  }
+
+  #dial(
+    id: NodeId,
+    hello: Hello,
+    onMessage: (message: WireMessage) => void = () => undefined,
+  ): Promise<Connection> {
+    return dial({
+      address: simAddress(id),
+      hello,
+      connectTimeoutMs: CONNECT_TIMEOUT_MS,
+      handlers: { onMessage, onBatchEnd: () => undefined, onClose: () => undefined },
+      stack: new SimStack(this.#streams, ROGUE_HOST, this.#process),
+    }).connected;
+  }
+
+  #checkReply(id: NodeId, what: string, answer: string, expected: string): void {
+    this.#cluster.trace.record("stranger", id, answer);
+    this.#cluster.coverage.add("strangersRefused");
+    requireInvariant(
+      answer === expected,
+      "Admission",
+      () => `${id} gave a stranger that ${what}: ${answer}; expected ${expected}`,
+    );
+  }
+}
+
+function refusalCode(error: unknown): string {
+  if (!(error instanceof ConnectionError)) throw error;
+  return error.refusal?.code ?? error.kind;
+}
+
+function inspect(node: SimNode, cluster: SimCluster): ProbeTarget | null {
+  const view = node.view();
+  if (view === null) return null;
+  const { configuration } = view;
+  const peers = allMembers(configuration).flatMap((id) => {
+    const start = id === node.id ? null : node.data.identity.peer(id);
+    return start === null ? [] : [[id, start] as const];
+  });
+  const retired = configuration.retired.flatMap((id) => {
+    const identity = cluster.node(id)?.data.identity;
+    return identity === undefined ? [] : [[id, nextStart(identity)] as const];
+  });
+  return { id: node.id, view, peers, retired };
+}
+
+function nextStart({ incarnation, bootNumber }: SimIdentity): PeerStart {
+  return { incarnation, bootNumber: bootNumber + 1, bootId: `${incarnation}-next` };
+}
+
+function createInvalidCallers({ id, view, peers, retired }: ProbeTarget): readonly InvalidCaller[] {
+  const unknownStart = { incarnation: "nobodys", bootNumber: 1, bootId: "nobodys-1" };
+  const nonMember = peerHello("nobody", id, unknownStart, view);
+  const callers: InvalidCaller[] = [
+    { description: "is not a member", hello: nonMember, code: "notMember" },
+    {
+      description: "speaks another version",
+      hello: { ...nonMember, protocolVersion: PROTOCOL_VERSION + 1 },
+      code: "protocolVersion",
+    },
+    {
+      description: "has the node's own name",
+      hello: { ...nonMember, from: id },
+      code: "wrongNode",
+    },
+    { description: "uses another cluster", hello: clientHello("another"), code: "wrongCluster" },
+  ];
+  for (const [from, start] of retired) {
+    const hello = peerHello(from, id, start, view);
+    callers.push({ description: `was removed as ${from}`, hello, code: "retired" });
+  }
+  const [known] = peers;
+  if (known !== undefined) callers.push(...createImpersonators(known, id, view));
+  return callers;
+}
+
+/** Callers that use the name of an admitted member: other servers, or an older boot of that member. */
+function createImpersonators(
+  [from, start]: readonly [NodeId, PeerStart],
+  id: NodeId,
+  view: RaftView,
+): readonly InvalidCaller[] {
+  const hello = peerHello(from, id, start, view);
+  const { origin: _, ...withoutOrigin } = hello;
+  const { bootNumber } = start;
+  const older = { ...hello, bootId: "older", bootNumber: bootNumber - 1 };
+  const next = { ...hello, bootId: "next", bootNumber: bootNumber + 1 };
+  return [
+    {
+      description: "is of another cluster",
+      hello: { ...hello, clusterId: "another" },
+      code: "wrongCluster",
+    },
+    {
+      description: "has the data of another lineage",
+      hello: { ...next, origin: "another" },
+      code: "otherHistory",
+    },
+    {
+      description: "has entries of unknown origin",
+      hello: { ...withoutOrigin, incarnation: "apart" },
+      code: "otherHistory",
+    },
+    {
+      description: "does not support origins",
+      hello: { ...withoutOrigin, capabilities: [] },
+      code: "protocolVersion",
+    },
+    { description: "dialled another node", hello: { ...hello, to: from }, code: "wrongNode" },
+    {
+      description: "lost its data",
+      hello: { ...next, incarnation: "new" },
+      code: "wrongIncarnation",
+    },
+    { description: "has no data", hello: { ...next, incarnation: null }, code: "wrongIncarnation" },
+    { description: "is an older copy", hello: older, code: "wrongIncarnation" },
+    { description: "is a copy", hello: { ...hello, bootId: "copy" }, code: "wrongIncarnation" },
+  ];
+}
+
+function peerHello(
+  from: NodeId,
+  to: NodeId,
+  { incarnation, bootNumber, bootId }: PeerStart,
+  { configurationIndex, origin }: RaftView,
+): Hello {
+  return {
+    type: "Hello",
+    protocolVersion: PROTOCOL_VERSION,
+    clusterId: SIM_CLUSTER_ID,
+    from,
+    to,
+    role: "peer",
+    incarnation,
+    bootId,
+    advertiseAddress: simAddress(from),
+    softwareVersion: "simulated",
+    capabilities: [
+      ORIGIN_CAPABILITY,
+      HISTORY_CAPABILITY,
+      BATCHES_CAPABILITY,
+      ACCESS_CAPABILITY,
+      LARGE_REVISIONS_CAPABILITY,
+      LARGE_VALUES_CAPABILITY,
+    ],
+    newestLevel: NEWEST_LEVEL,
+    bootNumber,
+    configurationIndex,
+    ...(origin === null ? {} : { origin: origin.id }),
+  };
+}
+
+/** A null `clusterId` accepts any cluster. */
+function clientHello(clusterId: string | null): Hello {
+  return {
+    type: "Hello",
+    protocolVersion: PROTOCOL_VERSION,
+    clusterId,
+    from: ROGUE_HOST,
+    to: null,
+    role: "client",
+    incarnation: null,
+    bootId: ROGUE_HOST,
+    advertiseAddress: null,
+    softwareVersion: "simulated",
+    capabilities: [],
+    bootNumber: null,
+    configurationIndex: null,
+  };
+}

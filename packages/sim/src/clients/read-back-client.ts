@@ -1,0 +1,102 @@
+import { QuorateClient, RequestError } from "@quorate/client/lib";
+import type { SeededRandom } from "@quorate/wire/random";
+import type { Operation } from "@quorate/node/internal/model/checkers/history";
+import type { SimCluster } from "../machine/sim-cluster.ts";
+import { simAddress } from "../network/sim-fabric.ts";
+import type { SimNode } from "../machine/sim-node.ts";
+import { SimProcess } from "../machine/sim-process.ts";
+import { SimStack } from "../network/sim-stack.ts";
+import type { SimStreams } from "../network/sim-streams.ts";
+
+const NAME = "prompt";
+/** Mean time from a write's acknowledgement to the read. */
+const TO_NODE_MEAN_US = 50;
+/** Probability of staying with the same node, so that a read overlaps the previous one. */
+const SAME_NODE_CHANCE = 0.8;
+const TIMEOUT_MS = 1000;
+
+/** Sends a linearizable read to one node. `onReply` is not called if it fails. */
+type SendRead = (
+  node: SimNode,
+  key: Uint8Array,
+  onReply: (appliedIndex: number, value: Uint8Array | null) => void,
+) => void;
+
+/**
+ * Reads the key of a write as soon as the write is acknowledged, usually from a node that does not
+ * yet know that it is committed.
+ */
+export class ReadBackClient {
+  readonly #cluster: SimCluster;
+  readonly #random: SeededRandom;
+  readonly #sendRead: SendRead;
+  #node: SimNode;
+
+  /** `share` is the fraction of writes that are read back. */
+  constructor(cluster: SimCluster, share: number, random: SeededRandom) {
+    this.#cluster = cluster;
+    this.#random = random;
+    this.#node = random.pick(cluster.nodes);
+    this.#sendRead =
+      cluster.streams === null ? readDirectly : createLibraryRead(cluster, cluster.streams, random);
+    cluster.checker.history.onAcknowledged = (key) => {
+      if (random.chance(share)) this.#readSoon(key);
+    };
+  }
+
+  stop(): void {
+    this.#cluster.checker.history.onAcknowledged = null;
+  }
+
+  #readSoon(key: Uint8Array): void {
+    const { scheduler, trace, coverage, checker } = this.#cluster;
+    if (!this.#node.isRunning || !this.#random.chance(SAME_NODE_CHANCE)) {
+      this.#node = this.#random.pick(this.#cluster.nodes);
+    }
+    const node = this.#node;
+    scheduler.schedule(1 + this.#random.exponential(TO_NODE_MEAN_US), () => {
+      const { history } = checker;
+      const operation: Operation = { client: NAME, key, command: null, floor: history.floor };
+      const isBehind = (node.view()?.commitIndex ?? operation.floor) < operation.floor;
+      trace.record("read", node.id, NAME);
+      this.#sendRead(node, key, (appliedIndex, value) => {
+        if (isBehind) coverage.add("readsBehindWrites");
+        history.readAnswered(operation, appliedIndex, value);
+      });
+    });
+  }
+}
+
+const readDirectly: SendRead = (node, key, onReply) => {
+  node.read(key, (reply) => {
+    if (reply.kind === "value") onReply(reply.appliedIndex, reply.value);
+  });
+};
+
+function createLibraryRead(
+  cluster: SimCluster,
+  streams: SimStreams,
+  random: SeededRandom,
+): SendRead {
+  const process = new SimProcess(cluster.scheduler, 1, () => undefined);
+  const libraryRandom = random.fork("library");
+  let boots = 0;
+  const client = new QuorateClient(
+    { endpoints: cluster.nodes.map(({ id }) => simAddress(id)), clientName: NAME },
+    {
+      stack: new SimStack(streams, NAME, process),
+      random: () => libraryRandom.below(2 ** 32) / 2 ** 32,
+      newBootId: () => `${NAME}-${boots++}`,
+    },
+  );
+  return (node, key, onReply) => {
+    process.deliver(() => {
+      client
+        .get(key, { endpoint: simAddress(node.id), timeoutMs: TIMEOUT_MS })
+        .then(({ found, appliedIndex }) => onReply(appliedIndex, found?.value ?? null))
+        .catch((error: unknown) => {
+          if (!(error instanceof RequestError)) cluster.promises.failed(error);
+        });
+    });
+  };
+}

@@ -1,0 +1,60 @@
+import { isRestoredFrom } from "@quorate/wire/founding";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import type { SimBackup } from "./sim-backup.ts";
+import { simBackup } from "./sim-backup.ts";
+import type { SimNode } from "../machine/sim-node.ts";
+import type { SimSite } from "./sim-site.ts";
+
+/** Longer than any `init` of the run can last. */
+const SETTLE_MS = 20_000;
+const NAMES = ["monday", "tuesday"] as const;
+
+/** Operators who restore two different backups, and run a plain `init` once a restore has begun. */
+export class CompetingRestores {
+  readonly #site: SimSite;
+  readonly #backups: readonly SimBackup[] = NAMES.map((name) => simBackup({ saved: name }));
+
+  /** `survivor` never loses its disk, and so never forgets that a restore has begun. */
+  constructor(site: SimSite, survivor: SimNode) {
+    this.#site = site;
+    const random = site.testbed.random.fork("backups");
+    site.chooseBackup = () => {
+      const hasBegun = (survivor.volume.record?.reservations.length ?? 0) > 0;
+      return hasBegun && random.chance(0.3) ? null : random.pick(this.#backups);
+    };
+  }
+
+  /** Waits for the running inits to end. Later ones use the backup that was restored, if any. */
+  async settle(): Promise<void> {
+    await this.#site.testbed.runFor(SETTLE_MS);
+    this.#site.chooseBackup = () => this.#backups[Math.max(0, this.#restoredIndex())] ?? null;
+  }
+
+  /** Call while there is a leader. */
+  async check(): Promise<void> {
+    const site = this.#site;
+    const { found } = await site.request((client) => client.get("saved"));
+    const [value, expected] = [
+      Buffer.from(found?.value ?? []).toString(),
+      NAMES[this.#restoredIndex()],
+    ];
+    requireInvariant(
+      value === expected,
+      "Acknowledged Writes Survive",
+      () => `the cluster has "${value}", but its origin is of the backup ${expected}`,
+    );
+    const revision = site.leader()?.revision ?? Infinity;
+    requireInvariant(revision > 1e15, "One History", () => `the revision is only ${revision}`);
+  }
+
+  /** Position of the backup that the members' data is from, or -1. */
+  #restoredIndex(): number {
+    const origins = this.#site.hosts.flatMap(({ volume: { member } }) => [
+      member?.plan.configuration.origin?.id,
+      member?.disk.snapshot.configuration.origin?.id,
+    ]);
+    return this.#backups.findIndex(({ id }) =>
+      origins.some((origin) => isRestoredFrom(origin, id)),
+    );
+  }
+}

@@ -1,0 +1,239 @@
+import type { SeededRandom } from "@quorate/wire/random";
+import { InvariantViolation } from "@quorate/node/internal/model/checkers/invariant-violation";
+import type { KvResult } from "@quorate/node/internal/kv/commands/kv-result";
+import { KvStateMachine } from "@quorate/node/internal/kv/kv-state-machine";
+import type { SnapshotStore } from "@quorate/node/internal/ports/snapshot-store";
+import { RaftCore } from "@quorate/node/internal/raft/index";
+import type { DriverObserver } from "@quorate/node/internal/driver/driver-outcomes";
+import type { CreateCore, RaftDriver } from "@quorate/node/internal/driver/raft-driver";
+import { LeaseMonitor } from "@quorate/node/internal/model/checkers/lease-monitor";
+import { FAULT_POLL_US } from "@quorate/node/internal/model/disk/disk-trouble";
+import { FullDiskChecker } from "../checkers/full-disk.ts";
+import type { NodeFabric, NodeComponents, AutoJoinHooks } from "../network/sim-fabric.ts";
+import { messageFabric, streamFabric } from "../network/sim-fabric.ts";
+import type { SimProcess } from "./sim-process.ts";
+import { matchesSnapshotId, SimSnapshotStore } from "../disk/sim-snapshot-store.ts";
+import type { CrashableStorage, SimStorageContext } from "../disk/sim-storage.ts";
+import { FULL_RETRY_MS, SimStorage } from "../disk/sim-storage.ts";
+import { SqliteSimStorage } from "../disk/sqlite-sim-storage.ts";
+import type { Boot } from "./node-settings.ts";
+import type { MemberData } from "../disk/sim-volume.ts";
+import { forkLineage } from "../disk/sim-volume.ts";
+
+/** A member from its start to its crash: the real driver, core and store, under its lineage's checker. */
+export class RunningMember {
+  readonly process: SimProcess;
+  readonly data: MemberData;
+  readonly storage: CrashableStorage;
+  readonly driver: RaftDriver<KvResult>;
+  readonly machine: KvStateMachine;
+  readonly fabric: NodeFabric;
+  readonly leases: LeaseMonitor;
+  /** Its state is restored, and it is listening. */
+  isReady = false;
+  /** Membership changes that were requested but not yet processed. */
+  pendingChanges = 0;
+  readonly #boot: Boot;
+  readonly #fullDisk: FullDiskChecker;
+  #core: RaftCore | null = null;
+
+  /** Starts from the disk's contents. Throws `StorageError` if they are damaged. */
+  constructor(boot: Boot, data: MemberData, joining?: AutoJoinHooks) {
+    const { world, settings, process, random } = boot;
+    this.#boot = boot;
+    this.data = data;
+    this.process = process;
+    this.#fullDisk = new FullDiskChecker(data.id);
+    const stallMs = (settings.raft.heartbeatTicks + 1) * settings.tickIntervalMs;
+    this.leases = new LeaseMonitor(data.id, stallMs, process);
+    if (data.needsFork) forkLineage([data]);
+    const { lastIncludedIndex, lastIncludedTerm } = data.disk.snapshot;
+    data.snapshots.keepOnly(lastIncludedIndex, lastIncludedTerm);
+    this.storage = this.#createStorage(random.fork("disk"));
+    data.identity.recordBoot(this.storage.bootNumber);
+    this.machine =
+      world.parts.createStateMachine?.() ?? new KvStateMachine(settings.applicationOf?.(boot));
+    const components = this.#createComponents();
+    this.fabric =
+      world.streams === null ? messageFabric(components) : streamFabric(components, joining);
+    this.driver = this.fabric.driver;
+  }
+
+  /** Restores the state, and then listens. */
+  begin(): void {
+    const { lastIncludedIndex } = this.data.disk.snapshot;
+    const { fabric, machine } = this;
+    this.driver.restore(() => {
+      this.#checkRestored(lastIncludedIndex);
+      this.isReady = true;
+      fabric.begin();
+      if (fabric.serving !== null) this.#boot.settings.onServing?.(fabric.serving, machine);
+    });
+  }
+
+  /** As in the request router, a leader with a full disk refuses writes. */
+  refusesWrites(): boolean {
+    if (this.storage.state() === "ok" || this.driver.view().role !== "leader") return false;
+    this.#boot.world.coverage.add("writesRefusedByFullDisks");
+    return true;
+  }
+
+  /** Runs the checkers, after each turn of the process's event loop. */
+  checkAfterTurn(): void {
+    const { id, disk, checker } = this.data;
+    checker.turnEnded(id);
+    this.#checkLease();
+    // Only over streams do writes pass through the daemon's router, which must refuse them.
+    if (this.#core === null || this.fabric.serving === null) return;
+    this.#fullDisk.checkAfterTurn(disk.trouble.isFull, this.#core);
+  }
+
+  /** Checks any lease that the node holds, even if no client is reading. */
+  #checkLease(): void {
+    if (!this.#boot.settings.raft.leaseReads) return;
+    const readIndex = this.driver.leaseRead();
+    if (readIndex === null) return;
+    const view = this.driver.view();
+    this.leases.check(view);
+    const { lastApplied } = this.driver;
+    this.data.checker.leaseHeld(this.data.id, view, { readIndex, lastApplied });
+  }
+
+  #createStorage(random: SeededRandom): CrashableStorage {
+    const { world, settings } = this.#boot;
+    const { directory, diskSpeed } = settings;
+    const create = (context: SimStorageContext): CrashableStorage =>
+      directory === null ? new SimStorage(context) : new SqliteSimStorage(context, directory);
+    return (world.parts.createStorage ?? create)({
+      disk: this.data.disk,
+      process: this.process,
+      scheduler: world.scheduler,
+      random,
+      speed: diskSpeed,
+      coverage: world.coverage,
+      onSyncStarted: (durationUs) => settings.onSyncStarted?.(durationUs),
+      onFailure: (reason) => this.#storageFailed(reason),
+    });
+  }
+
+  #storageFailed(reason: string): void {
+    const { world, settings, exit } = this.#boot;
+    world.trace.record("disk failed", settings.machine, reason);
+    (settings.onStorageFailed ?? exit)();
+  }
+
+  #createComponents(): NodeComponents {
+    const { id, disk, identity } = this.data;
+    const { settings, random } = this.#boot;
+    const { raft, diskSpeed, observerOf } = settings;
+    const { machine, storage } = this;
+    const checks = this.#createObserver();
+    return {
+      ...this.#boot,
+      config: { ...raft, nodeId: id },
+      machine,
+      data: this.data,
+      directory: {
+        storage,
+        snapshots: this.#createSnapshots(random.fork("snapshots")),
+        identity,
+        isFull: () => disk.trouble.isFull,
+        afterSync: (done) => {
+          this.#whenWritten(1 + random.exponential(diskSpeed().syncMeanUs), done);
+        },
+      },
+      observers: observerOf === undefined ? [checks] : [checks, observerOf(machine)],
+      createCore: this.#createCore,
+    };
+  }
+
+  readonly #createCore: CreateCore = (...args) => {
+    const { id, checker } = this.data;
+    const { parts } = this.#boot.world;
+    const core = (parts.createCore ?? ((...coreArgs) => new RaftCore(...coreArgs)))(...args);
+    this.#core = core;
+    checker.nodeStarted(id, core);
+    // For a deliberately broken core, the step checks would mask every other checker.
+    const checksSteps = parts.createCore === undefined || parts.judgesSteps === true;
+    if (checksSteps) checker.checkSteps(core, args[0]);
+    return core;
+  };
+
+  #createObserver(): DriverObserver<KvResult> {
+    const { coverage, trace, streams } = this.#boot.world;
+    const { data, machine, leases } = this;
+    const { id } = data;
+    return {
+      onMessageSent: (to, message) => {
+        data.checker.messageSent(id, to, message);
+        leases.messageSent(message);
+        if (streams !== null) trace.record("send", id, to, message);
+      },
+      onApplied: (entry, result) => {
+        const { checker } = data;
+        checker.applied(id, entry, result, machine.stateHash());
+        if (checker.checksStore) checker.history.store.checkStore(id, entry.index, machine);
+      },
+      onSnapshotTaken: ({ lastIncludedIndex }) => {
+        coverage.add("snapshotsTaken");
+        trace.record("snapshot", id, lastIncludedIndex);
+      },
+      onSnapshotDamaged: () => coverage.add("snapshotsDamaged"),
+      onSnapshotRejected: (_name, failure) => {
+        throw new InvariantViolation("Snapshot Equals Replay", `${id} keeps its log: ${failure}`);
+      },
+      onSnapshotInstalled: ({ lastIncludedIndex }) => {
+        coverage.add("snapshotsInstalled");
+        coverage.add("watchesOverSnapshots", this.fabric.watches?.watcherCount ?? 0);
+        trace.record("install", id, lastIncludedIndex);
+        this.#checkRestored(lastIncludedIndex);
+      },
+    };
+  }
+
+  #checkRestored(index: number): void {
+    if (index === 0) return;
+    const { id, checker } = this.data;
+    checker.restored(id, index, this.machine.stateHash());
+    if (checker.checksStore) checker.history.store.checkStore(id, index, this.machine, true);
+  }
+
+  #createSnapshots(random: SeededRandom): SnapshotStore {
+    const { world, settings } = this.#boot;
+    const { diskSpeed, snapshots } = settings;
+    const create =
+      world.parts.createSnapshots ?? ((options): SnapshotStore => new SimSnapshotStore(options));
+    return create({
+      files: this.data.snapshots,
+      current: () => this.data.disk.snapshot,
+      later: (done) => this.#whenWritten(1 + random.exponential(diskSpeed().syncMeanUs), done),
+      readLater: (done) => {
+        world.scheduler.schedule(1 + random.exponential(diskSpeed().syncMeanUs), () => {
+          this.process.deliver(done);
+        });
+      },
+      onResumed: () => world.coverage.add("snapshotResumes"),
+      isSound: (bytes, name) =>
+        matchesSnapshotId(name, bytes) && !random.chance(snapshots.damageChance),
+    });
+  }
+
+  /** Completes a write to a file other than the log, as soon as the disk's faults allow. */
+  #whenWritten(delayUs: number, done: () => void): void {
+    const { world, isAlive } = this.#boot;
+    world.scheduler.schedule(delayUs, () => {
+      if (!isAlive()) return;
+      const { trouble } = this.data.disk;
+      const stallUs = trouble.stalledUntilUs - world.scheduler.nowUs;
+      if (trouble.isReadOnly) {
+        this.process.deliver(() => this.#storageFailed("a snapshot file cannot be written"));
+      } else if (trouble.isFull) {
+        this.#whenWritten(FULL_RETRY_MS * 1000, done);
+      } else if (stallUs > 0) {
+        this.#whenWritten(Math.min(stallUs, FAULT_POLL_US), done);
+      } else {
+        this.process.deliver(done);
+      }
+    });
+  }
+}

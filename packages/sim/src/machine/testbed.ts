@@ -1,0 +1,120 @@
+import type { SeededRandom } from "@quorate/wire/random";
+import type { Configuration } from "@quorate/wire";
+import { Coverage } from "@quorate/node/internal/model/checkers/coverage";
+import { ClusterChecker } from "@quorate/node/internal/model/checkers/cluster-checker";
+import { PromiseLoop } from "./promise-loop.ts";
+import { SimScheduler } from "./sim-scheduler.ts";
+import { Trace } from "./trace.ts";
+import { SimStreams } from "../network/sim-streams.ts";
+import { CALM_STREAMS } from "../network/stream-faults.ts";
+import type { NodeParts, SimWorld } from "./node-settings.ts";
+import { NODE_DEFAULTS } from "./node-settings.ts";
+
+const CHECK_INTERVAL_MS = 20;
+
+/** Simulated time and a network, shared by several clusters and the programs that use them. */
+export class Testbed implements SimWorld {
+  readonly scheduler: SimScheduler = new SimScheduler();
+  readonly coverage: Coverage = new Coverage();
+  readonly promises: PromiseLoop = new PromiseLoop();
+  readonly trace: Trace;
+  readonly streams: SimStreams;
+  readonly random: SeededRandom;
+  readonly parts: NodeParts;
+
+  constructor(
+    random: SeededRandom,
+    onEvent: ((line: string) => void) | null = null,
+    parts: NodeParts = {},
+  ) {
+    this.parts = parts;
+    this.random = random;
+    this.trace = new Trace(this.scheduler, onEvent);
+    this.streams = new SimStreams(this.scheduler, random.fork("streams"), this, CALM_STREAMS);
+  }
+
+  get nowMs(): number {
+    return this.scheduler.nowUs / 1000;
+  }
+
+  /** The Raft checkers for a new lineage. Each workload checks the store's contents itself. */
+  newChecker(bootstrap: Configuration, startIndex = 0): ClusterChecker {
+    const options = { startIndex, checksStore: false };
+    return new ClusterChecker(this.coverage, bootstrap, NODE_DEFAULTS.raft, options);
+  }
+
+  after(delayMs: number, fn: () => void): void {
+    this.scheduler.schedule(Math.ceil(delayMs * 1000), fn);
+  }
+
+  async runFor(durationMs: number): Promise<void> {
+    const turn = { isOver: false };
+    this.after(durationMs, () => {
+      turn.isOver = true;
+    });
+    await this.promises.repeat(() => {
+      this.scheduler.runNext();
+      return !turn.isOver;
+    });
+  }
+
+  /** Returns whether `isDone` held within `limitMs`. */
+  async runUntil(isDone: () => boolean, limitMs: number): Promise<boolean> {
+    const endMs = this.nowMs + limitMs;
+    while (!isDone()) {
+      if (this.nowMs >= endMs) return false;
+      await this.runFor(CHECK_INTERVAL_MS);
+    }
+    return true;
+  }
+
+  /** Blocks traffic between `host` and `others` until the returned function is called. */
+  cut(host: string, others: readonly string[]): () => void {
+    this.trace.record("cut", host, others.join(" "));
+    const routes = others.flatMap((other) => [[host, other] as const, [other, host] as const]);
+    for (const [from, to] of routes) this.streams.block(from, to);
+    return () => {
+      this.trace.record("join", host, 0);
+      for (const [from, to] of routes) this.streams.unblock(from, to);
+    };
+  }
+}
+
+/** A fault, and the mean interval at which it is injected. */
+type RepeatedFault = readonly [meanMs: number, strike: () => void];
+
+/**
+ * The part of a run in which faults are injected. Faults that are still scheduled when it ends are
+ * skipped.
+ */
+export class FaultPhase {
+  isActive = true;
+  readonly #testbed: Testbed;
+  readonly #random: SeededRandom;
+
+  constructor(testbed: Testbed, random: SeededRandom) {
+    this.#testbed = testbed;
+    this.#random = random;
+  }
+
+  after(delayMs: number, inject: () => void): void {
+    this.#testbed.after(delayMs, () => {
+      if (this.isActive) inject();
+    });
+  }
+
+  repeat(...faults: readonly RepeatedFault[]): void {
+    for (const [meanMs, inject] of faults) {
+      this.after(this.#random.exponential(meanMs), () => {
+        inject();
+        this.repeat([meanMs, inject]);
+      });
+    }
+  }
+
+  /** Also heals the network. */
+  end(): void {
+    this.isActive = false;
+    this.#testbed.streams.endFaults();
+  }
+}

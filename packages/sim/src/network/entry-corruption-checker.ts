@@ -1,0 +1,53 @@
+import type { RaftMessage } from "@quorate/wire";
+import {
+  decodeBody,
+  DecodeError,
+  encodeEntries,
+  FRAME_BODY_MAX_BYTES,
+  FrameDecoder,
+} from "@quorate/wire";
+import type { Coverage } from "@quorate/node/internal/model/checkers/coverage";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+
+/** One in this many messages with entries is decoded again with a corrupted byte. */
+const SAMPLE_INTERVAL = 50;
+/** An offset in the records that lies in the first entry's data. */
+const DATA_OFFSET = 31;
+
+/**
+ * Wire Sanity (rule 58): entries that were corrupted in transit, despite the network's checksums,
+ * must be rejected. Periodically decodes a copy of a message with one byte of its entries flipped.
+ */
+export class EntryCorruptionChecker {
+  readonly #coverage: Coverage;
+  #count = 0;
+
+  constructor(coverage: Coverage) {
+    this.#coverage = coverage;
+  }
+
+  arrived(frame: Uint8Array, message: RaftMessage): void {
+    if (message.type !== "AppendEntries" || message.entries.length === 0) return;
+    if (this.#count++ % SAMPLE_INTERVAL !== 0) return;
+    const records = encodeEntries(message.entries);
+    const corrupted = Buffer.from(frame);
+    const at = corrupted.indexOf(records) + ((DATA_OFFSET * this.#count) % records.length);
+    corrupted[at] = ~(corrupted[at] ?? 0);
+    requireInvariant(
+      isRefused(corrupted),
+      "Wire Sanity",
+      () => "a message was accepted although a byte of its entries was corrupted in transit",
+    );
+    this.#coverage.add("changedEntriesRefused");
+  }
+}
+
+function isRefused(frame: Uint8Array): boolean {
+  try {
+    new FrameDecoder(FRAME_BODY_MAX_BYTES).push(frame, decodeBody);
+    return false;
+  } catch (error) {
+    if (error instanceof DecodeError) return true;
+    throw error;
+  }
+}
