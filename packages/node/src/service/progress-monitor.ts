@@ -1,5 +1,5 @@
 import type { LogEntry, LogIndex, NodeId, RaftMessage } from "@quorate/wire";
-import { pacedMs } from "@quorate/wire";
+import { pacedMs, SequenceMap } from "@quorate/wire";
 import type { DriverObserver, ReadOutcome } from "../driver/driver-outcomes.ts";
 import type { Handshakes } from "../membership/handshakes.ts";
 import type { Participation } from "../membership/participation.ts";
@@ -31,7 +31,8 @@ export class ProgressMonitor implements DriverObserver {
   readonly #node: Dependencies;
   readonly #limitMs: number;
   readonly #listeners = new Set<() => void>();
-  readonly #reads = new Set<(outcome: ReadOutcome) => void>();
+  readonly #reads = new SequenceMap<(outcome: ReadOutcome) => void>();
+  #nextReadId = 0;
   #leaderCommit: LogIndex = 0;
   /** What the leader had committed when the current wait began. */
   #awaitedIndex: LogIndex = 0;
@@ -74,10 +75,11 @@ export class ProgressMonitor implements DriverObserver {
   readIndex(done: (outcome: ReadOutcome) => void, isForClient = false): void {
     const refusal = this.refusal();
     if (refusal !== null) return done(refusal);
+    const id = this.#nextReadId++;
     const finish = (outcome: ReadOutcome): void => {
-      if (this.#reads.delete(finish)) done(outcome);
+      if (this.#reads.delete(id)) done(outcome);
     };
-    this.#reads.add(finish);
+    this.#reads.set(id, finish);
     this.#node.driver.readIndex(finish, isForClient);
   }
 
@@ -158,7 +160,7 @@ export class ProgressMonitor implements DriverObserver {
 
   #notify(): void {
     const refusal = this.refusal();
-    if (refusal !== null) for (const finish of this.#reads) finish(refusal);
+    if (refusal !== null) for (const finish of this.#reads.values()) finish(refusal);
     for (const listener of this.#listeners) listener();
   }
 }
