@@ -35,7 +35,7 @@ async function createFile(t: TestContext) {
     path,
     handle,
     shrink,
-    steps: hasLeases ? [9, 5, 1] : [],
+    steps: hasLeases ? [12, 8, 4] : [],
     diskBytes: blocks * bsize,
   };
 }

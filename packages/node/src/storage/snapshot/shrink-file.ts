@@ -36,7 +36,9 @@ export async function* shrinkDeletedFile(
   await delay(FIRST_PAUSE_MS, undefined, { signal });
   // A file without a name gets no new readers or links, so one check is enough.
   if (!LOCAL_FILE_SYSTEMS.has(type) || !isOnlyDescriptor(handle.fd)) return;
-  for (let bytes = size - STEP_BYTES; bytes > 0; bytes -= STEP_BYTES) {
+  // A cut inside a cached page zeroes its rest, which a finished sendfile(2) may still be sending.
+  const firstCut = Math.floor((size - 1) / STEP_BYTES) * STEP_BYTES;
+  for (let bytes = firstCut; bytes > 0; bytes -= STEP_BYTES) {
     await handle.truncate(bytes);
     // A journaling file system would otherwise free many steps together, at its next commit.
     await handle.datasync();
