@@ -60,8 +60,8 @@ export interface LeaderState {
   mayLease: boolean;
   /** Whether a transfer was already attempted because the disk stalled. */
   triedToYield: boolean;
-  /** Whether a tick has found the whole log committed since the last early announcement. */
-  mayAnnounceCommit?: boolean;
+  /** How many commits may still be announced before their tick. Absent counts as 0. */
+  announcementsLeft?: number;
 }
 
 /** A read that this follower sent to its leader. */

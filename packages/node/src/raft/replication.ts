@@ -4,6 +4,9 @@ import type { Progress } from "./progress.ts";
 import { entrySizeBytes } from "./raft-log.ts";
 import type { LeaderState, RaftState } from "./raft-state.ts";
 
+/** Enough for a few writes in a row, such as a session, a lease, a lock and a put. */
+const ANNOUNCEMENTS_MAX = 4;
+
 /** Sends each follower what it lacks, as far as its window allows. */
 export function replicate(state: RaftState, leader: LeaderState): void {
   for (const progress of leader.progress.values()) {
@@ -16,22 +19,23 @@ export function replicate(state: RaftState, leader: LeaderState): void {
 
 /**
  * Sends a new commit index before the next tick, so that watchers at followers need not wait for it.
- * This follows the output that applies the entries, so their writers get a reply first. It happens at
- * most once per tick, and rarely on a busy leader, whose next entries carry the index anyway.
+ * This follows the output that applies the entries, so their writers get a reply first. A busy
+ * leader soon runs out of announcements, but its next entries carry the index anyway.
  */
 export function announceCommit(state: RaftState, leader: LeaderState): void {
-  if (leader.mayAnnounceCommit !== true || state.lastApplied < state.log.lastIndex) return;
+  const { announcementsLeft = 0 } = leader;
+  if (announcementsLeft === 0 || state.lastApplied < state.log.lastIndex) return;
   for (const progress of leader.progress.values()) {
     if (progress.state !== "replicate" || progress.sentCommit >= state.commitIndex) continue;
-    leader.mayAnnounceCommit = false;
+    leader.announcementsLeft = announcementsLeft - 1;
     sendHeartbeat(state, leader, progress);
   }
 }
 
 /** Allows one more announcement, if no entry is in flight. */
 export function tickAnnouncements(state: RaftState, leader: LeaderState): void {
-  const isQuiet = state.commitIndex === state.log.lastIndex;
-  if (isQuiet && state.revision >= 3) leader.mayAnnounceCommit = true;
+  if (state.commitIndex < state.log.lastIndex || state.revision < 3) return;
+  leader.announcementsLeft = Math.min(ANNOUNCEMENTS_MAX, (leader.announcementsLeft ?? 0) + 1);
 }
 
 /** Whether a follower is sent the log or a snapshot depends on what the log still has (Raft §7). */

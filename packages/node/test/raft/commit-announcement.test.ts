@@ -19,7 +19,7 @@ function commit(server: ServerUnderTest, index?: number): string[] {
     );
 }
 
-test("a quiet leader announces a commit right after applying it, at most once per tick", () => {
+test("a quiet leader announces a commit right after applying it, once for each idle tick", () => {
   const server = new ServerUnderTest().lead();
   propose(server);
   assert.deepEqual(commit(server), ["n2 2", "n3 2"]);
@@ -40,4 +40,14 @@ test("a leader that has an entry in flight at every tick sends no extra commit a
   propose(server);
   server.tick();
   assert.deepEqual(commit(server), []);
+});
+
+test("after a pause, a leader announces the commits of four writes in a row, but not the fifth", () => {
+  const server = new ServerUnderTest().lead();
+  server.tick(6);
+  const recipients = Array.from({ length: 5 }, () => {
+    propose(server);
+    return commit(server).length;
+  });
+  assert.deepEqual(recipients, [2, 2, 2, 2, 0]);
 });

@@ -211,8 +211,8 @@ test("ReadIndex: an unconfirmed round is retried with heartbeats, even to follow
 
 test("ReadIndex: a follower that forwards a read also gets the heartbeat if its commit index is behind", () => {
   const server = afterFirstReads();
-  // Only the first commit of a tick is announced to all followers.
-  for (const text of ["x", "y"]) {
+  // The first two commits use up the announcements to all followers.
+  for (const text of ["x", "y", "z"]) {
     server.step((core) => core.propose(command(text)));
     server.persist();
     for (const from of ["n3", "n5"]) server.receive(from, echo(server, 1));
@@ -221,7 +221,7 @@ test("ReadIndex: a follower that forwards a read also gets the heartbeat if its 
   const { messages } = server.receive("n2", { type: "ReadIndex", term: 1, requestId: 7 });
   assert.deepEqual(
     messages.map(({ to, message }) => [to, "leaderCommit" in message && message.leaderCommit]),
-    ["n2", "n3", "n5"].map((to) => [to, 3]),
+    ["n2", "n3", "n5"].map((to) => [to, 4]),
   );
 });
 
