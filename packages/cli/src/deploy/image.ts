@@ -29,7 +29,7 @@ const IMAGE_USER = 1000;
 
 export const DOCKERFILE: GeneratedFile = {
   path: `${IMAGE_FOLDER}/Dockerfile`,
-  text: `FROM node:24-slim
+  text: `FROM node:26-slim
 COPY quorate.tgz /tmp/quorate.tgz
 RUN npm install -g /tmp/quorate.tgz && rm /tmp/quorate.tgz
 # A new volume takes these permissions, so that the node can run as any user.
