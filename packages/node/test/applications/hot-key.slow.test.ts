@@ -225,8 +225,10 @@ test("hot key: an update that always conflicts still times out while the client'
     if (isBusy) await sleep(100).then(steady);
   };
   const stopped = steady();
+  // Chained updates compare values, so the same increment by another client would be no conflict.
+  const overwrite = () => other.json<number>().update("n", (count = 0) => count + 1000);
   const lose = () =>
-    client.json().update("n", () => add(other).then(() => sleep(300).then(() => 0)));
+    client.json().update("n", () => overwrite().then(() => sleep(300).then(() => 0)));
   await assert.rejects(scene.until(lose(), 20_000), { code: "conflict" });
   isBusy = false;
   await scene.until(stopped);
