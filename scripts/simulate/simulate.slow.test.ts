@@ -52,7 +52,7 @@ test("simulate: a seed that crashes its worker thread is saved with the commit a
     rule: "store",
     name: "thread-exits",
     file: "scripts/simulate/worker.ts",
-    find: "const result = await simulate(...given);",
+    find: "const result = await simulate(...args);",
     replace: "const result = process.exit(3);",
   });
   t.after(() => environment.close());

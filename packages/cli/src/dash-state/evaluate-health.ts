@@ -121,7 +121,7 @@ function trackQuorum(state: ClusterState, before: ClusterState, atMs: number): C
   if (!hasAnyStatus(state) || connectingVoters > 0 || hasQuorum === hadQuorum) return state;
   // A first connection can fail for reasons of the dashboard's own, such as a busy machine.
   if (hadQuorum === null && !hasQuorum && knowsAnyLeader(report)) return state;
-  const next = { ...state, quorumNoted: hasQuorum };
+  const next = { ...state, hadQuorum: hasQuorum };
   if (hadQuorum === null && hasQuorum) return next;
   const line = quorumNote(state, hasQuorum);
   const agoMs = hasQuorum ? restartedAgoMs(state, before) : null;

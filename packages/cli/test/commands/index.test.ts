@@ -8,7 +8,7 @@ import { addCommandsFor, COMMAND_GROUPS } from "../../src/commands/index.ts";
 
 function emptyLine(): CommandLine {
   const program = new Command("quorate").exitOverride().option("--name <cluster>", "which one");
-  return { program, act: () => Promise.resolve() } as unknown as CommandLine;
+  return { program, runAction: () => Promise.resolve() } as unknown as CommandLine;
 }
 
 /** The names of the fully loaded commands. The others are only placeholders. */

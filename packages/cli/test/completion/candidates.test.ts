@@ -13,7 +13,7 @@ const KNOWN = {
 };
 
 const program = new Command("quorate").option("--name <cluster>").option("-q, --quiet", "less");
-await addAllCommands({ program, act: () => Promise.resolve() } as unknown as CommandLine);
+await addAllCommands({ program, runAction: () => Promise.resolve() } as unknown as CommandLine);
 
 function wordsAt(...words: string[]): string[] {
   const found = complete(program, words, KNOWN);

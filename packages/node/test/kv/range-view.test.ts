@@ -355,7 +355,7 @@ test("range view: a Range or HashKV at the current revision survives compactions
     times(writes, () => store.put(keyAt("m", 0), filled(MIB)));
     if (writes > 0) store.compact();
   };
-  const steps = { turn } as unknown as StepQueue;
+  const steps = { awaitTurn: turn } as unknown as StepQueue;
   const selection = read(first("k", 10_000), { limit: 1, minModRevision: 10_000 });
   const range = (): ReturnType<RangeReply["run"]> =>
     new RangeReply({

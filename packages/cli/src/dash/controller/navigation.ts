@@ -120,7 +120,7 @@ function freeze({ model: { ui, permissions }, shown }: Press): Change {
 }
 
 function cancel({ mode }: UiState): Change {
-  const back = { mode: "browse", asked: null, draft: "" } as const;
+  const back = { mode: "browse", confirmation: null, draft: "" } as const;
   if (mode === "help" || mode === "filter") return { ...back, anchor: null };
   return { ...back, message: { severity: "info", text: "cancelled" } };
 }

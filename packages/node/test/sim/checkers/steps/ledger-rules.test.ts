@@ -282,7 +282,7 @@ test("snapshots: catches storing an unexpected chunk, or discarding a log that m
 });
 
 test("snapshots: a chunk gets an immediate reply only for a stale term or a redundant snapshot (Figure 13, step 1)", () => {
-  const answer = { type: "InstallSnapshotReply", to: "n2", snapshotId: "s", isOwed: true };
+  const answer = { type: "InstallSnapshotReply", to: "n2", snapshotId: "s", isRequired: true };
   const refused = { ...answer, lastIncludedIndex: 0, nextOffset: 0, installed: false };
   for (const role of ["follower", "candidate", "leader"] as const) {
     const later = stepOf({ role, currentTerm: 2, commitIndex: 9, lastLogIndex: 9 }, {}, 1);
@@ -298,7 +298,7 @@ test("snapshots: a chunk gets an immediate reply only for a stale term or a redu
 });
 
 test("snapshots: the reply to a stored chunk gives the next offset or confirms the install (Figure 13, steps 3 to 8)", () => {
-  const answer = { type: "InstallSnapshotReply", to: "n2", term: 1, isOwed: true } as const;
+  const answer = { type: "InstallSnapshotReply", to: "n2", term: 1, isRequired: true } as const;
   const of = { ...answer, lastIncludedIndex: 5, snapshotId: "s" };
   const followed = stepOf({ leaderId: "n2" });
   const next = expectedStoredReply(followed, "n2", SNAPSHOT, 4);

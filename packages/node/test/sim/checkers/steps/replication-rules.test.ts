@@ -27,14 +27,14 @@ test("replication rules: predicts the AppendEntries reply for a match, a short l
     success: true,
     conflictTerm: null,
     conflictIndexMax: 0,
-    isOwed: false,
+    isRequired: false,
   };
   const heartbeat = expectedReply(stepOf(LOG, {}, 1), "n2", appendEntries(), none);
   assert.deepEqual(heartbeat, { ...agreed, matchIndex: 4 });
   const entries = [entryOf(6, 1), entryOf(7, 1)];
   const append = expectedReply(stepOf(LOG, {}, 1), "n2", appendEntries({ entries }), none);
   assert.deepEqual(append, { ...agreed, matchIndex: 7 });
-  const refused = { ...answer, success: false, matchIndex: 0, isOwed: true };
+  const refused = { ...answer, success: false, matchIndex: 0, isRequired: true };
   const short = expectedReply(stepOf({ lastLogIndex: 2 }), "n2", appendEntries(), none);
   assert.deepEqual(short, { ...refused, conflictTerm: null, conflictIndexMax: 3 });
   const later = stepOf({ ...LOG, currentTerm: 2 }, {}, 1);

@@ -42,7 +42,7 @@ test("vote rules: the first up-to-date candidate gets the vote, and gets it agai
       to: "n2",
       term: Math.max(1, request.term),
       voteGranted: granted,
-      isOwed: true,
+      isRequired: true,
     });
   }
 });
