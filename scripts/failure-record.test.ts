@@ -40,30 +40,34 @@ class Tree {
 
 const read = (...path: string[]): string => readFileSync(join(...path), "utf8");
 
-test("FailureRecord: restores the sources as they were when the run started", { skip }, (t) => {
-  const tree = new Tree(t);
-  const commit = tree.commit();
-  tree.git("config", "diff.noprefix", "true");
-  tree.write("src/old.ts", "edited\n");
-  tree.write("src/new file.ts", "untracked\n");
-  const record = new FailureRecord("simulate", tree.root);
-  assert.equal(record.commit, `${commit.slice(0, 12)}+`);
-  tree.git("reset", "--hard");
-  tree.git("clean", "-f");
+test(
+  "FailureRecord: a failed run saves a diff that reproduces the source files as they were when the run started",
+  { skip },
+  (t) => {
+    const tree = new Tree(t);
+    const commit = tree.commit();
+    tree.git("config", "diff.noprefix", "true");
+    tree.write("src/old.ts", "edited\n");
+    tree.write("src/new file.ts", "untracked\n");
+    const record = new FailureRecord("simulate", tree.root);
+    assert.equal(record.commit, `${commit.slice(0, 12)}+`);
+    tree.git("reset", "--hard");
+    tree.git("clean", "-f");
 
-  const line = record.add("seed 7 failed");
-  record.add("seed 9 failed");
-  const folder = record.folder ?? assert.fail("nothing was saved");
-  assert.ok(line.endsWith(folder), line);
-  assert.match(read(folder, "failures.txt"), new RegExp(`${commit}.*seed 7.*seed 9`, "su"));
-  tree.git("apply", join(folder, "changes.diff"));
-  assert.equal(read(tree.root, "src/old.ts"), "edited\n");
-  assert.equal(read(tree.root, "src/new file.ts"), "untracked\n");
-  assert.doesNotMatch(read(folder, "changes.diff"), /installed/u);
-});
+    const line = record.add("seed 7 failed");
+    record.add("seed 9 failed");
+    const folder = record.folder ?? assert.fail("nothing was saved");
+    assert.ok(line.endsWith(folder), line);
+    assert.match(read(folder, "failures.txt"), new RegExp(`${commit}.*seed 7.*seed 9`, "su"));
+    tree.git("apply", join(folder, "changes.diff"));
+    assert.equal(read(tree.root, "src/old.ts"), "edited\n");
+    assert.equal(read(tree.root, "src/new file.ts"), "untracked\n");
+    assert.doesNotMatch(read(folder, "changes.diff"), /installed/u);
+  },
+);
 
 test(
-  "FailureRecord: writes nothing without a failure, and no diff for a clean tree",
+  "FailureRecord: saves nothing if the run has no failure, and saves no diff if the git working tree is clean",
   { skip },
   (t) => {
     const tree = new Tree(t);
@@ -77,7 +81,7 @@ test(
 );
 
 test(
-  "FailureRecord: copies the sources of a tree without git, even if it is inside another repository",
+  "FailureRecord: copies the source files if the project is not a git checkout, even if it is inside another repository",
   { skip },
   (t) => {
     const [alone, outer] = [new Tree(t), new Tree(t)];

@@ -27,13 +27,13 @@ test("bench: a ratio is the median of the per-round ratios, not the ratio of two
   assert.match(text, /\n {2}a to b: 3\.00$/u);
 });
 
-test("bench: a workload counts as a loss only if it is clearly slower in every round", () => {
+test("bench: a workload counts as a regression only if it is clearly slower in every round", () => {
   const others = [measured("b", 1, 100), measured("b", 2, 100), measured("a", 1, 50)];
   assert.deepEqual(findRegressions([...others, measured("a", 2, 80)], "a", "b"), ["put-1"]);
   assert.deepEqual(findRegressions([...others, measured("a", 2, 95)], "a", "b"), []);
 });
 
-test("bench: less is better for an idle cluster's CPU and for failover", () => {
+test("bench: lower values count as better for idle CPU use and for failover time", () => {
   const idle = (system: string, nodeUs: number): Measurement => {
     const one = measured(system, 1, 1);
     assert.ok(one.costs !== null);
@@ -76,7 +76,7 @@ test("bench: one table compares both of Quorate's APIs with etcd", () => {
   ]);
 });
 
-test("bench: the cost ratio of two followers cancels out their position and the machine's speed", () => {
+test("bench: comparing the CPU cost of two followers corrects for their position in the cluster and for machine speed", () => {
   // The second place costs a fifth more, and the machine is half as fast in the second round.
   const judged = (ourCost: number) =>
     summarizeFollowers(
@@ -94,7 +94,7 @@ test("bench: the cost ratio of two followers cancels out their position and the 
   );
 });
 
-test("bench: at a fixed rate, a longer tail is a loss, and costs are per second", () => {
+test("bench: at a fixed request rate, higher tail latency counts as a regression, and resource use is reported per second", () => {
   const steady = (system: string, p999Ms: number): Measurement => {
     const one = measured(system, 1, 30_000);
     const get = { p50Ms: 1, p99Ms: 2, p999Ms: 3, maxMs: 99 };

@@ -64,7 +64,7 @@ test("build inventory: a copied output folder with an extra file still counts as
   assert.ok(new Inventory(copy, "saved.json").isIntact("v1"));
 });
 
-test("build inventory: when sizes are ignored, a file may be rewritten but not emptied", (t) => {
+test("build inventory: when file sizes are ignored, a rewritten output file counts as intact, but an empty one does not", (t) => {
   const { root, inventory } = finishStep(t, { ignoresSizes: true });
   fs.writeFileSync(join(root, "out/bin/tool"), "a longer program");
   assert.ok(inventory.isIntact("v1"));

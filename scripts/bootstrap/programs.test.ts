@@ -34,7 +34,7 @@ function makeClone(t: TestContext) {
   return { root, write, node: join(root, "node_modules/.bin/node") };
 }
 
-test("setup: another Node.js is used only while the pinned Node.js cannot run", (t) => {
+test("setup: a fallback Node.js is used only while the pinned Node.js version cannot run", (t) => {
   const { root, write, node } = makeClone(t);
   write(PINNED, NO_LOADER);
   const suitable = write("new/node", working(24));
@@ -49,7 +49,7 @@ test("setup: another Node.js is used only while the pinned Node.js cannot run", 
   assert.equal(fs.realpathSync(node), pinned);
 });
 
-test("setup: without a usable Node.js, the error names what is missing and no link remains", (t) => {
+test("setup: without a usable Node.js, the error says what is missing and no symlink is left behind", (t) => {
   const { root, write, node } = makeClone(t);
   assert.throws(() => linkNode(root, {}), { why: /was not downloaded/u });
   for (const [program, remedy] of [

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { runInNewContext } from "node:vm";
 import { withLazyAssertMessages } from "./lazy-assert-messages.ts";
 
-test("bundle: a rewritten assertion builds its message only when it fails", () => {
+test("bundle: assertions are rewritten to build their message only when they fail", () => {
   const code = withLazyAssertMessages(
     "one.ts",
     "// §5.3 ≪\nif (n > 0) assert(n > 1 ? false : true, `entry ${print(n)}`); else print(0);",

@@ -8,7 +8,7 @@ import { test } from "node:test";
 import { keepRunDirectory, makeRunDirectory, sweepLeftovers } from "./run-directory.ts";
 
 test(
-  "run directory: only the folders and nodes of killed runs are removed",
+  "chaos cleanup: leftover folders and node processes are removed only if their test run was killed",
   { skip: process.platform === "linux" ? false : "looks into /proc" },
   async (t) => {
     const parent = mkdtempSync(join(tmpdir(), "quorate-leftovers-"));

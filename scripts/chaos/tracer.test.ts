@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { until } from "@quorate/testkit/eventually";
 import { Tracer } from "./tracer.ts";
 
-test("chaos: a tracer that does not attach in time is killed, and the failure is reported", async (t) => {
+test("chaos: an strace process that does not attach in time is killed, and the failure is reported", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "quorate-tracer-"));
   const path = process.env["PATH"] ?? "";
   t.after(() => {

@@ -8,7 +8,7 @@ interface Rule {
 const rules = new URL("layers.mjs", import.meta.url).href;
 const { layers } = (await import(rules)) as { layers: Rule };
 
-test("layers: a file may import only from lower layers, whether by path or by package name", () => {
+test("layering lint: a file may import only from lower layers, whether by path or by package name", () => {
   for (const [file, value, isAllowed] of [
     ["wire/src/net", "../protocol/hello.ts", true],
     ["wire/src/protocol", "../net/index.ts", false],

@@ -6,7 +6,7 @@ import { readRuleTests } from "../rules/rule-tests.ts";
 import { MUTANTS } from "./catalogue/index.ts";
 import { ROOT } from "./environment.ts";
 
-test("mutants: each mutant's search text occurs exactly once in its file, and its test file exists", () => {
+test("mutation testing: the code that each mutant replaces occurs exactly once in its file, and the mutant's test file exists", () => {
   const unfit = MUTANTS.flatMap(({ name, file, find, replace, test: own }) => {
     assert.notEqual(find, replace, name);
     assert.ok(own === undefined || existsSync(join(ROOT, own)), name);
@@ -16,7 +16,7 @@ test("mutants: each mutant's search text occurs exactly once in its file, and it
   assert.deepEqual(unfit, []);
 });
 
-test("mutants: every documented rule that has tests also has a mutant", async () => {
+test("mutation testing: every documented rule that has tests also has a mutant", async () => {
   const names = [...(await readRuleTests()).keys()];
   const broken = new Set(MUTANTS.flatMap(({ rule }) => (rule === "store" ? [] : [String(rule)])));
   assert.deepEqual([...broken].sort(), names.sort());

@@ -28,30 +28,30 @@ function testThat(name: string, body: string): readonly TestRef[] {
   return [{ file: relative(ROOT, path), title: "it passes" }];
 }
 
-test("mutants: a mutant counts as caught if a test fails only with the mutation", async () => {
+test("mutation testing: a mutant counts as caught if a test fails only with the mutation", async () => {
   const noticing = testThat("noticing", 'if (answer !== 42) throw new Error("another");');
   assert.equal((await tryMutant(MUTANT, noticing)).kind, "caught");
   assert.equal((await tryMutant(MUTANT, testThat("blind", ""))).kind, "missed");
 });
 
-test("mutants: a test that also fails without the mutation does not count as catching it", async () => {
+test("mutation testing: a test that also fails without the mutation does not count as catching it", async () => {
   const attempt = await tryMutant(MUTANT, testThat("red", 'throw new Error("anyway");'));
   assert.ok(attempt.kind === "unfit" && attempt.why.endsWith("is red anyway"));
 });
 
-test("mutants: a nonzero exit of a test file counts as a catch only if the file passes without the mutation", async () => {
+test("mutation testing: a test file's nonzero exit code kills a mutant only if the file passes without the mutation", async () => {
   const anyway = await tryMutant(MUTANT, testThat("anyway", "process.exitCode = 3;"));
   assert.equal(anyway.kind, "unfit");
   const leaves = testThat("broken", `if (${IS_BROKEN}) process.exitCode = 3;`);
   assert.equal((await tryMutant(MUTANT, leaves)).kind, "caught");
 });
 
-test("mutants: a mutant whose search text is missing is reported as unusable", async () => {
+test("mutation testing: a mutant is reported as unusable if the code that it replaces is not found", async () => {
   const attempt = await tryMutant({ ...MUTANT, find: "41" }, testThat("unfit", ""));
   assert.ok(attempt.kind === "unfit" && attempt.why.includes("0 times"), JSON.stringify(attempt));
 });
 
-test("mutants: titlePattern matches a template title with any values in its placeholders", () => {
+test("mutation testing: titlePattern matches a templated test title whatever values fill its placeholders", () => {
   const pattern = new RegExp(titlePattern("Vote: a log of [${a.join(`, `)}] is (${b}) read"), "u");
   assert.match("Vote: a log of [1, 2] is (never) read", pattern);
   assert.doesNotMatch("Vote: a log of [1, 2] is never read", pattern);

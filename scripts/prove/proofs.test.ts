@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { PROOFS } from "./proofs.ts";
 
-test("proofs: the scheduled CI workflow has a job for every proof", () => {
+test("the scheduled CI workflow has a job for every verification suite", () => {
   const workflow = readFileSync(
     new URL("../../.github/workflows/proofs.yml", import.meta.url),
     "utf8",

@@ -47,7 +47,7 @@ test("rules document: a link that wraps to the next line is not duplicated on re
   assert.equal(updateDocument(text, tests, placeOf).text, text);
 });
 
-test("rules document: a rule without tests or code, and a test tagged with an unknown rule, are reported", () => {
+test("rules document: the generator reports rules that lack tests or code, and tests tagged with an unknown rule", () => {
   const faultsOf = (document: string, tests = TESTS): number =>
     updateDocument(document, tests, placeOf).faults.length;
   assert.equal(faultsOf(DOCUMENT.replace("   - Not yet: a test.\n", "")), 1);
@@ -57,7 +57,7 @@ test("rules document: a rule without tests or code, and a test tagged with an un
   assert.equal(updateDocument(DOCUMENT, TESTS, () => null).faults.length, 2);
 });
 
-test("rules document: a tag applies to the test on the next line, or otherwise to the whole file", () => {
+test("rules document: a rule tag applies to the test on the next line, or to the whole file if no test is there", () => {
   const tag = "// Rules: ";
   const source = `${tag}4, S5\ntest(\n  \`Vote: \${one} "x"\`, f);\n${tag}40\ncontract("x", f);\n`;
   assert.deepEqual(parseRuleTags(source), [

@@ -21,7 +21,7 @@ function savedBy(t: TestContext, output: string): string {
   return readFileSync(join(folder, "failures.txt"), "utf8");
 }
 
-test("simulate: a seed run with reduced faults and sizes is deterministic", async () => {
+test("simulate: a run with some faults disabled and a smaller size is still deterministic for its seed", async () => {
   const args = ["--seed", "42", "--without", "drop,crash,changes", "--safety-ms", "600"];
   const { stdout, code } = await run(...args, "--nodes", "3", "--json");
   assert.equal(code, 0, stdout);
@@ -47,7 +47,7 @@ test("simulate: Ctrl-C prints what was found so far and exits 130", async (t) =>
   assert.match(savedBy(t, await stdout), /^commit .*replay it: npm run simulate -- --seed \d/msu);
 });
 
-test("simulate: a seed that crashes its worker thread is saved with the commit and the replay command", async (t) => {
+test("simulate: if a seed crashes its worker thread, the seed is saved with the git commit and a command to replay it", async (t) => {
   const environment = await MutantEnvironment.open({
     rule: "store",
     name: "thread-exits",

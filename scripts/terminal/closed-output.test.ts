@@ -14,11 +14,11 @@ function throughHead(program: string): string {
   return execFileSync("sh", ["-c", pipeline, process.execPath, source], { encoding: "utf8" });
 }
 
-test("closed stdout pipe: a script that only prints exits silently", () => {
+test("a script that only prints output exits silently when its stdout pipe is closed", () => {
   assert.equal(throughHead(""), "a line\n");
 });
 
-test("closed stdout pipe: a long-running script shuts down as after Ctrl-C", () => {
+test("a long-running script shuts down as it does on Ctrl-C when its stdout pipe is closed", () => {
   const running = `const running = setInterval(() => {}, 1000);
     process.on("SIGINT", () => { clearInterval(running); writeSync(3, "in order\\n"); });`;
   const lines = throughHead(running).trim().split("\n");

@@ -17,7 +17,7 @@ function start(env: NodeJS.ProcessEnv) {
   return JSON.parse(execFileSync(process.execPath, args, { env, encoding: "utf8" }));
 }
 
-test("private environment: the user's variables, home and proxy are hidden from tests but kept for downloads", (t) => {
+test("test isolation: the user's environment variables, home directory and proxy are hidden from tests but kept for downloads", (t) => {
   const kept = { PATH: "/opt/tools", TMPDIR: temporaryFolder(t), QUORATE_SEED: "7" };
   const removed = {
     QUORATE_CONFIG: "prod/quorate.json",
@@ -43,14 +43,14 @@ test("private environment: the user's variables, home and proxy are hidden from 
   assert.partialDeepStrictEqual(user, removed);
 });
 
-test("private environment: a child keeps the variables that its test gives it", () => {
+test("test isolation: a child process keeps the environment variables that its test passes to it", () => {
   assert.equal(
     start({ ...process.env, QUORATE_CONFIG: "test.json" }).own.QUORATE_CONFIG,
     "test.json",
   );
 });
 
-test("private environment: every proof script and the benchmark import the module first", () => {
+test("test isolation: every verification script and the benchmark import the environment isolation module first", () => {
   for (const script of ["bench.ts", ...PROOFS.map(({ whole }) => whole.command[0] ?? "")]) {
     const source = readFileSync(join(import.meta.dirname, "..", script), "utf8");
     assert.equal(/^import .*/mu.exec(source)?.[0], `import "${MODULE}";`, script);

@@ -19,7 +19,7 @@ function ended(
 
 const ofFile = (name: string) => ({ name, file: SHARED_PROCESS, nesting: 0 });
 
-test("shared test process: reports a file's tests, but not the suite that wraps the file", () => {
+test("test runner: when files share a process, each file's tests are reported, but not the suite that wraps the file", () => {
   const events = new SharedEvents(FILES);
   const inner = { name: "a claim", file: "/one.test.ts", nesting: 1 };
   const reported = events.translate(ended("test:fail", inner, { type: "test" }));
@@ -30,7 +30,7 @@ test("shared test process: reports a file's tests, but not the suite that wraps 
   assert.equal(events.unloadable, 0);
 });
 
-test("shared test process: reports a file that fails to load and a file that exits the process", () => {
+test("test runner: when files share a process, a file that fails to load or exits the process is reported", () => {
   const events = new SharedEvents(FILES);
   const suite = { type: "suite", failureType: "testCodeFailure" } as const;
   const unloadable = ended("test:fail", ofFile("one.test.ts"), suite);
@@ -43,7 +43,7 @@ test("shared test process: reports a file that fails to load and a file that exi
   assert.match(failure.data.name, /was ended in other\.test\.ts$/u);
 });
 
-test("shared test process: the process's stderr is passed on", () => {
+test("test runner: when files share a process, that process's stderr is forwarded", () => {
   const event: TestEvent = { type: "test:stderr", data: { file: SHARED_PROCESS, message: "why" } };
   assert.equal(new SharedEvents(FILES).translate(event), event);
 });

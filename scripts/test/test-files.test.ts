@@ -21,20 +21,20 @@ test("test tiers: npm test includes exactly three system test files", async () =
   assert.equal(system.filter((file) => tierOf(file) === "main").length, 3);
 });
 
-test("proofs: every path filter matches at least one test file", async () => {
+test("every path filter of the verification suites matches at least one test file", async () => {
   const files = await findTests();
   for (const part of [...LONG_TESTS, ...PLANTED_BUG_TESTS]) {
     assert.ok(files.join("\n").includes(part), part);
   }
 });
 
-test("test durations: files are ordered longest first, by their last duration or else by their kind", () => {
+test("test durations: test files are ordered slowest first, by their last recorded duration or, without one, by their kind", () => {
   const files = [FAST, MAIN, SYSTEM, SLOW];
   assert.deepEqual(longestFirst(files, new Map()), [SLOW, SYSTEM, MAIN, FAST]);
   assert.deepEqual(longestFirst(files, new Map([[FAST, 99]])), [FAST, SLOW, SYSTEM, MAIN]);
 });
 
-test("test durations: saving updates the files that ran, keeps the others and drops deleted files", (t) => {
+test("test durations: the saved durations are updated for files that ran, kept for the others and dropped for deleted files", (t) => {
   const folder = mkdtempSync(join(tmpdir(), "quorate-durations-"));
   t.after(() => rmSync(folder, { recursive: true }));
   const [path, one, other] = [join(folder, "table"), import.meta.filename, import.meta.dirname];

@@ -17,7 +17,7 @@ const PERFORMANCE = `
 | the leader is killed | 30 ms |
 `;
 
-test("README figures: figures that match the performance page pass, however the lines are wrapped", () => {
+test("README figures: the check passes if the README's numbers match the performance page, however the lines are wrapped", () => {
   assert.deepEqual(mismatchedFigures(README, PERFORMANCE), []);
 });
 

@@ -24,7 +24,7 @@ const CASES: readonly (readonly [wrong: string, problem: RegExp, repaired: strin
   ["quorate put a it's", /not closed/u, "quorate put a $'it\\'s'"],
 ];
 
-test("pasted commands: each construct that breaks in bash or zsh is reported, and its fixed form is accepted", () => {
+test("shell snippet lint: each construct that breaks when pasted into bash or zsh is reported, and its fixed form is accepted", () => {
   for (const [wrong, problem, repaired] of CASES) {
     assert.match(JSON.stringify(findPasteHazards(wrong)), problem, wrong);
     assert.deepEqual(findPasteHazards(repaired), [], repaired);
@@ -35,14 +35,14 @@ function faultyLines(file: string, ...lines: string[]): number[] {
   return findPasteFaults(file, lines.join("\n")).map((fault) => Number(fault.split(":")[1]));
 }
 
-test("pasted commands: a document's shell blocks and prompts are checked, but not output or other languages", () => {
+test("shell snippet lint: a document's shell blocks and prompt lines are checked, but not output or other languages", () => {
   const shell = ["   ```sh", "   ls # a", "   ```"];
   const transcript = ["```console", "$ ls *", "# output", "```"];
   const others = ["~~~text", "npm test # a", "~~~", "```ini", "# a", "```"];
   assert.deepEqual(faultyLines("a.md", ...shell, ...transcript, ...others), [2, 5, 9]);
 });
 
-test("pasted commands: hints and examples in source files are checked as they would be printed", () => {
+test("shell snippet lint: commands in the source code's hints and examples are checked as they would be printed", () => {
   const source = [
     "const wrong = `quorate put ${key} <value>`;",
     'const right = ["quorate up   (a local cluster)", "--out <file>"];',

@@ -378,7 +378,7 @@ test("violation report: draws a timeline of only the operations involved in the 
   assert.equal(formatVerdict(verdict), EXPECTED_REPORT);
 });
 
-test("a history is void if no operation completed, a client's calls overlap, or the store was not empty", () => {
+test("the checker rejects a history as unusable if no operation completed, a client's calls overlap, or the store was not empty", () => {
   const reasons = [
     ["A 0 ? put x 1", "empty"],
     ["A 0 9 put x 1\nA 5 12 put x 2", "overlap"],
@@ -390,7 +390,7 @@ test("a history is void if no operation completed, a client's calls overlap, or 
   }
 });
 
-test("linearizable: writes that share a log position, in the order of their revisions", () => {
+test("the linearizability checker orders writes that share a log index by their revisions", () => {
   const told = [
     ["A 0 9 put x 1", 6, 2],
     ["B 0 9 put x 2", 6, 1],
@@ -413,7 +413,7 @@ test("linearizable: writes that share a log position, in the order of their revi
   assert.ok(same.kind === "void", formatVerdict(same));
 });
 
-test("a history with two writes at one log position is void, unless positions are ignored", () => {
+test("the checker rejects a history with two writes at the same log index, unless it is told to ignore log indexes", () => {
   const operations = read("A 0 9 put x 1\nB 0 9 put y 1").map(
     (operation) => ({ ...operation, index: 7 }) as Operation,
   );
@@ -433,7 +433,7 @@ test("reads are checked against the initial state in the history's header", () =
   violation(check("A 0 9 get x -", header));
 });
 
-test("log positions that contradict real-time order are reported as positionAgainstTime", () => {
+test("the linearizability checker reports log indexes that contradict the real-time order of the operations", () => {
   const [first, second] = read("A 0 9 put x 1\nA 10 19 put y 1");
   const operations = [
     { ...first, index: 5 },
@@ -446,7 +446,7 @@ test("log positions that contradict real-time order are reported as positionAgai
   assert.equal(kind, "linearizable");
 });
 
-test("the checker falls back to the zone algorithm if the log positions give no valid order", () => {
+test("the linearizability checker falls back to another algorithm if ordering operations by log index gives no valid order", () => {
   const operations = read("A 0 20 put x 1\nB 1 20 put x 2\nC 21 25 get x 1").map(
     (operation, at) => ({ ...operation, index: [1, 2, 2][at] }) as Operation,
   );
@@ -476,7 +476,7 @@ test("the checker's time budget is measured with the injected clock", () => {
   assert.ok(verdict.kind === "unknown" && verdict.why === "time", formatVerdict(verdict));
 });
 
-test("operations are ordered by revision if a retried write reports the log position of its retry", () => {
+test("the linearizability checker orders operations by revision if a retried write reports the log index of its retry", () => {
   const operations = read(`
     A 0 9 [{"kind":"put","key":"x","value":"1"},{"revision":1}]
     B 10 19 [{"kind":"delete","key":"x"},{"revision":2,"deleted":true}]
@@ -496,7 +496,7 @@ test("operations are ordered by revision if a retried write reports the log posi
   assert.ok(verdict.kind === "linearizable" && verdict.tier === "witness", formatVerdict(verdict));
 });
 
-test("an unknown verdict names the first operation that is invalid in log order", () => {
+test("an inconclusive linearizability check names the first operation that is invalid in log order", () => {
   const writers = Array.from({ length: 9 }, (_, at) => `W${at} 0 100 cas x v${at} v${at + 1} ok`);
   const operations = read([...writers, "A 0 100 put x v0"].join("\n")).map(
     (operation, at) => ({ ...operation, index: at + 1 }) as Operation,

@@ -138,7 +138,7 @@ const BAD_LINES: readonly (readonly [line: string, code: string, field: string |
 ];
 
 for (const [line, code, field] of BAD_LINES) {
-  test(`history: refuses ${line} as ${code}`, async () => {
+  test(`history parser: rejects the line ${line} with the error '${code}'`, async () => {
     const lines = line.startsWith('{"history"') ? [line] : ["", line];
     await assert.rejects(parseHistory(lines), (error) => {
       assert.ok(error instanceof HistoryError);

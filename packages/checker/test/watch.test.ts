@@ -99,7 +99,7 @@ const FAULTS: readonly (readonly [name: string, stream: Stream, problem: string]
 ];
 
 for (const [name, stream, problem] of FAULTS) {
-  test(`watch: a stream that ${name} is a violation: ${problem}`, () => {
+  test(`watch checker: reports the violation '${problem}' for a stream that ${name}`, () => {
     const verdict = check(watch(stream));
     assert.equal(problemOf(verdict), problem, formatVerdict(verdict));
     assert.ok(verdict.kind === "violation" && verdict.tier === "watch");
@@ -118,7 +118,7 @@ test("watch: two streams that deliver different changes for one revision are a v
   assert.equal(problemOf(check(...unknown, one, other)), "watchPhantom");
 });
 
-test("watch: base64 and text forms of a key match, but the key 'a=1' does not match key a with value 1", () => {
+test("watch checker: base64 and text forms of a key match, but the key 'a=1' does not match key a with value 1", () => {
   const bytes = { b64: "YQ==" };
   const told = watch({ events: [put(1, "a", "1")], throughRevision: 1 });
   const operations = [
@@ -134,7 +134,7 @@ test("watch: base64 and text forms of a key match, but the key 'a=1' does not ma
   assert.equal(problemOf(confused), "watchPhantom");
 });
 
-test("watch: if one stream delivers an indeterminate write, a stream that omits the write has a gap", () => {
+test("watch checker: once one stream delivers a write whose outcome was unknown, other streams must deliver that write too", () => {
   const op = { kind: "put", key: "d", value: "7" } as const;
   const unknown: Operation = { client: "u", call: 60, op, outcome: "info" };
   const one = watch({ events: [...ALL, put(6, "d", "7")] }, "one");
@@ -142,7 +142,7 @@ test("watch: if one stream delivers an indeterminate write, a stream that omits 
   assert.equal(problemOf(check(unknown, one, other)), "watchGap");
 });
 
-test("watch: omitting a transaction's delete is a gap only if the key is known to have existed before", () => {
+test("watch checker: a stream must deliver a transaction's delete only if the key is known to have existed", () => {
   const problemWith = (putKey: string, deletedKey: string, told: object): string => {
     const success = [
       { kind: "put", key: putKey, value: "6" },

@@ -110,7 +110,7 @@ test("a key or value of the wrong type or with a detached buffer is rejected, na
   assert.deepEqual(nodes.node(0).requests, []);
 });
 
-test("apply: an oversized command fails with tooLarge, and the message gives the command size limit", async (t) => {
+test("client.apply: an oversized command fails with a 'tooLarge' error that states the size limit", async (t) => {
   const { client } = await setUp(t);
   await assert.rejects(client.apply(new Uint8Array(1536 * 1024 + 1)), {
     code: "tooLarge",
@@ -275,7 +275,7 @@ test("endpoints are trimmed, and a malformed endpoint is rejected with a hint", 
   }
 });
 
-test("a client without endpoints rejects a put until a call has given it a node's address", async (t) => {
+test("a client created without endpoints rejects puts until it learns a node's address from a status(address) call", async (t) => {
   const { nodes } = await setUp(t);
   const client = new QuorateClient({ endpoints: [] });
   t.after(() => client.close());

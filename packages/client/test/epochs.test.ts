@@ -23,7 +23,7 @@ async function setUp(t: TestContext) {
   return { nodes, client };
 }
 
-test("after a cluster rollback, the client accepts a leader with a lower term but a later epoch", async (t) => {
+test("after the cluster is rolled back to older data, the client accepts the new leader although its term is lower", async (t) => {
   const { nodes, client } = await setUp(t);
   const next = nodes.node(1);
   const epochs = [FIRST, { ...SECOND, revision: nodes.revision }];
@@ -38,7 +38,7 @@ test("after a cluster rollback, the client accepts a leader with a lower term bu
   assert.equal(next.count("Put"), 1);
 });
 
-test("a put succeeds if a node relays a new epoch and then sends its own older list of epochs", async (t) => {
+test("a put succeeds if a node sends the client a newer and then an older description of the cluster's history", async (t) => {
   const { nodes, client } = await setUp(t);
   const node = nodes.node(0);
   const relayed = [FIRST, { ...SECOND, revision: nodes.revision }];

@@ -76,7 +76,7 @@ test("lease: counts as lost after its TTL if keep-alives get no reply", async (t
   assert.ok(group.node(0).count("LeaseKeepAlive") > 0);
 });
 
-test("lease: after a process pause longer than the TTL, the lease's signal reads as aborted at once", async (t) => {
+test("lease: after a process pause longer than the TTL, the lease's signal is aborted as soon as it is checked", async (t) => {
   const { client, stop } = await setUp(t, TTL_MS);
   const lease = await client.grantLease(TTL_MS);
   stop(TTL_MS / 2);

@@ -8,7 +8,7 @@ function helloOf(bootId: string, epochs: readonly Epoch[]): Hello {
   return { ...clientHello("n2", bootId), clusterId: "c", ...directory, epochs };
 }
 
-test("after seeing a clone with the same boot number, the client accepts the original only if it has epochs", () => {
+test("a client that has seen a clone of a node accepts the original node only if the nodes report their cluster's history", () => {
   const epoch = { number: 1, id: 7, revision: 0 };
   for (const [epochs, kind] of [
     [[epoch], undefined],

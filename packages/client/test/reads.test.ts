@@ -122,7 +122,7 @@ test("get: is retried after leadershipLost, noLeader and stopping errors", async
   assert.equal(textOf(await client.get("k")), "k");
 });
 
-test("get: an unanswered read times out with the outcome notApplied", async (t) => {
+test("get: a read without a reply times out, and its outcome is reported as 'notApplied'", async (t) => {
   const group = await cluster(t, 1);
   const node = group.node(0);
   node.react = (request) => (request.type === "Get" ? "silence" : group.answer(node, request));
@@ -136,7 +136,7 @@ test("get: an unanswered read times out with the outcome notApplied", async (t) 
 });
 
 // Rules: S33
-test("get: without a leader, a stale read succeeds and a default read fails with noLeader", async (t) => {
+test("get: without a leader, a stale read succeeds and a default read fails with a 'noLeader' error", async (t) => {
   const group = await cluster(t);
   group.leader = null;
   const client = clientOf(t, group);
@@ -163,7 +163,7 @@ test("get: the returned value has its own buffer and does not retain the receive
   assert.equal(found.value.buffer.byteLength, 1, "it does not hold what was read with it");
 });
 
-test("the client drops a silent connection, fails its pending write as unknown, and reconnects", async (t) => {
+test("the client drops a silent connection, fails its pending write with an unknown outcome, and reconnects", async (t) => {
   const group = await cluster(t, 2);
   const client = clientOf(t, group, 6000);
   await client.get("k");

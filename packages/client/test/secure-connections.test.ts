@@ -138,7 +138,7 @@ test("password login: is retried if the node is overloaded", LIMITED, async (t) 
 });
 
 test(
-  "without credentials, every kind of call to a secure cluster fails with unauthenticated",
+  "without credentials, every kind of call to a secure cluster fails with an 'unauthenticated' error",
   LIMITED,
   async (t) => {
     const client = clientOf(t, await clusterOf(t, OURS, OURS), {});
@@ -189,7 +189,7 @@ test(
 );
 
 test(
-  "a request rejected as unauthenticated after a successful login is retried only once",
+  "a request that gets an 'unauthenticated' error after a successful login is retried only once",
   LIMITED,
   async (t) => {
     const cluster = await clusterOf(t, OURS);

@@ -144,7 +144,7 @@ test("session: if a write's first attempt finds the session expired, the write i
   ]);
 });
 
-test("session: if the session expires after an attempt with an unknown outcome, the write fails as unknown", async (t) => {
+test("session: a write fails with an unknown outcome if its session expires after an attempt that may have been applied", async (t) => {
   const { group, client } = await start(t);
   group.node(0).react = (request) => {
     if (request.type !== "Put") return group.answer(group.node(0), request);
@@ -333,7 +333,7 @@ test("session: cancelling one write while the session opens does not fail the ot
   assert.equal(leader.count("OpenSession"), 1);
 });
 
-test("session: a pending open is abandoned when no write waits for it, and the next write opens a session", async (t) => {
+test("session: the client stops opening a session once no write is waiting for it, and starts again at the next write", async (t) => {
   const { group, client, leader } = await start(t, 1);
   leader.react = (request) =>
     request.type === "OpenSession" ? "silence" : group.answer(leader, request);
@@ -367,7 +367,7 @@ test("reads: a stale read on any node carries the client's last seen revision as
   assert.equal(last.minRevision, 42);
 });
 
-test("reads: a node that replies behind or tooStale is skipped for another node", async (t) => {
+test("reads: the client tries another node if a node returns a 'behind' or 'tooStale' error", async (t) => {
   const { group, client } = await start(t);
   for (const node of group.nodes.slice(1)) {
     node.react = (request) =>

@@ -43,7 +43,7 @@ for (const [title, isSlow, ofClient, ofCall, seconds] of [
   });
 }
 
-test("a client with a short timeout sends OpenSession only once to a --slow cluster", async (t) => {
+test("a client with a short timeout sends OpenSession only once to a cluster that is slowed down with --slow", async (t) => {
   const group = await cluster(t, 1);
   const node = group.node(0);
   node.hello = { isSlow: true };

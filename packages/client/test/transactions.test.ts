@@ -192,7 +192,7 @@ test("get: the found value has text() and json() methods, and still equals a pla
   assert.deepEqual(Object.keys({ ...found }).length, 4);
 });
 
-test("a request that an older node does not support is not sent, and fails with notUpgraded", async (t) => {
+test("a request that an older node does not support is not sent, and fails with a 'notUpgraded' error", async (t) => {
   const group = await cluster(t, 1);
   const [node] = group.nodes;
   assert.ok(node !== undefined);

@@ -134,7 +134,7 @@ test("watch: resumes after all nodes restart", async (t) => {
   assert.equal(await pending, "9:k");
 });
 
-test("watch: on compaction, delivers the buffered events and then fails with compactRevision", async (t) => {
+test("watch: on compaction, delivers the buffered events and then fails with an error that gives the compaction revision", async (t) => {
   const { watch, stream } = await openWatch(t, { startRevision: 5 });
   const { events, connection, request } = await stream();
   events(5, [event(5)]);

@@ -247,7 +247,7 @@ test("put: many writes that wait for a leader share the same status requests", a
 });
 
 // Rules: S33
-test("put: without a leader, fails as noLeader and notApplied, and the error names the unreachable nodes", async (t) => {
+test("put: without a leader, fails with a 'noLeader' error that says the write was not applied and names the unreachable nodes", async (t) => {
   const group = await cluster(t);
   group.leader = null;
   const client = clientOf(t, { endpoints: [group.node(0).address] }, { timeoutMs: 250 });
@@ -263,7 +263,7 @@ test("put: without a leader, fails as noLeader and notApplied, and the error nam
   assert.match(error.message, /n2 \(127\.0\.0\.1:\d+\): connection refused/u);
 });
 
-test("put: fails as unreachable and notApplied if no endpoint accepts a connection", async (t) => {
+test("put: if no endpoint accepts a connection, fails with an 'unreachable' error that says the write was not applied", async (t) => {
   const group = await cluster(t, 2);
   for (const node of group.nodes) await node.stop();
   const client = clientOf(t, group, { timeoutMs: 150 });
@@ -286,7 +286,7 @@ test("put: times out with an unknown outcome if the leader never replies", async
   assert.deepEqual(putCounts(group), [1, 0, 0]);
 });
 
-test("put without a session: is retried after a transient notApplied error, but not after an unknown outcome", async (t) => {
+test("put without a session: is retried after a transient error only if the write was definitely not applied", async (t) => {
   const { group, client, leader } = await start(t);
   for (const code of ["proposalDropped", "overloaded", "transferring", "stopping"] as const) {
     let refusals = 2;
@@ -315,7 +315,7 @@ test("put: a permanent error such as tooLarge is returned without a retry", asyn
   assert.deepEqual(putCounts(group), [1, 0, 0]);
 });
 
-test("put: a reply of the wrong type fails as connectionLost with an unknown outcome", async (t) => {
+test("put: a reply of the wrong type causes a 'connectionLost' error with an unknown outcome", async (t) => {
   const { group, client, leader } = await start(t);
   leader.react = ({ type, requestId }) =>
     type === "Put"
@@ -354,7 +354,7 @@ test("put: keys and values outside the size limits are rejected without connecti
   assert.equal(group.node(0).connections.length, 0);
 });
 
-test("put: an aborted write has an unknown outcome if it was sent, and notApplied otherwise", async (t) => {
+test("put: an aborted write has an unknown outcome if it was already sent, and is otherwise reported as not applied", async (t) => {
   const { group, client, leader } = await start(t);
   leader.react = (request) => (request.type === "Put" ? "silence" : group.answer(leader, request));
   const sent = new AbortController();
@@ -369,7 +369,7 @@ test("put: an aborted write has an unknown outcome if it was sent, and notApplie
   assert.deepEqual(putCounts(group), [1, 0, 0]);
 });
 
-test("client.close: fails in-flight writes as unknown and reads as notApplied, and rejects new calls", async (t) => {
+test("client.close: rejects new calls, and fails in-flight writes with the outcome 'unknown' and reads with 'notApplied'", async (t) => {
   const { group, client, leader } = await start(t);
   leader.react = (request) =>
     request.type === "Status" ? group.answer(leader, request) : "silence";
@@ -387,7 +387,7 @@ test("client.close: fails in-flight writes as unknown and reads as notApplied, a
   assertFailed(await failureOf(client.put("k", "v")), "closed", "notApplied");
 });
 
-test("client.close: a write that is still waiting for a leader fails as notApplied", async (t) => {
+test("client.close: a write that is still waiting for a leader fails, and is reported as not applied", async (t) => {
   const group = await cluster(t);
   group.leader = null;
   const client = clientOf(t, group);
@@ -397,7 +397,7 @@ test("client.close: a write that is still waiting for a leader fails as notAppli
   assertFailed(await waiting, "closed", "notApplied");
 });
 
-test("put: fails with tooManyOutstanding when 4,096 calls are already pending", async (t) => {
+test("put: fails with a 'tooManyOutstanding' error when 4,096 calls are already pending", async (t) => {
   const group = await cluster(t, 1);
   group.node(0).react = (request) =>
     request.type === "Status" ? group.answer(group.node(0), request) : "silence";
@@ -415,7 +415,7 @@ test("moveLeader: is sent to the leader, and returns the new leader and term", a
   assert.equal(group.node(0).count("MoveLeader"), 1);
 });
 
-test("put: large writes held back in the client by backpressure time out as notApplied", async (t) => {
+test("put: large writes that time out while queued in the client by backpressure are reported as not applied", async (t) => {
   const group = await cluster(t, 1);
   const client = clientOf(t, group, { timeoutMs: 1500 });
   await client.put("k", "v");

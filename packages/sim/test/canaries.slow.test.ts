@@ -7,19 +7,19 @@ import { Coverage } from "@quorate/node/internal/model/checkers/coverage";
 const isLong = process.env["QUORATE_LONG_TESTS"] === "1";
 const SEEDS = isLong ? [1, 2, 3, 4, 5, 6] : [1];
 
-test("canaries: each deliberately broken component is caught by the expected check, for every seed", async () => {
+test("simulator self-test: each deliberately broken component is caught by the expected check, for every seed", async () => {
   assert.ok(CANARIES.length >= 7);
   for (const seed of SEEDS) assert.deepEqual(await blindSpots(seed), []);
 });
 
-test("canaries: a disabled election safety check is detected (§5.2)", async (t) => {
+test("the simulator's self-test notices when the election safety check is disabled (§5.2)", async (t) => {
   t.mock.method(ElectionLedger.prototype, "leaderSeen", () => undefined);
   const [blind, ...others] = await blindSpots();
   assert.match(blind ?? "", /^a follower acts as the leader: /u);
   assert.deepEqual(others, []);
 });
 
-test("canaries: a coverage check that never reports a gap is detected", async (t) => {
+test("the simulator's self-test notices when the coverage check never reports a gap", async (t) => {
   t.mock.method(Coverage.prototype, "missing", () => []);
   const [blind, ...others] = await blindSpots();
   assert.match(blind ?? "", /^an idle campaign is not reported as missing elections, /u);

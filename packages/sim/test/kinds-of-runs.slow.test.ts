@@ -51,7 +51,7 @@ for (const [kind, run] of Object.entries(KINDS)) {
   });
 }
 
-test("simulations allow a restored disk to reuse later indexes, but catch a change to its committed entries", async () => {
+test("the simulator lets a node restored from a backup rewrite later log indexes, but not entries committed before the backup", async () => {
   let Core = RaftCore;
   const stage = new Testbed(new SeededRandom("fork"), null, {
     createCore: (...given) => new Core(...given),

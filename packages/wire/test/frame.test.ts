@@ -37,7 +37,7 @@ function isFrameError(code: string, bodyBytes: number): (error: unknown) => bool
     error instanceof FrameError && error.code === code && error.bodyBytes === bodyBytes;
 }
 
-test("FrameDecoder: gives the same messages at every pair of split points", () => {
+test("FrameDecoder: decodes the same messages wherever the input is split into three chunks", () => {
   const messages = [PING, READ_INDEX, PUT];
   const stream = Buffer.concat(messages.map(encodeFrame));
   for (let first = 0; first <= stream.length; first += 1) {
@@ -48,7 +48,7 @@ test("FrameDecoder: gives the same messages at every pair of split points", () =
   }
 });
 
-test("FrameDecoder: gives the same messages one byte at a time and all at once", () => {
+test("FrameDecoder: decodes the same messages whether the input arrives one byte at a time or all at once", () => {
   const messages = [PUT, PING, PUT, READ_INDEX];
   const stream = Buffer.concat(messages.map(encodeFrame));
   const bytes = Array.from(stream, (byte) => Uint8Array.of(byte));
@@ -56,7 +56,7 @@ test("FrameDecoder: gives the same messages one byte at a time and all at once",
   assert.deepEqual(decodeChunks([stream]), messages);
 });
 
-test("FrameDecoder: gives the same messages for any messages in any chunking", () => {
+test("FrameDecoder: decodes arbitrary messages correctly, however the input is split into chunks", () => {
   const chunked = fc.record({
     messages: fc.array(wireMessage, { minLength: 1, maxLength: 5 }),
     sizes: fc.array(fc.integer({ min: 1, max: 5000 }), { minLength: 1, maxLength: 20 }),
@@ -84,7 +84,7 @@ test("FrameDecoder: a body within one chunk is a view of the chunk, without a co
   });
 });
 
-test("FrameDecoder: a body over several chunks survives the reuse of the chunks' memory", () => {
+test("FrameDecoder: a body that spans several chunks stays intact when the chunks' buffers are reused", () => {
   const frame = encodeFrame({ ...PUT, value: new Uint8Array(20_000).fill(8) });
   const readBuffer = new Uint8Array(700);
   const decoder = new FrameDecoder(FRAME_BODY_MAX_BYTES);
@@ -134,7 +134,7 @@ test("FrameDecoder: delivers the frames that precede an invalid length prefix in
   assert.deepEqual(messages, [PING]);
 });
 
-test("FrameDecoder: a limit raised while a body is handled holds for the next frame", () => {
+test("FrameDecoder: a size limit raised while one frame is being handled applies to the next frame", () => {
   const decoder = new FrameDecoder(20);
   const large = encodeFrame({ ...PUT, value: new Uint8Array(1000) });
   const chunk = Buffer.concat([encodeFrame(PING), large]);
@@ -146,7 +146,7 @@ test("FrameDecoder: a limit raised while a body is handled holds for the next fr
   assert.deepEqual(sizes, [encodeFrame(PING).length - 4, large.length - 4]);
 });
 
-test("FrameDecoder: 1,000 announced bodies of 8 MiB cost less than 8 MiB until they arrive", () => {
+test("FrameDecoder: 1,000 length prefixes that each announce 8 MiB allocate less than 8 MiB until the data arrives", () => {
   const before = process.memoryUsage().arrayBuffers;
   const decoders = Array.from({ length: 1000 }, () => new FrameDecoder(FRAME_BODY_MAX_BYTES));
   for (const decoder of decoders) {

@@ -51,7 +51,7 @@ test(
   },
 );
 
-test("chaos on loopback: a link fault is reapplied to a restarted node while a second fault is active", async (t) => {
+test("chaos on loopback: with two network faults active, a restarted node gets its own fault injected again", async (t) => {
   const network = new LoopbackNetwork("a test");
   const clusters: ChaosCluster[] = [];
   const cluster = await start(makeFolder(t, clusters), network);

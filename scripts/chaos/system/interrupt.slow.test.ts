@@ -32,7 +32,7 @@ function hasHistory(folder: string): boolean {
 
 for (const { title, end } of ENDS) {
   test(
-    `chaos: after ${title} the run heals, stops its nodes, prints its verdict and exits 130`,
+    `chaos: after ${title}, the run removes its faults, stops its nodes, prints its result and exits with code 130`,
     { skip },
     async (t) => {
       const folder = mkdtempSync(join(tmpdir(), "quorate-interrupt-"));
@@ -63,20 +63,24 @@ for (const { title, end } of ENDS) {
   );
 }
 
-test("chaos: an interrupted test stops its nodes, even without namespaces", { skip }, async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "quorate-interrupt-"));
-  const child = spawn(process.execPath, [...process.execArgv, HARNESS], {
-    stdio: "ignore",
-    env: { ...process.env, TMPDIR: folder },
-  });
-  t.after(() => {
-    child.kill("SIGKILL");
-    for (const pid of processesIn(folder)) process.kill(pid, "SIGKILL");
-    rmSync(folder, { recursive: true, force: true });
-  });
-  const ended = once(child, "exit");
-  await until("three nodes", () => processesIn(folder).length >= 3);
-  child.kill("SIGINT");
-  await ended;
-  await until("the nodes to end", () => processesIn(folder).length === 0);
-});
+test(
+  "chaos: an interrupted test stops its nodes, even when Linux namespaces are not used",
+  { skip },
+  async (t) => {
+    const folder = mkdtempSync(join(tmpdir(), "quorate-interrupt-"));
+    const child = spawn(process.execPath, [...process.execArgv, HARNESS], {
+      stdio: "ignore",
+      env: { ...process.env, TMPDIR: folder },
+    });
+    t.after(() => {
+      child.kill("SIGKILL");
+      for (const pid of processesIn(folder)) process.kill(pid, "SIGKILL");
+      rmSync(folder, { recursive: true, force: true });
+    });
+    const ended = once(child, "exit");
+    await until("three nodes", () => processesIn(folder).length >= 3);
+    child.kill("SIGINT");
+    await ended;
+    await until("the nodes to end", () => processesIn(folder).length === 0);
+  },
+);

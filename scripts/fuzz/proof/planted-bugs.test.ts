@@ -29,7 +29,7 @@ async function firstFinding(target: Target): Promise<Finding> {
   return assert.fail(`the bug went unnoticed through ${EXECUTIONS_MAX} inputs`);
 }
 
-test("fuzz: finds a decoder that trusts a length prefix, with an input of a few bytes", async () => {
+test("fuzz: an input of a few bytes exposes a decoder that trusts a length prefix", async () => {
   class TrustingDecoder extends FrameDecoder {
     override push(chunk: Uint8Array, onBody: (body: Uint8Array) => void): void {
       if (chunk.length >= 4) {
@@ -59,7 +59,7 @@ test("fuzz: finds a decoder that drops frames split across chunks", async () => 
   assert.ok(input.length <= 8, `${input.length} bytes`);
 });
 
-test("fuzz: finds a decoder that keeps views of a chunk for too long", async () => {
+test("fuzz: detects a decoder that keeps references into an input buffer for too long", async () => {
   class ViewingDecoder implements Decoder {
     readonly #decoder = new FrameDecoder(16 * 1024);
     #late: (() => void) | null = null;

@@ -15,7 +15,7 @@ const TORN_SNAPSHOT: Mutant = {
 };
 
 for (const mutant of [TORN_SNAPSHOT, ...SIMULATED_APPLICATION_MUTANTS]) {
-  test(`simulations with applications catch the mutant ${mutant.name}`, async (t) => {
+  test(`simulations with custom state machines catch the mutant ${mutant.name}`, async (t) => {
     await firstBrokenSeed(t, mutant, "applications", /^(?!No Exception)/u);
   });
 }

@@ -3,7 +3,7 @@ import { SIMULATED_MIRROR_MUTANTS } from "../../mutants/catalogue/mirrors.ts";
 import { firstBrokenSeed } from "./mutant-runs.ts";
 
 for (const mutant of SIMULATED_MIRROR_MUTANTS) {
-  test(`simulations with applications catch the mutant ${mutant.name}`, async (t) => {
+  test(`simulations with custom state machines catch the mutant ${mutant.name}`, async (t) => {
     await firstBrokenSeed(t, mutant, "applications", /^(?!No Exception)/u);
   });
 }

@@ -6,7 +6,7 @@ import { restoreRefusedError } from "../../src/restore/archive-wording.ts";
 const BEFORE = { revision: 3, timeMs: 3000 };
 const AFTER = { revision: 8, timeMs: 8000 };
 
-test("restoring to a point in an archive gap reports the gap and suggests the points on both sides", () => {
+test("a restore to a point that is missing from the archive reports the gap and suggests restore points before and after it", () => {
   const error = restoreRefusedError("a", {
     kind: "broken",
     problems: [{ name: "c/h/log", what: "never archived", index: 4, isGap: true }],
@@ -17,7 +17,7 @@ test("restoring to a point in an archive gap reports the gap and suggests the po
   assert.match(JSON.stringify(error), /--to \S+:03\.000Z.*--to \S+:08\.000Z +\(revision 8/u);
 });
 
-test("a refused restore warns that the listed time spans may contain gaps", () => {
+test("when a restore from an archive is refused, the error warns that the listed restorable time ranges may contain gaps", () => {
   const lineages = [{ folder: "c/h", span: { from: BEFORE, to: AFTER } }];
   for (const kind of ["ambiguous", "outside"] as const) {
     assert.match(

@@ -26,7 +26,7 @@ test("DirectoryTarget creates owner-only files and folders, and removes a folder
   assert.deepEqual(readdirSync(root), []);
 });
 
-test("the partial file of a crashed writer is never listed, and is removed once old", async (t) => {
+test("archive directory: a partial file left by a crashed writer is never listed, and is removed once it is old", async (t) => {
   const root = temporaryFolder(t);
   for (const name of ["old", "new"]) writeFileSync(join(root, `.quorate-partial-${name}`), "");
   utimesSync(join(root, ".quorate-partial-old"), 1, 1);

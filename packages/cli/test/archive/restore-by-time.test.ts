@@ -92,7 +92,7 @@ for (let seed = 1; seed <= scaled(sampled(6), 60); seed++) {
   });
 }
 
-test("archive: a restore by time does not use a full backup that includes a later delete", async () => {
+test("archive: a point-in-time restore does not use a full backup that includes a delete made after the target time", async () => {
   const { cluster, clock, kill, restart, outcomeAt } = setUp("no log");
   cluster.followerErrorMs = -40_000;
   for (const refusal of ["outside", "broken"]) {
@@ -109,7 +109,7 @@ test("archive: a restore by time does not use a full backup that includes a late
   }
 });
 
-test("archive: a restore by time suggests --to-rev if the clock went back before the first backup", async () => {
+test("archive: a point-in-time restore suggests --to-rev if the clock went back before the first backup", async () => {
   const { cluster, archive, restart } = setUp("before");
   for (const errorMs of [40_000, 0]) {
     cluster.clockErrorMs = errorMs;
@@ -147,7 +147,7 @@ test("archive: a leader whose clock was briefly ahead does not extend the restor
   assert.equal(await outcomeAt(cluster.wallMs() + 1), "outside");
 });
 
-test("archive: after a clock jump without writes, times past the end or in a gap are still refused", async () => {
+test("archive: after the clock jumps on an idle cluster, a restore to a time that the archive does not cover is still refused", async () => {
   const { cluster, clock, archive, kill, restart, outcomeAt } = setUp("quiet jump");
   await restart();
   cluster.write();
@@ -171,7 +171,7 @@ test("archive: after a clock jump without writes, times past the end or in a gap
   assert.equal(await outcomeAt(refusal.newest?.timeMs ?? 0), 1);
 });
 
-test("archive: a restore by time warns of missing changes if the clock may have gone back", async () => {
+test("archive: a point-in-time restore warns of missing changes if the clock may have gone back", async () => {
   for (const isBackBeforeEnd of [false, true]) {
     const { cluster, clock, kill, restart, warningsAt } = setUp("unseen");
     await restart();
@@ -199,7 +199,7 @@ test("archive: a restore by time warns of missing changes if the clock may have 
   }
 });
 
-test("archive: a restore warns that a backup's leases may be newer, even if its sender's clock is behind", async () => {
+test("archive: a restore warns that leases may be newer than the target time, even if the backup came from a node with a slow clock", async () => {
   const { cluster, clock, kill, restart, warningsAt } = setUp("slow sender");
   cluster.followerErrorMs = -40_000;
   // Before the first full backup, and then in a gap.
@@ -218,7 +218,7 @@ test("archive: a restore warns that a backup's leases may be newer, even if its 
   }
 });
 
-test("archive: a restore by time skips the log segments of unrelated segment groups", async () => {
+test("archive: a restore to an early point in time does not read all of the later log segments", async () => {
   const { cluster, clock, archive, restart, outcomeAt } = setUp("groups");
   for (let step = 0; step < 55; step++) {
     if (step === 0 || step === 40) await restart();
@@ -231,7 +231,7 @@ test("archive: a restore by time skips the log segments of unrelated segment gro
   assert.ok(unread.size >= 10, `${unread.size} were not read`);
 });
 
-test("archive: lease renewals are batched for minutes, but grants, expiries and new users are not delayed", async () => {
+test("archive: lease renewals are archived minutes later in a batch, but lease grants, expiries and new users are archived promptly", async () => {
   const { cluster, clock, archive, archivers, restart, outcomeAt } = setUp("lease");
   const assertArchived = async (): Promise<void> => {
     await clock.pass(2000);
@@ -261,7 +261,7 @@ test("archive: lease renewals are batched for minutes, but grants, expiries and 
   await assertArchived();
 });
 
-test("archive: a lease expiry is archived promptly even if the node reports the revision before the entry", async () => {
+test("archive: a lease expiry is archived promptly even if the node is polled while that log entry is only partly applied", async () => {
   const { cluster, clock, archive, restart } = setUp("partly applied");
   cluster.apply({ kind: "leaseGrant", leaseId: "1", ttlMs: 5000 });
   await restart();

@@ -172,7 +172,7 @@ test("S3: a redirect is not followed, and the error names the bucket's region", 
   assert.equal(requests.length, 1);
 });
 
-test("after a refusal for a skewed clock, requests are signed with the server's time", async (t) => {
+test("S3: after a request is rejected for clock skew, later requests are signed with the server's time", async (t) => {
   const date = "Sat, 01 Jan 2000 12:00:00 GMT";
   const { target, requests } = await scriptedTarget(t, [
     refusal(403, "RequestTimeTooSkewed", { date }),
@@ -195,7 +195,7 @@ test("S3: a conditional create succeeds despite a lost reply or a conflicting co
   await target.create("a", BYTES);
 });
 
-test("a server without conditional writes is refused before it can overwrite anything", async (t) => {
+test("S3: a server that does not support conditional writes is rejected before any object can be overwritten", async (t) => {
   for (const one of [reply(200), refusal(501, "NotImplemented")]) {
     const { target, requests } = await scriptedTarget(t, [one]);
     await assert.rejects(target.create("a", BYTES), {
@@ -296,7 +296,7 @@ test("S3: HTTPS is tunnelled through the proxy, and a proxy's 407 is reported wi
   assert.match(JSON.stringify(error), /^(?!.*hidden).*the proxy replied 407/u);
 });
 
-test("plain HTTP is sent to the proxy with the server's whole URL", async (t) => {
+test("S3: a plain HTTP request through a proxy carries the server's absolute URL", async (t) => {
   const echo = createProxy(({ url }, response) => void response.end(url));
   const port = await listen(t, echo);
   const AWS_ENDPOINT_URL = `http://localhost:${port}`;

@@ -7,7 +7,7 @@ import { Latencies, Load } from "../../src/bench/load.ts";
 
 const { signal } = new AbortController();
 
-test("Load: sends each request once, with at most one request in flight per client", async () => {
+test("load generator: sends each request once, with at most one request in flight per client", async () => {
   const seen: number[] = [];
   let underWay = 0;
   let most = 0;
@@ -26,7 +26,7 @@ test("Load: sends each request once, with at most one request in flight per clie
   assert.deepEqual([most, latencies.count, failed], [3, 20, 0]);
 });
 
-test("Load: at a fixed rate, latency is measured from a request's scheduled time and includes queueing", async (t) => {
+test("load generator: at a fixed rate, latency is measured from a request's scheduled time and includes queueing", async (t) => {
   let nowMs = 0;
   t.mock.method(performance, "now", () => nowMs);
   const load = new Load({ clients: 1, total: 5, ratePerSecond: 1_000_000, signal });
@@ -35,7 +35,7 @@ test("Load: at a fixed rate, latency is measured from a request's scheduled time
   assert.ok(latencies.at(1) >= 5 * 2 - 0.1);
 });
 
-test("Load: counts failed requests and keeps the first error", async () => {
+test("load generator: counts failed requests and keeps the first error", async () => {
   const load = new Load({ clients: 1, total: 3, ratePerSecond: null, signal });
   const result = await load.run((number) =>
     number === 0

@@ -53,7 +53,7 @@ function unresponsive(id: string, localState: "down" | "paused" | null): NodeObs
 
 const LEADER = answered("n1", { role: "leader" });
 
-test("report: three up-to-date nodes with a leader are healthy and tolerate one failure", () => {
+test("cluster status: three up-to-date nodes with a leader are healthy and tolerate one failure", () => {
   const report = reportCluster([LEADER, answered("n2"), answered("n3")]);
   assert.equal(report.health, "healthy");
   assert.equal(report.leader?.id, "n1");
@@ -65,7 +65,7 @@ test("report: three up-to-date nodes with a leader are healthy and tolerate one 
   });
 });
 
-test("report: the text shows the leader's term, while the JSON has the highest term of any node", () => {
+test("cluster status: the text shows the leader's term, while the JSON has the highest term of any node", () => {
   const candidate = answered("n3", { role: "candidate", currentTerm: 9, leaderId: null });
   const report = reportCluster([LEADER, answered("n2"), candidate]);
   assert.match(describeHealth(report).text, /leader n1, term 2\./);
@@ -73,14 +73,14 @@ test("report: the text shows the leader's term, while the JSON has the highest t
   assert.equal(reportCluster([unresponsive("n1", "down"), answered("n2"), candidate]).term, 9);
 });
 
-test("report: a cluster with a member one entry behind is healthy, but not yet settled", () => {
+test("cluster status: a cluster with a member one entry behind is healthy, but does not yet count as converged", () => {
   const report = reportCluster([LEADER, answered("n2", { commitIndex: 3 }), answered("n3")]);
   assert.equal(report.nodes[1]?.behind, 1);
   assert.equal(report.health, "healthy");
   assert.equal(isSettled(report), false);
 });
 
-test("report: the cluster is not settled while a node is still replaying its log", () => {
+test("cluster status: the cluster does not count as converged while a node is still replaying its log", () => {
   const log = { commitIndex: 9_000, lastLogIndex: 9_000 };
   const settledWith = (lastApplied: number): boolean =>
     isSettled(
@@ -94,7 +94,7 @@ test("report: the cluster is not settled while a node is still replaying its log
   assert.equal(settledWith(8_990), true, "a busy node always has a little left");
 });
 
-test("report: the cluster is not settled until the leader commits an entry of its term (Raft §5.4.2)", () => {
+test("cluster status: the cluster does not count as converged until the leader commits an entry of its term (Raft §5.4.2)", () => {
   const early = { commitIndex: 3, lastLogIndex: 4 };
   const report = reportCluster([
     answered("n1", { role: "leader", ...early }),
@@ -105,7 +105,7 @@ test("report: the cluster is not settled until the leader commits an entry of it
   assert.equal(isSettled(report), false);
 });
 
-test("report: if two nodes claim leadership, the node with the lower term is marked as a stale leader", () => {
+test("cluster status: if two nodes claim leadership, the node with the lower term is marked as a stale leader", () => {
   const stale = answered("n1", { role: "leader", currentTerm: 2 });
   const leading = answered("n2", { role: "leader", currentTerm: 3, leaderId: "n2" });
   const report = reportCluster([
@@ -119,7 +119,7 @@ test("report: if two nodes claim leadership, the node with the lower term is mar
   assert.equal(report.term, 3);
 });
 
-test("report: health is noQuorum while a majority is down, even if a node still claims leadership", () => {
+test("cluster status: reports 'noQuorum' while a majority is down, even if a node still claims leadership", () => {
   const report = reportCluster([LEADER, unresponsive("n2", "down"), unresponsive("n3", "paused")]);
   assert.equal(report.health, "noQuorum");
   assert.equal(report.lossesSafe, -1);
@@ -128,7 +128,7 @@ test("report: health is noQuorum while a majority is down, even if a node still 
   assert.match(describeHealth(report).text, /1\/3 up, 2 are needed/u);
 });
 
-test("report: health is noLeader if a quorum is up but no node leads", () => {
+test("cluster status: reports 'noLeader' if a quorum is up but no node leads", () => {
   const lost = { leaderId: null, role: "preCandidate" } as const;
   const report = reportCluster([
     unresponsive("n1", "down"),
@@ -140,13 +140,13 @@ test("report: health is noLeader if a quorum is up but no node leads", () => {
   assert.equal(report.nodes[1]?.health, "no leader");
 });
 
-test("report: a remote node that refuses connections is down, and no start command is suggested", () => {
+test("cluster status: a remote node that refuses connections is shown as down, and no start command is suggested", () => {
   const report = reportCluster([LEADER, answered("n2"), unresponsive("n3", null)]);
   assert.equal(report.nodes[2]?.health, "down");
   assert.deepEqual(repairCommands(report.nodes), []);
 });
 
-test("report: health is unreachable, with no leader or term, if no node replies", () => {
+test("cluster status: reports 'unreachable', with no leader or term, if no node replies", () => {
   const report = reportCluster([unresponsive("n1", "down"), unresponsive("n2", "down")]);
   assert.equal(report.health, "unreachable");
   assert.deepEqual([report.leader, report.term, report.clusterId], [null, null, null]);
@@ -159,7 +159,7 @@ function withFourth(role: MemberRole, leader: Partial<NodeStatus> = {}): NodeObs
   return answered("n1", { role: "leader", members, ...leader });
 }
 
-test("report: a staging member does not count as a voter, and its catch-up progress is shown", () => {
+test("cluster status: a learner awaiting promotion does not count as a voter, and its catch-up progress is shown", () => {
   const peer = {
     id: "n4",
     connected: true,
@@ -190,7 +190,7 @@ test("report: a staging member does not count as a voter, and its catch-up progr
   assert.equal(installing.nodes[3]?.note, "receiving a snapshot: 1.5 MB of 12.0 MB");
 });
 
-test("report: a new voter counts as admitted only once the final configuration is committed", () => {
+test("cluster status: a new member is shown as a voter only once the final configuration (C_new) is committed", () => {
   const others = ["n2", "n3", "n4"].map((id) => answered(id));
   const fourth = { id: "n4", address: "n4:1", voter: true, role: "voter" } as const;
   const outcomeOf = (facts: Partial<NodeStatus>): unknown[] => {
@@ -203,7 +203,7 @@ test("report: a new voter counts as admitted only once the final configuration i
   assert.deepEqual(outcomeOf({ configurationIndex: 4 }), ["voter", true, true]);
 });
 
-test("report: suggests member promote for a learner, and remove-node for a removed node", () => {
+test("cluster status: suggests the 'member promote' command for a learner, and 'remove-node' for a removed node", () => {
   const others = ["n2", "n3"].map((id) => answered(id));
   const learner = reportCluster([withFourth("learner"), ...others, answered("n4")]);
   assert.equal(learner.nodes[3]?.note, "no vote: quorate member promote n4");
@@ -217,7 +217,7 @@ test("report: suggests member promote for a learner, and remove-node for a remov
   assert.equal(isRemoved(learner, "n4"), false);
 });
 
-test("report: a leader counts as removed only once the change is committed and another node leads", () => {
+test("cluster status: the removal of the leader counts as complete only once it is committed and another node leads", () => {
   const members = MEMBERS.filter(({ id }) => id !== "n1");
   const led = answered("n1", { role: "leader", members, configurationIndex: 4 });
   assert.equal(isRemoved(reportCluster([led, answered("n2"), answered("n3")]), "n1"), false);
@@ -246,7 +246,7 @@ test("report: a leader counts as removed only once the change is committed and a
   assert.equal(isRemoved(reportCluster([uncommitted, follower]), "n1"), false);
 });
 
-test("report: a node refused by its peers is shown with their reason and the remedy", () => {
+test("cluster status: a node refused by its peers is shown with their reason and the remedy", () => {
   const refusal = "n3 has lost its data: replace it: quorate member replace n3";
   const peer = {
     id: "n1",
@@ -269,7 +269,7 @@ test("report: a node refused by its peers is shown with their reason and the rem
   assert.equal(report.health, "degraded");
 });
 
-test("report: flags a full disk and lost data, and suggests member replace for the lost data", () => {
+test("cluster status: flags a node with a full disk or lost data, and suggests the 'member replace' command for lost data", () => {
   const lost = { ...unresponsive("n3", "down"), dataLost: true };
   const report = reportCluster([LEADER, answered("n2", { storageState: "full" }), lost]);
   assert.equal(report.nodes[2]?.health, "lost data");
@@ -279,7 +279,7 @@ test("report: flags a full disk and lost data, and suggests member replace for t
   assert.equal(report.health, "noQuorum");
 });
 
-test("report: on a full disk, compaction is advised only if it can commit and old revisions exist", () => {
+test("cluster status: on a full disk, compaction is advised only if it can commit and old revisions exist", () => {
   const short = { storageState: "full", storageShortage: NO_SNAPSHOT_ROOM } as const;
   const assess = (
     own: Partial<NodeStatus>,
@@ -301,7 +301,7 @@ test("report: on a full disk, compaction is advised only if it can commit and ol
   assert.match(assess({}, 100, ["n2"]), /^noQuorum/u);
 });
 
-test("report: names the exhausted resource, both when writes fail and when only a snapshot is postponed", () => {
+test("cluster status: names the exhausted resource, both when writes fail and when only a snapshot is postponed", () => {
   const storageShortage = "the user's disk quota is exhausted";
   const [, full, short] = reportCluster([
     LEADER,
@@ -321,7 +321,7 @@ function cutOff(id: string, others: readonly string[], facts: Partial<NodeStatus
   return answered(id, { faults: cutFrom(...others), ...facts });
 }
 
-test("report: a partition is shown with its sides, and the minority is marked as unable to commit", () => {
+test("cluster status: a partition is shown with its sides, and the minority is marked as unable to commit", () => {
   const report = reportCluster([
     cutOff("n1", ["n2", "n3"], { role: "leader" }),
     cutOff("n2", ["n1"], { role: "leader", leaderId: "n2", currentTerm: 3 }),
@@ -341,7 +341,7 @@ test("report: a partition is shown with its sides, and the minority is marked as
   assert.equal(isSettled(report), false);
 });
 
-test("report: an isolated leader is not reported as the leader, even before a new election", () => {
+test("cluster status: an isolated leader is not reported as the leader, even before a new election", () => {
   const report = reportCluster([
     cutOff("n1", ["n2", "n3"], { role: "leader" }),
     answered("n2"),
@@ -354,7 +354,7 @@ test("report: an isolated leader is not reported as the leader, even before a ne
   ]);
 });
 
-test("report: when peers refuse each other, only the node without a leader is marked as refused", () => {
+test("cluster status: when nodes reject each other's connections, only the node that has no leader is marked as refused", () => {
   const refusal = "n3 has lost its data; replace it: quorate member replace n3";
   const peersOf = (...ids: readonly string[]) =>
     statusOf("n0", ids).peers.map((peer) => ({ ...peer, refusal }));
@@ -368,7 +368,7 @@ test("report: when peers refuse each other, only the node without a leader is ma
   assert.deepEqual(report.reasons, [`n3 is refused by its peers: ${refusal}`]);
 });
 
-test("report: a member is unreachable if a node of another cluster answers at its address", () => {
+test("cluster status: a member is unreachable if a node of another cluster answers at its address", () => {
   const report = reportCluster([LEADER, answered("n2"), answered("n3", { clusterId: "other" })]);
   assert.deepEqual([report.up, report.size, report.health], [2, 3, "degraded"]);
   assert.deepEqual(report.reasons, [
@@ -377,7 +377,7 @@ test("report: a member is unreachable if a node of another cluster answers at it
   ]);
 });
 
-test("report: health is noQuorum if a dead node and a partition leave no side with a majority", () => {
+test("cluster status: reports 'noQuorum' if a dead node and a partition leave no side with a majority", () => {
   const report = reportCluster([
     cutOff("n1", ["n3"], { leaderId: null }),
     unresponsive("n2", "down"),
@@ -388,7 +388,7 @@ test("report: health is noQuorum if a dead node and a partition leave no side wi
   assert.deepEqual(repairCommands(report.nodes), ["quorate start n2", "quorate heal"]);
 });
 
-test("report: a link counts as cut even if only one of its ends reports the cut", () => {
+test("cluster status: a link counts as cut even if only one of its ends reports the cut", () => {
   const report = reportCluster([
     answered("n1", { role: "leader" }),
     cutOff("n2", ["n1"]),
@@ -399,7 +399,7 @@ test("report: a link counts as cut even if only one of its ends reports the cut"
   assert.equal(report.health, "degraded");
 });
 
-test("report: a node has caught up once it applies the initial commit index, despite later writes", () => {
+test("cluster status: a node counts as caught up once it applies everything committed when the wait began, despite later writes", () => {
   const catchUp = new CatchUpTracker();
   const isDone = (committed: number, lastApplied: number): boolean => {
     const log = { commitIndex: committed, lastLogIndex: committed, lastApplied: committed };
@@ -418,7 +418,7 @@ function starting(id: string, percent: number, moves: number): NodeObservation {
   return { ...unresponsive(id, null), localState: "running", starting: start };
 }
 
-test("report: a node that is loading its data is shown as starting, with no start command suggested", () => {
+test("cluster status: a node that is loading its data is shown as starting, with no start command suggested", () => {
   const report = reportCluster([LEADER, answered("n2"), starting("n3", 43, 9)]);
   const [, , node] = report.nodes;
   assert.deepEqual([node?.health, node?.note], ["starting", "43 %: loading its snapshot"]);
@@ -428,7 +428,7 @@ test("report: a node that is loading its data is shown as starting, with no star
   assert.equal(describeHealth(all).text, "no node answers yet: the nodes are starting.");
 });
 
-test("progressFingerprint: changes with startup and catch-up progress, not with new writes or terms", () => {
+test("stall detection: startup and catch-up progress count as progress, but new writes and new terms do not", () => {
   const moves = (...nodes: readonly NodeObservation[]): string =>
     progressFingerprint(reportCluster(nodes));
   assert.notEqual(moves(LEADER, starting("n3", 43, 9)), moves(LEADER, starting("n3", 43, 10)));
@@ -448,7 +448,7 @@ function peerOf(id: string, facts: Partial<PeerStatus> = {}): PeerStatus {
   return { id, ...replication, ...contact, ...catchUp, ...facts };
 }
 
-test("report: a reachable but lagging voter does not count towards failure tolerance", () => {
+test("cluster status: a reachable but lagging voter does not count towards failure tolerance", () => {
   const peers = [peerOf("n2"), peerOf("n3", { lagging: true, matchIndex: 2 })];
   const leader = answered("n1", { role: "leader", peers });
   const report = reportCluster([leader, answered("n2"), answered("n3")]);
@@ -463,7 +463,7 @@ test("report: a reachable but lagging voter does not count towards failure toler
   assert.equal(reportCluster([leader, answered("n2"), leaderless]).lossesSafe, 0);
 });
 
-test("report: a node whose files were deleted does not count towards the quorum", () => {
+test("cluster status: a node whose files were deleted does not count towards the quorum", () => {
   const leader = answered("n1", { role: "leader" });
   const healthWith = (storageLoss: string | null) =>
     reportCluster([leader, answered("n2", { storageLoss }), unresponsive("n3", "down")]).health;
@@ -471,7 +471,7 @@ test("report: a node whose files were deleted does not count towards the quorum"
   assert.equal(healthWith("raft.db was deleted"), "noQuorum");
 });
 
-test("report: the cluster tolerates no failure while its two followers cannot reach each other", () => {
+test("cluster status: the cluster tolerates no failure while its two followers cannot reach each other", () => {
   const reportAfter = (uptimeMs: number) =>
     reportCluster([
       LEADER,
@@ -486,7 +486,7 @@ test("report: the cluster tolerates no failure while its two followers cannot re
   assert.equal(reportAfter(100).lossesSafe, 1);
 });
 
-test("report: a snapshot that fails verification degrades the cluster, with a pointer to the runbook", () => {
+test("cluster status: a snapshot that fails verification degrades the cluster, with a pointer to the runbook", () => {
   const snapshotFailure = "its snapshot at index 9 failed its check (changes are missing)";
   const report = reportCluster([LEADER, answered("n2"), answered("n3", { snapshotFailure })]);
   assert.equal(report.health, "degraded");

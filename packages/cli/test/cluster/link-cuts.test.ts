@@ -50,7 +50,7 @@ test("link cuts: one-way cuts are described as directed links, not as a partitio
   assert.equal(describeCuts(["n1", "n2", "n3"], cuts), "n1→n2, n1→n3");
 });
 
-test("link cuts: a link is cut once either end applies the rule, and a failure reports its outcome", () => {
+test("injected partitions: a link counts as cut once either end drops its traffic, and the exit code reflects a failed injection", () => {
   const outcome = (id: string, error: RequestError | null): CutOutcome => ({
     id,
     address: `${id}:1`,

@@ -51,7 +51,7 @@ test("lost quorum: the advice is to restart the missing nodes first, and to reco
   );
 });
 
-test("lost quorum: recover is not advised if a quorum is up or can be started, or if no node replies", () => {
+test("lost quorum: 'quorate recover' is not suggested if a quorum is up or can be started, or if no node replies", () => {
   for (const nodes of [
     [SURVIVOR, down("n2", { localState: "down" }), down("n3", WIPED)],
     [SURVIVOR, answered("n2", IDS, LEADERLESS), down("n3")],
@@ -61,7 +61,7 @@ test("lost quorum: recover is not advised if a quorum is up or can be started, o
   }
 });
 
-test("lost quorum: recover is advised instead of member replace, for both down and refused members", () => {
+test("lost quorum: 'quorate recover' is suggested instead of 'member replace', whether members are down or rejected by their peers", () => {
   const wiped = reportCluster([SURVIVOR, down("n2", WIPED), down("n3", WIPED)]);
   assert.deepEqual(repairCommands(wiped.nodes), ["quorate recover"]);
   const refusal = "n2 has lost its data; replace it with a new node: quorate member replace n2";
@@ -77,20 +77,20 @@ test("lost quorum: recover is advised instead of member replace, for both down a
   }
 });
 
-test("lost quorum: data verify is advised for a local node that failed to start", () => {
+test("lost quorum: 'quorate data verify' is suggested for a local node that failed to start", () => {
   const failed = down("n2", { localState: "down", failedOn: "/data/n2" });
   const advice = adviceOf(reportCluster([SURVIVOR, failed, down("n3")]));
   assert.match(advice, /its last start failed; check its data: quorate data verify \/data\/n2/u);
 });
 
-test("lost quorum: after a recovery, remove-node is advised for lost local nodes, not start or replace", () => {
+test("after a recovery from quorum loss, status suggests removing the lost local nodes, not starting or replacing them", () => {
   const recovered = answered("n1", ["n1"], { role: "leader", leaderId: "n1", replaces: ["old"] });
   const report = reportCluster([recovered, down("n2", { localState: "down" }), down("n3", WIPED)]);
   assert.deepEqual(repairCommands(report.nodes), []);
   assert.equal(report.nodes[2]?.note, "not a member: quorate remove-node n3");
 });
 
-test("mixed clusters: status reports the restored cluster, even if the old cluster is larger and has a leader", () => {
+test("if endpoints reach both a restored cluster and its original, status shows the restored one, even if the original is larger", () => {
   const old = { origin: "old", currentTerm: 90, leaderId: "n2" };
   const lineage = { origin: "new", replaces: ["old"] };
   const report = reportCluster([
@@ -108,7 +108,7 @@ test("mixed clusters: status reports the restored cluster, even if the old clust
   );
 });
 
-test("mixed clusters: status names both unrelated clusters, and advises correcting the endpoints", () => {
+test("if the endpoints reach two unrelated clusters, status names both and advises correcting the endpoints", () => {
   const report = reportCluster(
     IDS.map((id) => {
       const origin = id === "n1" ? "a" : "b";
@@ -123,7 +123,7 @@ test("mixed clusters: status names both unrelated clusters, and advises correcti
   assert.doesNotMatch(adviceOf(report), /member replace|quorate recover/u);
 });
 
-test("lost quorum: only the nodes that report their own exclusion are called refused", () => {
+test("lost quorum: status marks a node as refused only if the node itself reports that it is banned from the cluster", () => {
   const exclusion = "it is a copy; run quorate member replace";
   const copies = ["n2", "n3"].map((id) => answered(id, IDS, { ...LEADERLESS, exclusion }));
   const report = reportCluster([SURVIVOR, ...copies]);
@@ -149,7 +149,7 @@ test("mixed clusters: a stray node that lists another cluster's nodes as peers i
   assert.doesNotMatch(adviceOf(report), /member replace|quorate recover/u);
 });
 
-test("mixed clusters: a rebuilt majority counts as a different cluster, but a single wiped node does not", () => {
+test("cluster status: a majority of re-created nodes counts as a different cluster, but a single wiped node does not", () => {
   const refusal = { refusal: "other; quorate member replace n1", refusalCode: "otherHistory" };
   const peers = statusOf("n3", IDS).peers.map((peer) => ({ ...peer, ...refusal }));
   const old = answered("n3", IDS, { ...LEADERLESS, origin: "old", peers });

@@ -9,7 +9,7 @@ import { writeRunFile } from "../../src/local-cluster/folders/run-file.ts";
 import { processTable } from "../../src/cluster/reports/nodes-table.ts";
 import { storeCluster } from "../local-cluster/stored-folders.ts";
 
-test("process table: a command named in a node's exit reason is not rewritten like a hint", (context) => {
+test("process table: a command mentioned in a node's exit reason is printed unchanged", (context) => {
   const stateRoot = temporaryFolder(context);
   const { directory, createdAt } = storeCluster(stateRoot, "demo");
   writeRunFile(join(directory, "nodes", "n1"), {

@@ -19,7 +19,7 @@ const obstaclesOf = (changes: Changes): string =>
 const peersOf = (id: string, peer: string, change: Partial<PeerStatus>): PeerStatus[] =>
   statusOf(id, IDS).peers.map((one) => (one.id === peer ? { ...one, ...change } : one));
 
-test("warnings leave the cluster degraded, but do not block a restart", () => {
+test("rolling restart check: warnings mark the cluster as degraded, but do not block a restart", () => {
   for (const changes of [
     { n2: { storeBytes: 85, storeMaxBytes: 100 } },
     { n2: { storeBytes: 120, storeMaxBytes: 100 } },
@@ -30,7 +30,7 @@ test("warnings leave the cluster degraded, but do not block a restart", () => {
   }
 });
 
-test("mixed versions, a provisional member and a postponed snapshot do not block a restart", () => {
+test("rolling restart check: mixed versions, an unconfirmed replacement member or a postponed snapshot do not block a restart", () => {
   const members = statusOf("n2", IDS).members.map((one) =>
     one.id === "n3" ? { ...one, provisional: true as const } : one,
   );
@@ -38,11 +38,11 @@ test("mixed versions, a provisional member and a postponed snapshot do not block
   assert.equal(obstaclesOf({ n2: { members }, n3 }), "");
 });
 
-test("a leader whose snapshot covers its whole log does not block a restart", () => {
+test("rolling restart check: a leader whose snapshot covers its whole log does not block a restart", () => {
   assert.equal(obstaclesOf({ n2: { logTail: [] } }), "");
 });
 
-test("each kind of node fault blocks a restart, even when a store size warning is also present", () => {
+test("rolling restart check: each kind of node fault blocks a restart, even when a store size warning is also present", () => {
   const faults: readonly (readonly [Changes, RegExp])[] = [
     [{ n3: { storageState: "full" } }, /^n3 cannot write/u],
     [{ n3: { storageState: "stalled" } }, /^n3's disk is stalled$/u],
@@ -61,7 +61,7 @@ test("each kind of node fault blocks a restart, even when a store size warning i
   }
 });
 
-test("the next restart is blocked until a restarted node and the other follower are connected both ways", () => {
+test("a rolling restart does not proceed until the restarted node and the other follower are connected in both directions", () => {
   const down = { connected: false };
   const outbound = { n3: { uptimeMs: 100, peers: peersOf("n3", "n1", down) } };
   const inbound = { n3: { uptimeMs: 100 }, n1: { peers: peersOf("n1", "n3", down) } };
@@ -70,7 +70,7 @@ test("the next restart is blocked until a restarted node and the other follower 
   assert.equal(obstaclesOf(inbound), "n1 has no connection to n3 yet");
 });
 
-test("under load, a restart waits only until members reach the commit index seen after the last fault", () => {
+test("under write load, a rolling restart waits for members to reach a fixed commit index, not the ever-growing latest one", () => {
   const at = (commitIndex: number, n3: Partial<NodeStatus>): ClusterReport => {
     const log = { commitIndex, lastApplied: commitIndex, lastLogIndex: commitIndex };
     const peers = statusOf("n2", IDS).peers.map((peer) => ({ ...peer, matchIndex: commitIndex }));

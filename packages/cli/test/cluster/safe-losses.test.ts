@@ -11,7 +11,7 @@ import { addressOf, SyntheticCluster } from "../dash/synthetic.ts";
 
 const SIX = ["n1", "n2", "n3", "n4", "n5", "n6"];
 
-test("safeLosses: is one less than the smallest number of failures that prevents electing a leader", () => {
+test("the reported failure tolerance is one less than the smallest number of node failures that prevents electing a leader", () => {
   const id = fc.constantFrom(...SIX);
   const group = fc.subarray(SIX, { minLength: 1 });
   const groups = fc.array(group, { minLength: 1, maxLength: 2 });

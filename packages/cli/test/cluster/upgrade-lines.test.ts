@@ -22,12 +22,12 @@ function linesOf(...changes: readonly Partial<NodeStatus>[]): string {
   return upgradeLines({ ...report, nodes }, (_tone, text) => text, hints).join("\n");
 }
 
-test("upgrade status: prints nothing if all run one version, even if a member has yet to apply finish-upgrade", () => {
+test("upgrade status: prints nothing if all nodes run the same version, even if one has not yet applied the upgrade's log entry", () => {
   assert.equal(linesOf(OLD, OLD, OLD), "");
   assert.equal(linesOf(FINISHED, FINISHED, HELD), "");
 });
 
-test("upgrade status: lists mixed versions, and says whether the upgrade is held", () => {
+test("upgrade status: lists the nodes' differing versions, and says whether the data format upgrade is deferred", () => {
   assert.match(
     linesOf(NEW, OLD, OLD),
     /\(reads up to format 8\) on n1; .* on n2, n3\.\n.* is not held/u,
@@ -37,7 +37,7 @@ test("upgrade status: lists mixed versions, and says whether the upgrade is held
   assert.match(linesOf(patched, FINISHED, FINISHED), /^! Mixed versions: 0\.2\.1 [^\n]*$/u);
 });
 
-test("upgrade status: promises no downgrade for a node that has begun finish-upgrade or does not reply", () => {
+test("upgrade status: does not claim that a node can be downgraded if it is unreachable or has begun finalizing the upgrade", () => {
   const begun = { ...HELD, format: 8 };
   assert.match(linesOf(HELD, begun, HELD), /^[^\n]*begun, so n2 cannot go back.*finish-upgrade$/u);
   assert.equal(linesOf(FINISHED, begun, HELD), "");

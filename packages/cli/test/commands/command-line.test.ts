@@ -36,7 +36,7 @@ test("usage: all help fits 80 columns", async (context) => {
   assert.ok(asked.some((args) => args.includes("promote")));
 });
 
-test("verify: an unknown fault or an invalid number is a usage error with exit code 2", async (context) => {
+test("quorate verify: an unknown fault or an invalid number is a usage error with exit code 2", async (context) => {
   const wrong = await runIsolated(context, ["verify", "--faults", "kill,flood"]);
   assert.equal(wrong.code, 2);
   assert.match(
@@ -224,7 +224,7 @@ test("status --wait exits 8 when it times out", async (context) => {
   assert.match(stderr, /the cluster has no leader with a quorum after 200 ms/u);
 });
 
-test("local commands: the leftover folder of a missing cluster is not suggested as an alternative", async (context) => {
+test("the error for an unknown local cluster does not suggest that same name just because its folder still exists", async (context) => {
   const home = temporaryFolder(context);
   mkdirSync(join(home, "quorate", "gone", "nodes", "n1"), { recursive: true });
   const { stderr } = await runIsolated(context, ["logs", "--name", "gone"], {
@@ -234,7 +234,7 @@ test("local commands: the leftover folder of a missing cluster is not suggested 
   assert.doesNotMatch(stderr, /there is "gone"/u);
 });
 
-test("local commands: without a cluster, node commands exit 3 and suggest up, while down and ps exit 0", async (context) => {
+test("without a local cluster, commands on nodes exit 3 and suggest 'quorate up', while 'down' and 'ps' exit 0", async (context) => {
   for (const args of [["kill", "n1"], ["start"], ["stop", "all"], ["pause", "n1"], ["logs"]]) {
     const { code, stderr } = await runIsolated(context, args);
     assert.equal(code, 3, args.join(" "));

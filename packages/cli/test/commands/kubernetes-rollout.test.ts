@@ -53,7 +53,7 @@ function runRollout(status: object, node: object = {}, variables: object = {}): 
   return spawnSync("sh", ["-c", script, "rollout.sh", "0"], { env, encoding: "utf8" }).stdout;
 }
 
-test("rollout.sh: proceeds despite 0.2.0's warning of a nearly full store, but not with any other fault", () => {
+test("rollout.sh: proceeds if version 0.2.0 only warns of a nearly full store, but stops for any other fault", () => {
   assert.match(runRollout({}), /evicted/u);
   for (const [status, node] of [
     [{ reasons: ["prod-1 is paused", NEARLY_FULL] }, {}],

@@ -13,7 +13,7 @@ const MANIFESTS = {
 };
 
 for (const [platform, text] of Object.entries(MANIFESTS)) {
-  test(`${platform}: the archiver's file overrides the environment, which overrides the defaults`, (t) => {
+  test(`${platform}: settings in archiver.env override environment variables, which override the defaults`, (t) => {
     const folder = temporaryFolder(t);
     const script = (/\[sh, -c, '(.*)'\]/u.exec(text)?.[1] ?? "")
       .replaceAll("/etc/quorate/archiver", folder)

@@ -50,7 +50,7 @@ function paste({ stdout }: Ended, { members = "", failing = "none", input = "" }
     );
 }
 
-test("new --update: the printed steps remove and stop a node only after its replacement is a voter", async (t) => {
+test("quorate new --update: the printed steps remove and stop a node only after its replacement is a voter", async (t) => {
   const ended = await (await createFolder(t, THREE)).update("10.0.0.1 10.0.0.2 10.0.0.4");
   const start = "10.0.0.4 enable quorate";
   for (const members of ["n3:voter", "n3:voter n4.0a1b2c:staging n40:voter"]) {
@@ -65,12 +65,12 @@ test("new --update: the printed steps remove and stop a node only after its repl
   assert.match(ended.stdout, /paste the same block again/u);
 });
 
-test("new --update: new nodes are added before old nodes are removed, even if the cluster shrinks", async (t) => {
+test("quorate new --update: new nodes are added before old nodes are removed, even if the cluster shrinks", async (t) => {
   const ended = await (await createFolder(t, THREE)).update("10.0.0.1 10.0.0.4");
   assert.deepEqual(paste(ended, { members: "n2:voter n3:voter" }), ["10.0.0.4 enable quorate"]);
 });
 
-test("new --update: restarts nodes with changed addresses one at a time, or warns of an outage", async (t) => {
+test("quorate new --update: restarts nodes with changed addresses one at a time, or warns of an outage", async (t) => {
   const named = await (await createFolder(t, THREE)).update("n1=a n2=b n3=10.0.0.3:7002");
   const hosts = ["a", "b", "10.0.0.3"];
   assert.deepEqual(paste(named), [
@@ -89,7 +89,7 @@ test("new --update: restarts nodes with changed addresses one at a time, or warn
   }
 });
 
-test("new --update: refuses to rename a node's systemd unit or to reassign the unit to another node", async (t) => {
+test("quorate new --update: refuses to rename a node's systemd unit or to reassign the unit to another node", async (t) => {
   const folder = await createFolder(t, THREE);
   const before = folder.read("quorate.json");
   for (const [hosts, why] of [
@@ -104,7 +104,7 @@ test("new --update: refuses to rename a node's systemd unit or to reassign the u
   }
 });
 
-test("new --update: a node keeps its systemd unit when it no longer shares its host", async (t) => {
+test("quorate new --update: a node keeps its systemd unit when it no longer shares its host", async (t) => {
   const folder = await createFolder(t, "a a:7002 b b:7002");
   const unit = folder.read("quorate-n1.service");
   assert.deepEqual(paste(await folder.update("a b"), { members: "n2:voter" }), [
@@ -121,7 +121,7 @@ test("new --update: a node keeps its systemd unit when it no longer shares its h
   assert.equal(folder.read("quorate-n1.service"), unit);
 });
 
-test("new --update: a leftover systemd unit from 0.2.0 is used only if the user opts in", async (t) => {
+test("quorate new --update: a systemd unit file left over from version 0.2.0 is used only if the user opts in", async (t) => {
   const folder = await createFolder(t, "a b");
   const restarts = (ended: Ended): string[] => paste(ended).filter((call) => call !== "healthy");
   folder.write("quorate-n2.service", "[Unit]\n");

@@ -103,7 +103,7 @@ test("quorate new: refuses a folder with other nodes, another cluster, or a miss
   assert.ok(!existsSync(join(folder.path, "cluster.key")));
 });
 
-test("new --update: changes only the node list in quorate.json, and prints the steps to apply the change", async (t) => {
+test("quorate new --update: changes only the node list in quorate.json, and prints the steps to apply the change", async (t) => {
   const folder = new Folder(t);
   await folder.write(...THREE);
   const key = folder.read("cluster.key");
@@ -204,7 +204,7 @@ test("quorate new: generated node names avoid explicit names, and 2 or 4 nodes c
 });
 
 // npm run prove -- deploy gives the container files to Compose and to a Kubernetes API server.
-test("new --kubernetes: the build context contains the package, and no manifest contains the cluster key", async (t) => {
+test("quorate new --kubernetes: the build context contains the package, and no manifest contains the cluster key", async (t) => {
   const folder = new Folder(t);
   const { next } = await folder.write("--kubernetes", "--namespace", "shop", "-n", "5");
   const context = readdirSync(join(folder.path, "image")).toSorted();
@@ -221,7 +221,7 @@ test("new --kubernetes: the build context contains the package, and no manifest 
   assert.doesNotMatch(next.join(), /rollout status/u);
 });
 
-test("new --etcd: every node gets an etcd API port, which stays the same when other nodes are removed", async (t) => {
+test("quorate new --etcd: every node gets an etcd API port, which stays the same when other nodes are removed", async (t) => {
   const folder = new Folder(t);
   const hosts = ["a=10.0.0.1", "b=10.0.0.2:7001", "c=10.0.0.2:7002", "d=10.0.0.2:7003"];
   const portsOf = ({ etcdEndpoints = [] }: NewResult): string[] =>
@@ -237,7 +237,7 @@ test("new --etcd: every node gets an etcd API port, which stays the same when ot
   assert.equal((await new Folder(t).run("prod", "--etcd", "10.0.0.1:2379")).code, 2);
 });
 
-test("new --update --etcd: enables the etcd API and restarts one node at a time", async (t) => {
+test("quorate new --update --etcd: enables the etcd API and restarts one node at a time", async (t) => {
   const folder = new Folder(t);
   await folder.write(...THREE);
   assert.equal((await folder.run("prod", "--etcd", ...THREE)).code, 9);

@@ -60,7 +60,7 @@ test("completion: leaves file names to the shell, and offers nothing for keys or
   assert.deepEqual(wordsAt("put", "--", "--na"), []);
 });
 
-test("completion: every command that takes nodes offers leader and follower", () => {
+test("shell completion: every command that takes node names also offers 'leader' and 'follower'", () => {
   const before = [
     ..."kill stop restart start pause resume logs remove-node move-leader".split(" "),
     "partition",

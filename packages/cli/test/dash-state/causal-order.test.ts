@@ -76,7 +76,7 @@ function followElections(seed: number) {
 }
 
 describe("the dashboard shows events in causal order", () => {
-  it("no election event is listed before its cause, despite skewed clocks and delayed reports", () => {
+  it("dashboard: no election event is listed before its cause, despite skewed clocks and delayed reports", () => {
     const kinds = new Set<string>();
     let disordered = 0;
     for (let seed = 1; seed <= SEEDS; seed += 1) {
@@ -107,7 +107,7 @@ describe("the dashboard shows events in causal order", () => {
     assert.deepEqual(cluster.feed(), ["n3 is down (connection refused)", "n1 lost n3"]);
   });
 
-  it("the end of a partition is listed before the reconnections, even if a node reports the end late", () => {
+  it("dashboard: the end of a partition is listed before the reconnections, even if a node reports the end late", () => {
     const cluster = new SyntheticCluster(THREE);
     const cut = (peer: string) => ({ peer, direction: "to", dropRate: 1, delayMs: 0 }) as const;
     cluster.report();
@@ -122,7 +122,7 @@ describe("the dashboard shows events in causal order", () => {
     assert.deepEqual(cluster.feed().slice(-2), ["cluster is no longer partitioned", "n2 found n1"]);
   });
 
-  it("a crash is not listed before a disconnect that happened long before the crash", () => {
+  it("dashboard: a much earlier disconnect event stays listed before a node's crash", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.events("n1", [eventOf(1, "lost n3", { kind: "peerRefused", details: { peer: "n3" } })]);
     cluster.pass(5_000);
@@ -130,7 +130,7 @@ describe("the dashboard shows events in causal order", () => {
     assert.deepEqual(cluster.feed(), ["n1 lost n3", "n3 is down (connection refused)"]);
   });
 
-  it("a pre-vote refusal is listed after the later of two requests for that pre-vote", () => {
+  it("dashboard: if a pre-vote was requested twice, its rejection is listed after the second request", () => {
     const cluster = new SyntheticCluster(THREE);
     const request = { kind: "roleChanged", details: { to: "preCandidate", term: 8 } } as const;
     const details = { candidateId: "n3", term: 8, preVote: true };
@@ -142,7 +142,7 @@ describe("the dashboard shows events in causal order", () => {
     assert.deepEqual(cluster.feed(), ["n3 asked", "n3 asked again", "n1 refused"]);
   });
 
-  it("a new leader's commits are not merged into an event line that precedes its election", () => {
+  it("dashboard: a new leader's commits are not merged into an event line that precedes its election", () => {
     const cluster = new SyntheticCluster(THREE);
     const commit = (sequence: number, lastIndex: number): NodeEvent =>
       eventOf(sequence, "", { kind: "committed", details: { firstIndex: lastIndex, lastIndex } });
@@ -164,7 +164,7 @@ describe("the dashboard shows events in causal order", () => {
     assert.deepEqual(cluster.feed(), ["n1 lost n2", "n1 found n2", "n1 lost n2"]);
   });
 
-  it("dash --plain delays an event for a limited time while its cause is missing, then prints a summary", () => {
+  it("dash --plain: briefly delays an event until the event that caused it arrives, then prints a summary", () => {
     const cluster = new SyntheticCluster(THREE);
     const printed: string[] = [];
     const plain = new PlainLog({ ascii: false, hint: String, write: (line) => printed.push(line) });

@@ -125,7 +125,7 @@ test("dashboard: after a full restart, the regained quorum is listed before the 
   ]);
 });
 
-test("dashboard: a role taken before the dashboard opened is dated from the node's past event", () => {
+test("dashboard: a role change that happened before the dashboard opened is shown at the time that the node recorded", () => {
   const cluster = new SyntheticCluster(THREE);
   const wallMs = cluster.atMs - 43_000;
   cluster.report(["n1"]);
@@ -133,7 +133,7 @@ test("dashboard: a role taken before the dashboard opened is dated from the node
   assert.equal(cluster.view().timeline.rolePeriods[0]?.atMs, wallMs);
 });
 
-test("dashboard: nodes seen through a load balancer and an isolated node are unreachable, not down", () => {
+test("dashboard: nodes that cannot be reached behind a load balancer or partition are shown as unreachable, not as down", () => {
   const cluster = new SyntheticCluster([]);
   const health = () => cluster.view().health;
   const via = addressOf("n9");

@@ -8,7 +8,7 @@ const THREE = ["n1", "n2", "n3"];
 describe("dashboard view: cluster health", () => {
   const healthOf = (cluster: SyntheticCluster) => cluster.view().health;
 
-  it("health goes from healthy to degraded, noQuorum and unreachable as nodes fail", () => {
+  it("dashboard: the cluster's health goes from 'healthy' to 'degraded', 'noQuorum' and 'unreachable' as nodes fail", () => {
     const cluster = new SyntheticCluster(THREE);
     const seen = [healthOf(cluster)];
     cluster.report();
@@ -20,13 +20,13 @@ describe("dashboard view: cluster health", () => {
     assert.deepEqual(seen, ["connecting", "healthy", "degraded", "noQuorum", "unreachable"]);
   });
 
-  it("health is connecting, not noQuorum, until every node has had time to reply", () => {
+  it("dashboard: shows 'connecting' instead of 'noQuorum' until every node has had time to reply", () => {
     const cluster = new SyntheticCluster(THREE);
     cluster.report(["n1"]);
     assert.equal(healthOf(cluster), "connecting");
   });
 
-  it("health is noLeader if a quorum has no leader, and the time without a leader is tracked", () => {
+  it("dashboard: shows 'noLeader' if a quorum is up without a leader, and tracks how long that lasts", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.report(["n2"], { role: "follower", leaderId: null, electionTimerLeft: 0.5 });
     cluster.pass(1_200);
@@ -35,7 +35,7 @@ describe("dashboard view: cluster health", () => {
     assert.equal(view.noLeaderForMs, 1_200);
   });
 
-  it("health is degraded with a full disk, and noLeader with an isolated leader", () => {
+  it("dashboard: shows 'degraded' if a disk is full, and 'noLeader' if the leader is isolated", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     change(cluster, "n1", { storageState: "full" });
     assert.equal(healthOf(cluster), "degraded");
@@ -67,7 +67,7 @@ describe("dashboard view: node rows", () => {
     return row;
   };
 
-  it("a node that is reachable at two addresses has only one row", () => {
+  it("dashboard: a node that is reachable at two addresses has only one row", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.input({ kind: "watch", address: "localhost:7001", nodeId: null });
     const status = statusOf("n1", THREE);
@@ -130,7 +130,7 @@ describe("dashboard view: node rows", () => {
     assert.equal(rowOf(cluster, "n1").isStale, false);
   });
 
-  it("a non-voting member is shown as learner or staging, and is not counted in the cluster size", () => {
+  it("dashboard: a non-voting member is shown as a learner or as awaiting promotion, and is not counted in the cluster size", () => {
     const cluster = new SyntheticCluster(THREE);
     for (const role of ["learner", "staging"] as const) {
       const members = THREE.map((id) => ({

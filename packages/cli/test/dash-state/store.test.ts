@@ -15,7 +15,7 @@ function linkState(cluster: SyntheticCluster, id: string): string | undefined {
 }
 
 describe("dashboard state: events from before the dashboard connected", () => {
-  it("past events are ordered by their nodes' timestamps, before live events", () => {
+  it("dashboard: past events are sorted by their nodes' timestamps and listed before live events", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.refuse("n3");
     cluster.events(
@@ -34,7 +34,7 @@ describe("dashboard state: events from before the dashboard connected", () => {
     assert.equal(cluster.state.feed[0]?.atMs, NOON - 8_000);
   });
 
-  it("replayed past events omit commits and events older than 12 hours, and repeats are merged", () => {
+  it("dashboard: when loading past events, skips commits and events older than 12 hours, and merges duplicates", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     const details = { firstIndex: 1, lastIndex: 9 };
     cluster.events(
@@ -103,7 +103,7 @@ describe("dashboard state: the status and connection of a node", () => {
     assert.deepEqual(cluster.feed(), ["n3 is down (connection refused)"]);
   });
 
-  it("a node is marked silent only after 1.5 s without a keepalive tick", () => {
+  it("dashboard: a node is marked as silent only after 1.5 s without a keepalive", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.pass(1_250, ["n3"]);
     assert.equal(linkState(cluster, "n3"), "live");
@@ -114,7 +114,7 @@ describe("dashboard state: the status and connection of a node", () => {
     ]);
   });
 
-  it("a silent node becomes live again at its next keepalive tick", () => {
+  it("dashboard: a silent node is shown as live again at its next keepalive", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.pass(3_000, ["n3"]);
     cluster.receive("n3", { kind: "tick" });
@@ -143,7 +143,7 @@ describe("dashboard state: the status and connection of a node", () => {
 });
 
 describe("dashboard state: the event feed", () => {
-  it("an event that is sent again after a resume is shown once", () => {
+  it("dashboard: an event that is sent again after the event stream resumes is shown only once", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     const events = [eventOf(1, "voted for n2 in term 7"), eventOf(2, "saw term 8")];
     cluster.events("n1", events);
@@ -342,7 +342,7 @@ describe("dashboard state: properties of random input sequences", () => {
     | { readonly kind: "gap"; readonly lost: number }
     | { readonly kind: "wait"; readonly ms: number };
 
-  it("a full status after a stream gap gives the same node state regardless of earlier inputs", () => {
+  it("dashboard: after missed updates, a full status message gives the same node state regardless of earlier messages", () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 30 }), (trace) => {
         const cluster = replay(trace);

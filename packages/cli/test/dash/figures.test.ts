@@ -40,7 +40,7 @@ test("dashboard: the node table marks a joining voter, and shows no election tim
   assert.match(screenOf(press()), /n4 .*\+ joining +7 .*\n.*n5 .*◇ learner +7 .*0\.4ms - /u);
 });
 
-test("dashboard: a separate client reads each node's keys, so revisions do not carry over between nodes", (t) => {
+test("dashboard: uses a separate client to read keys from each node", (t) => {
   const clients = new LookupClient(() => streamClient(["127.0.0.1:7001"]));
   t.after(() => clients.close());
   const [n1, n2] = SITUATIONS.partitioned().press().view.rows;

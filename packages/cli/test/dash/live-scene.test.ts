@@ -90,7 +90,7 @@ describe("the dashboard's live cluster diagram", () => {
     );
   });
 
-  it("the diagram names a candidate's voters in its term, but shows only a count for pre-votes", () => {
+  it("dashboard diagram: names the nodes that voted for a candidate, but shows only a count for pre-votes", () => {
     const cluster = SyntheticCluster.healthy(FIVE);
     const campaign = { currentTerm: 8, votedFor: "n3", leaderId: null } as const;
     cluster.report(["n3"], { ...campaign, role: "candidate", votesGranted: 2 });

@@ -132,7 +132,7 @@ test("live view: shows a write being replicated, committed and applied, step by 
   ]);
 });
 
-test("live view: at 80x24, switches from the node diagram to the logs during a write, and back once", async () => {
+test("dashboard: on an 80x24 terminal, switches from the node diagram to the Raft logs during a write, then switches back only once", async () => {
   const watched = new LiveViewFixture(1);
   let pictures = "";
   for (let frame = 0; frame < 28; frame++) {

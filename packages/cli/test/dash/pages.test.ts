@@ -64,7 +64,7 @@ test("dashboard: a command shows its effect before it runs, and is refused when 
   }
 });
 
-test("dashboard: previews count only usable voters, and a member removal without a quorum is refused", () => {
+test("dashboard: an action's preview counts only usable voters, and removing a member is refused without a quorum", () => {
   const { press, cluster, screen, commands } = driven();
   cluster.report(["n4", "n5"], { storageState: "full" });
   press("d");

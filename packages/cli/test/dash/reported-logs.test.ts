@@ -33,7 +33,7 @@ test("dashboard: the leader's log does not include a follower's extra entries fr
   for (const line of lines) assert.match(line, /┃7 │7 │ {9}/u);
 });
 
-test("dashboard: a follower's newer status advances the leader's indexes, but only within the leader's term", () => {
+test("dashboard: a follower's more recent status updates the indexes shown for the leader, but only if both are in the same term", () => {
   const figuresWith = (follower: Partial<NodeStatus>, leader: Partial<NodeStatus> = {}) => {
     const cluster = new SyntheticCluster(["n1", "n2", "n3"]);
     cluster.report(cluster.ids, leader);

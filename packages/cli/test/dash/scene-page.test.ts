@@ -167,7 +167,7 @@ test("log grid: entries that differ from the leader's are marked as conflicts on
   assert.doesNotMatch(draw(animatedScene([{ ...logs[0], role: "down" }, logs[1]])).join(""), /!/u);
 });
 
-test("log grid: a client write stays visible when followed by more internal entries than fit", () => {
+test("dashboard log view: a client's write stays visible even if later internal entries would fill the screen", () => {
   const log = [...START, ...Array.from({ length: 35 }, () => ({ term: 7 }))];
   assert.match(rowOf(animatedScene([withLog(log, 39)]), "n1"), /6 x=1✓│…│7/u);
 });

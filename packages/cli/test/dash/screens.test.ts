@@ -103,7 +103,7 @@ describe("dashboard screens: a cluster under load", () => {
     }
   });
 
-  it("commits do not push other events off the first page", () => {
+  it("dashboard: commit events do not push other events off the overview page", () => {
     const { cluster, screen } = SITUATIONS.healthy();
     for (let at = 0; at < 10; at += 1) {
       cluster.pass(1000);
@@ -125,7 +125,7 @@ describe("dashboard screens: a cluster under load", () => {
     assert.match(screen(), /leads term 7[^]*n1 +connected 1 \(\+7 similar\).*\n.*found n1/u);
   });
 
-  it("slow-disk events are merged, but a lost-files event keeps its own line", () => {
+  it("dashboard: slow-disk events are merged into one line, but an event about lost data files gets its own line", () => {
     const { cluster, screen } = SITUATIONS.healthy();
     const names = ["persistSlow", "persistSlow", "filesLost"] as const;
     cluster.events(

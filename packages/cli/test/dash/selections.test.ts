@@ -71,7 +71,7 @@ test("dashboard: removing a node clears its selection and pending prompt, and dr
   assert.deepEqual(abandonedAddresses(cluster.state, [addressOf("n1")]), []);
 });
 
-test("dashboard: a cluster rebuild clears the selected key, the time mark and any pending prompt", () => {
+test("dashboard: re-creating the cluster clears the selected key, the timeline bookmark and any open prompt", () => {
   const { cluster, dashboard, press } = driven();
   press("m", "5");
   dashboard.setLookups(keysOf(["a"]));

@@ -37,7 +37,7 @@ function fastForward(player: StoryPlayer): void {
   for (let frame = 0; frame < 100; frame += 1) player.animate(DAY_MS);
 }
 
-test("lab: Figure 8 without the commit rule shows an old-term entry committed and then overwritten", () => {
+test("Raft demo: without the current-term commit rule, Figure 8 shows an old-term entry being committed and then overwritten", () => {
   const [n1, n2] = figure8.steps.at(-1)?.momentAt(1).scene.nodes ?? [];
   assert.deepEqual(
     [n1?.commitIndex, n1?.workings?.log[1]?.term, n2?.workings?.log[1]?.term],
@@ -45,7 +45,7 @@ test("lab: Figure 8 without the commit rule shows an old-term entry committed an
   );
 });
 
-test("lab: in Figure 8 without the commit rule, captions and labels describe committing by counting replicas", () => {
+test("Raft demo: without the current-term commit rule, Figure 8's captions say that entries commit by counting replicas", () => {
   const moments = figure8.steps.map(({ momentAt }) => momentAt(1));
   const sentences = moments.map(({ sentence }) => sentence).join();
   assert.doesNotMatch(sentences, /may not commit|must first/u);
@@ -57,13 +57,13 @@ test("lab: in Figure 8 without the commit rule, captions and labels describe com
   assert.match(labels.join(), /matches up to 2.*commit up to 3/u);
 });
 
-test("lab player: a committed entry that was overwritten is marked as a conflict", () => {
+test("Raft demo player: a committed entry that was overwritten is marked as a conflict", () => {
   const player = new StoryPlayer(figure8, PLAYING);
   fastForward(player);
   assert.match(screenOf(player), /n1 .*│ 2!/u);
 });
 
-test("lab player: a scenario's failure stays on screen until Enter, even if no node has started", async () => {
+test("Raft demo player: a scenario's failure stays on screen until Enter, even if no node has started", async () => {
   const film = new FilmEditor("figure-7", "A question");
   const player = new StoryPlayer(film, PLAYING);
   film.fail("n1 did not start");
@@ -74,7 +74,7 @@ test("lab player: a scenario's failure stays on screen until Enter, even if no n
   assert.equal(await player.ended, "finished");
 });
 
-test("lab: a membership change without joint consensus ends with two leaders in one term", async () => {
+test("Raft demo: a membership change without joint consensus ends with two leaders in one term", async () => {
   const { steps } = await simulated("naive-change");
   const leaders = steps
     .at(-1)
@@ -86,7 +86,7 @@ test("lab: a membership change without joint consensus ends with two leaders in 
   );
 });
 
-test("lab: vote requests are shown in one step, and the replies in the next", () => {
+test("Raft demo: vote requests are shown in one step, and the replies in the next", () => {
   const labels = figure8.steps.slice(1, 3).map(({ momentAt }) =>
     momentAt(1)
       .scene.messages.map(({ label }) => label)
@@ -95,7 +95,7 @@ test("lab: vote requests are shown in one step, and the replies in the next", ()
   assert.match(labels.join("\n"), /^(?:RequestVote,?){3}\n(?:vote granted,?){3}$/u);
 });
 
-test("lab: every scenario's rule text is split into captions of at most three lines", () => {
+test("Raft demo: each scenario's explanation of its Raft rule is split into captions of at most three lines", () => {
   const film = new FilmEditor("rules", "The rule");
   for (const { rule } of STORIES) film.caption(rule);
   const texts = film.steps.flatMap(({ caption }) => caption.texts);
@@ -106,7 +106,7 @@ test("lab: every scenario's rule text is split into captions of at most three li
   );
 });
 
-test("lab player: does not advance while paused, and stepping back restores the previous screen", () => {
+test("Raft demo player: does not advance while paused, and stepping back restores the previous screen", () => {
   const player = new StoryPlayer(figure8, PLAYING);
   player.press(" ", {});
   fastForward(player);
@@ -125,7 +125,7 @@ test("lab player: does not advance while paused, and stepping back restores the 
   assert.match(back ?? "", /SIMULATED/u);
 });
 
-test("lab player: + speeds up playback, and - slows it down", () => {
+test("Raft demo player: + speeds up playback, and - slows it down", () => {
   const steps = ["+", "-"].map((key) => {
     const player = new StoryPlayer(figure8, PLAYING);
     player.press(key, {});
@@ -135,7 +135,7 @@ test("lab player: + speeds up playback, and - slows it down", () => {
   assert.deepEqual(steps, [2, 1]);
 });
 
-test("lab player: --step waits for Enter before each new caption and at the end", async () => {
+test("Raft demo player: --step waits for Enter before each new caption and at the end", async () => {
   const player = new StoryPlayer(figure8, { ...PLAYING, isStepped: true });
   for (const caption of [/First part/u, /Second part/u]) {
     fastForward(player);
@@ -145,7 +145,7 @@ test("lab player: --step waits for Enter before each new caption and at the end"
   assert.equal(await player.ended, "finished");
 });
 
-test("lab player: waits at the last recorded step, and continues when more steps are recorded", async () => {
+test("Raft demo player: waits at the last recorded step, and continues when more steps are recorded", async () => {
   const film = { name: "tour", steps: figure8.steps.slice(0, 2), isComplete: false };
   const player = new StoryPlayer(film, { ...PLAYING, endsByItself: true });
   fastForward(player);
@@ -174,7 +174,7 @@ test("the lab player and the course menu fit terminals from 1x1 to 200x60 in ASC
   }
 });
 
-test("course menu: every scenario can be selected, and its question is shown in full", async () => {
+test("Raft demo menu: every scenario can be selected, and the question that introduces it is shown in full", async () => {
   const chosen = new Set();
   for (const at of STORIES.keys()) {
     const menu = new CourseMenu(COURSE, 0);

@@ -25,7 +25,7 @@ test("cluster lock: a second command waits for the first, and is given the holde
   assert.deepEqual(holders, [process.pid]);
 });
 
-test("cluster lock: a command that times out waiting for the lock fails with localConflict", async (context) => {
+test("cluster lock: a command that times out waiting for the lock fails with a 'localConflict' error", async (context) => {
   const stateRoot = temporaryFolder(context);
   const held = await lockCluster(request(stateRoot, 0));
   await assert.rejects(lockCluster(request(stateRoot, 30)), { code: "localConflict" });

@@ -98,7 +98,7 @@ for (const [writer, asWritten] of WRITERS) {
   });
 }
 
-test("a renamed cluster folder is still recognized as the original next to a copy", (context) => {
+test("a renamed cluster folder is still recognized as the original when a copy of it also exists", (context) => {
   const stateRoot = stateRootIn(context);
   const { directory } = storeCluster(stateRoot, "demo");
   cpSync(directory, join(stateRoot, "a-copy"), { recursive: true });
@@ -106,7 +106,7 @@ test("a renamed cluster folder is still recognized as the original next to a cop
   assert.deepEqual([kindOf(stateRoot, "renamed"), kindOf(stateRoot, "a-copy")], ["own", "copy"]);
 });
 
-test("if only two copies of a cluster folder remain, a copy can start only after the other is moved away", (context) => {
+test("if a cluster's original folder is gone and two copies exist, one copy can start only after the other is moved away", (context) => {
   const stateRoot = stateRootIn(context);
   const { directory } = storeCluster(stateRoot, "demo");
   for (const name of ["one", "two"]) cpSync(directory, join(stateRoot, name), { recursive: true });
@@ -135,7 +135,7 @@ test("a symlink to a cluster folder opens that cluster under its real name", (co
   assert.deepEqual(readdirSync(stateRoot), ["alias"]);
 });
 
-test("an external data directory is found at its old path, or after moving along with the state folder", (context) => {
+test("a data directory outside the CLI's state folder is found whether it stayed in place or was moved together with that folder", (context) => {
   const home = temporaryFolder(context);
   const stateRoot = join(home, "state", "quorate");
   storeCluster(stateRoot, "demo", { directory: join(home, "data") });

@@ -87,7 +87,7 @@ test("cluster.json records added nodes and keeps the IDs of removed members", as
   assert.equal(nextFreeId(cluster), "n4");
 });
 
-test("a local node whose data was deleted is refused a start, with a suitable remedy", async (context) => {
+test("starting a local node whose data was deleted is refused, and the error suggests a fix", async (context) => {
   const cluster = await clusterOf(context);
   assert.equal(cluster.node("n3").dataLost, true);
   const refusedFor = async (message: RegExp, remedy: RegExp): Promise<void> =>

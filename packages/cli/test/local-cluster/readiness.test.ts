@@ -46,7 +46,7 @@ test("readiness: a start that stalls because the process is paused suggests quor
   assert.equal(error.remedies[0], "quorate resume n1");
 });
 
-test("readiness: the wait fails with checkFailed when the total timeout expires", async (context) => {
+test("waiting for nodes to start fails with a 'checkFailed' error when the total timeout expires", async (context) => {
   const error = await waitFor(context, { totalMs: 100 });
   assert.ok(error instanceof UnfinishedStart);
   assert.equal(error.code, "checkFailed");

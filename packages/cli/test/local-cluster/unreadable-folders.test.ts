@@ -112,7 +112,7 @@ for (const left of ["", '{"formatVersion": 2, "clus']) {
     assert.match(readFileSync(path, "utf8"), /"clusterId": "demo-0123456789ab"/u);
   });
 
-  test(`a cluster.json that is ${what} and cannot be rebuilt is reported, and other clusters still open`, (context) => {
+  test(`an unrecoverable cluster.json (${what}) is reported, and other clusters still open`, (context) => {
     const stateRoot = temporaryFolder(context);
     storeCluster(stateRoot, "demo");
     mkdirSync(join(stateRoot, "broken"));

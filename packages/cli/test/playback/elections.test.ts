@@ -138,7 +138,7 @@ test("election replay: a refusal found only in the receiver's trace is shown wit
   );
 });
 
-test("election replay: if rerunning Raft contradicts a trace, the recorded steps are shown without reasons", () => {
+test("election replay: if re-executing a trace gives different outputs, the recorded steps are shown without explanations", () => {
   const real = new TracedCluster({ seed: 1, size: 3 });
   const leader = real.settle();
   real.cluster.block(leader, real.running.find((id) => id !== leader) ?? "");
@@ -164,7 +164,7 @@ test("election replay: if rerunning Raft contradicts a trace, the recorded steps
   assert.doesNotMatch(transcript(disputed), /refuses .* because|timer|no longer waiting/u);
 });
 
-test("election replay: a win from rerunning Raft is discarded if the recorded outputs contradict it", () => {
+test("election replay: an election win computed by re-executing a trace is discarded if the recorded outputs contradict it", () => {
   const real = new TracedCluster({ seed: 1, size: 3 });
   const leader = real.settle();
   real.drops = ({ type }) => type === "RequestVoteReply";

@@ -19,7 +19,7 @@ const backup = {
   close: assert.fail,
 };
 
-test("restore: --to and --to-rev require --from with an archive", async () => {
+test("restore: --to and --to-rev are valid only if --from names an archive", async () => {
   for (const flags of [{ toRev: 1 }, { to: new Date(0), from: import.meta.filename }]) {
     await assert.rejects(openBackupArgument(context, flags), {
       code: "usage",
@@ -45,7 +45,7 @@ test("restore: an interrupt is reported as an interrupt, not as a problem with t
   await assert.rejects(restoreLocally(context, cluster, backup, AbortSignal.abort(reason)), reason);
 });
 
-test("restore: an existing local cluster is refused, unless its own restore is unfinished", (t) => {
+test("restore: refuses to overwrite an existing local cluster, unless that cluster is left from an unfinished restore", (t) => {
   const stateRoot = temporaryFolder(t);
   storeCluster(stateRoot, "existing");
   storeCluster(stateRoot, "unfinished", { restoreFrom: "/a.snap" });

@@ -56,7 +56,7 @@ test("restore progress: shows the progress of the slowest node", () => {
   }
 });
 
-test("recovery report: shows the date of the user data, and advises no replacement for a surviving name", () => {
+test("quorum recovery report: says how old the user accounts are, and does not advise replacing a node whose name is still in use", () => {
   const copy = simBackup({}, { users: 1, accessKnownUntilMs: 1e12 });
   const result = {
     plan: { id: "p", survivors: [{}], lost: ["n1.0a1b2c"] },

@@ -18,7 +18,7 @@ test("hints: a suggested command uses the prefix with which the CLI was invoked,
   );
 });
 
-test("hints: suggested commands get --name for the selected cluster, unless they need none or have one", () => {
+test("suggested commands include --name for the selected cluster, unless they do not need it or already have it", () => {
   const named = hints();
   named.setCluster("ux");
   assert.equal(named.rewrite("Back again: quorate up"), "Back again: npx quorate --name ux up");

@@ -179,7 +179,7 @@ test("the txn, lease, watch, lock and elect commands work against a real node", 
   });
 
   await context.test(
-    "endpoints from two different clusters make lock fail and member list warn",
+    "if the endpoints belong to two different clusters, 'quorate lock' fails and 'member list' prints a warning",
     async (inner) => {
       const other = await LocalQuorate.prepare(inner, 1);
       await other.up("-n", "1");
@@ -199,7 +199,7 @@ test("the txn, lease, watch, lock and elect commands work against a real node", 
   );
 
   await context.test(
-    "elect --listen prints the elected leader, whose key is deleted when it is interrupted",
+    "'elect --listen' prints the elected leader, and interrupting that leader deletes its election key",
     async () => {
       const leader = quorate.spawn(["elect", "boss", "me"]);
       const lines = linesOf(leader);

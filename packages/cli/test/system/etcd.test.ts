@@ -25,7 +25,7 @@ test("a local cluster serves the etcd API", async (t) => {
   const success = Array.from({ length: 200 }, () => ({ requestRange: { key: bytes("absent") } }));
 
   await t.test(
-    "up: reports an etcd API port that is in use, and suggests another --etcd-base-port",
+    "quorate up: reports an etcd API port that is in use, and suggests another --etcd-base-port",
     async () => {
       await using squatter = createServer().listen(etcdPort, "127.0.0.1");
       await once(squatter, "listening");
@@ -41,17 +41,20 @@ test("a local cluster serves the etcd API", async (t) => {
     },
   );
 
-  await t.test("up: the etcd API ports can be changed only while the cluster is down", async () => {
-    assert.match((await quorate.fail(9, "up", ...withEtcd)).stderr, /quorate down/u);
-    await quorate.succeed("down");
-    const output = await quorate.succeed("up", ...withEtcd, "--max-txn-ops", "200");
-    assert.ok(output.includes(`\nexport ETCDCTL_ENDPOINTS=${urlOf(0)}\n`), output);
-    await target.call("Put", { key: bytes("greeting"), value: bytes("hello") });
-    assert.equal(await quorate.succeed("get", "greeting"), "hello\n");
-  });
+  await t.test(
+    "quorate up: the etcd API ports can be changed only while the cluster is down",
+    async () => {
+      assert.match((await quorate.fail(9, "up", ...withEtcd)).stderr, /quorate down/u);
+      await quorate.succeed("down");
+      const output = await quorate.succeed("up", ...withEtcd, "--max-txn-ops", "200");
+      assert.ok(output.includes(`\nexport ETCDCTL_ENDPOINTS=${urlOf(0)}\n`), output);
+      await target.call("Put", { key: bytes("greeting"), value: bytes("hello") });
+      assert.equal(await quorate.succeed("get", "greeting"), "hello\n");
+    },
+  );
 
   await t.test(
-    "up: --max-txn-ops applies to the nodes, and can be changed only while they are down",
+    "quorate up: --max-txn-ops applies to the nodes, and can be changed only while they are down",
     async () => {
       assert.equal((await target.call("Txn", { success })).responses.length, 200);
       const { stderr } = await quorate.fail(9, "up", "--max-txn-ops", "300");

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { until } from "@quorate/testkit/eventually";
 import { LocalQuorate } from "./local-quorate.ts";
 
-test("quorate why and quorate doctor diagnose faults injected into a five-node cluster", async (t) => {
+test("'quorate why' and 'quorate doctor' diagnose faults injected into a five-node cluster", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 5);
   await quorate.up("--nodes", "5");
   const says = (pattern: RegExp, ...words: string[]) =>
@@ -17,7 +17,7 @@ test("quorate why and quorate doctor diagnose faults injected into a five-node c
   };
 
   await t.test(
-    "injected link and disk faults appear in status, logs and doctor, and heal removes them",
+    "injected network and disk faults appear in the 'status', 'logs' and 'doctor' commands, and 'heal' removes them",
     async () => {
       assert.match(
         await quorate.succeed(
@@ -48,7 +48,7 @@ test("quorate why and quorate doctor diagnose faults injected into a five-node c
   );
 
   await t.test(
-    "the link, disk and gate commands exit 2 for missing or contradictory arguments",
+    "the fault injection commands (link, disk, gate) exit 2 for missing or contradictory arguments",
     async () => {
       for (const line of [
         "link n1 n2",
@@ -63,7 +63,7 @@ test("quorate why and quorate doctor diagnose faults injected into a five-node c
     },
   );
 
-  await t.test("quorate why no-leader: names full disks as the cause", async () => {
+  await t.test("'quorate why no-leader': names full disks as the cause", async () => {
     await quorate.succeed("disk", "all", "--full");
     await until("a write meets the disks", async () => {
       await quorate.run(["put", "a", "1", "--timeout", "300ms"]);
@@ -79,7 +79,7 @@ test("quorate why and quorate doctor diagnose faults injected into a five-node c
   });
 
   await t.test(
-    "quorate gate crashes a node at a chosen message, and disk --fail makes a node exit",
+    "fault injection: 'quorate gate' crashes a node at a chosen message, and 'quorate disk --fail' makes a node exit",
     async () => {
       await quorate.succeed("gate", "n5", "crash", "--send", "AppendEntriesReply", "--index", "1");
       await quorate.succeed(
@@ -103,7 +103,7 @@ test("quorate why and quorate doctor diagnose faults injected into a five-node c
     },
   );
 
-  await t.test("quorate why no-leader: names a one-way partition as the cause", async () => {
+  await t.test("'quorate why no-leader': names a one-way partition as the cause", async () => {
     await quorate.succeed("partition", "n3", "--one-way");
     await says(
       /^✗ There is no leader\.\n1\. a one-way partition: messages from n3 do not reach n1, n2.*\n.*heal/u,
@@ -114,7 +114,7 @@ test("quorate why and quorate doctor diagnose faults injected into a five-node c
   });
 
   await t.test(
-    "quorate why no-leader: names the three of five nodes that are down as the cause",
+    "'quorate why no-leader': names the three of five nodes that are down as the cause",
     async () => {
       await quorate.succeed("kill", "n3");
       await says(

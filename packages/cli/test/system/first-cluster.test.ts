@@ -37,7 +37,7 @@ test("a local cluster loses no acknowledged write through leader kills and resta
   const quorate = await LocalQuorate.prepare(context);
 
   await context.test(
-    "up: starts three nodes that elect one leader and reach the same commit index",
+    "quorate up: starts three nodes that elect one leader and reach the same commit index",
     async () => {
       const printed = await quorate.up();
       assert.match(printed, /✓ n\d leads term \d+ after .* 3\/3 up; one more loss is safe/u);
@@ -171,7 +171,7 @@ test("a local cluster loses no acknowledged write through leader kills and resta
   );
 
   await context.test(
-    "move-leader transfers leadership to the given node, and restart and stop keep the data",
+    "'move-leader' transfers leadership to the given node, and the 'restart' and 'stop' commands preserve the data",
     async () => {
       const before = await quorate.status();
       const follower = before.members.find(({ id }) => id !== before.leader)?.id ?? "";

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 
-test("lab: an abrupt process exit leaves no temporary folder behind", (context) => {
+test("Raft demo: an abrupt process exit leaves no temporary folder behind", (context) => {
   const folder = mkdtempSync(join(tmpdir(), "lab-exit-"));
   context.after(() => rmSync(folder, { recursive: true }));
   const program = `

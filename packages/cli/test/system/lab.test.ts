@@ -12,7 +12,7 @@ import { RecordingStoryRunner } from "../../src/lab/film/recording-story-runner.
 import { STORIES } from "../../src/lab/stories/index.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 
-test("lab: scenarios end as the Raft paper predicts, and print the logs and the rule that they show", async (t) => {
+test("Raft demo: scenarios end as the Raft paper predicts, and print the logs and the rule that they show", async (t) => {
   const quorate = await LocalQuorate.prepare(t);
   const isLong = scaled(0, 1) === 1;
   const { code, stdout, stderr } = await quorate.runApart([
@@ -34,7 +34,7 @@ test("lab: scenarios end as the Raft paper predicts, and print the logs and the 
 });
 
 for (const story of STORIES.filter(({ name }) => scaled(0, 1) === 1 || name === "leader-crash-2")) {
-  test(`lab: the animation of ${story.name} shows messages, with PreVote only if that is its topic`, async (t) => {
+  test(`Raft demo: the animation of ${story.name} shows messages, with PreVote only if that is its topic`, async (t) => {
     await using daemons = await Daemons.reserve();
     const film = new FilmEditor(story.name, story.question);
     await new RecordingStoryRunner(daemons, film, t.signal).run(story);
@@ -50,7 +50,7 @@ for (const story of STORIES.filter(({ name }) => scaled(0, 1) === 1 || name === 
   });
 }
 
-test("lab: lists its scenarios, and suggests the right name after a typo", async (t) => {
+test("Raft demo: lists its scenarios, and suggests the right name after a typo", async (t) => {
   const quorate = await LocalQuorate.prepare(t);
   assert.equal((await quorate.succeed("lab", "list")).trim().split("\n").length, 28);
   assert.match((await quorate.fail(3, "lab", "run", "figure8")).stderr, /lab run figure-8/u);
@@ -60,7 +60,7 @@ test("lab: lists its scenarios, and suggests the right name after a typo", async
 });
 
 for (const signal of ["SIGINT", "SIGKILL"] as const) {
-  test(`lab: no node keeps running after the lab process gets ${signal}`, async (t) => {
+  test(`Raft demo: no node keeps running after the lab process gets ${signal}`, async (t) => {
     const quorate = await LocalQuorate.prepare(t);
     const lab = quorate.spawn(["lab", "run", "even-cluster", "--step"], {
       TMPDIR: quorate.stateHome,

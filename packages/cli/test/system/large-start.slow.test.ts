@@ -61,7 +61,7 @@ async function interruptUp(quorate: LocalQuorate): Promise<string> {
   return told;
 }
 
-test(`up: a cluster with ${KEYS} keys finishes starting even if the wait is interrupted or times out`, async (context) => {
+test(`quorate up: a cluster with ${KEYS} keys finishes starting even if the wait is interrupted or times out`, async (context) => {
   const quorate = await largeCluster(context);
   assert.match(
     await interruptUp(quorate),
@@ -80,7 +80,7 @@ test(`up: a cluster with ${KEYS} keys finishes starting even if the wait is inte
   assert.equal(await quorate.succeed("get", `key-${KEYS - 1}`), `${"v".repeat(100)}\n`);
 });
 
-test("up: reports a node that cannot start, and leaves the other nodes running", async (context) => {
+test("quorate up: reports a node that cannot start, and leaves the other nodes running", async (context) => {
   const quorate = await LocalQuorate.prepare(context);
   await quorate.up();
   await quorate.succeed("down");

@@ -162,8 +162,11 @@ test("clients and commands work when a load balancer routes them to the wrong or
     },
   );
 
-  await t.test("heal reaches every node, including the isolated one", async () => {
-    assert.match(await run(await balancerFromN3(), "heal"), /Healed the links of n1, n2, n3/u);
-    await run(direct, "status", "--wait", "healthy");
-  });
+  await t.test(
+    "through a load balancer, 'quorate heal' reaches every node, including an isolated node",
+    async () => {
+      assert.match(await run(await balancerFromN3(), "heal"), /Healed the links of n1, n2, n3/u);
+      await run(direct, "status", "--wait", "healthy");
+    },
+  );
 });

@@ -57,7 +57,7 @@ test("with one of three nodes down, membership changes that would lose the quoru
   });
 
   await context.test(
-    "member remove and remove-node both refuse to remove a voter that the quorum needs",
+    "'member remove' and 'remove-node' both refuse to remove a voter that the quorum needs",
     async () => {
       for (const command of [["member", "remove"], ["remove-node"]]) {
         // Every attempt must be refused. A new leader needs an election timeout to know who is silent.
@@ -86,7 +86,7 @@ test("with one of three nodes down, membership changes that would lose the quoru
   );
 
   await context.test(
-    "a membership change reports an unknown outcome and suggests member list if the leader dies midway",
+    "a membership change reports an unknown outcome and suggests 'member list' if the leader dies midway",
     async () => {
       const { leader: present } = await quorate.status();
       assert.ok(present !== null);

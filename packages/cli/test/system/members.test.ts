@@ -70,7 +70,7 @@ test("members: a cluster grows to five nodes, removes its leader, and replaces a
   );
 
   await context.test(
-    "start refuses a wiped node, and the suggested member replace command repairs the cluster",
+    "'quorate start' refuses a wiped node, and the suggested 'member replace' command repairs the cluster",
     async () => {
       const status = await quorate.status();
       const wiped = status.members.find(({ id }) => id !== status.leader)?.id ?? "";

@@ -229,12 +229,12 @@ for (const release of RELEASES) {
     release === "787ceaa" ? COMMANDS : [COMMANDS[0], ...STORE_COMMANDS, ...COMMANDS.slice(1)];
   testWith(
     release,
-    "the current CLI still has every command and flag of that release",
+    "the current CLI still has every command and flag of an earlier release",
     compareHelp,
   );
   testWith(
     release,
-    "the current CLI keeps every JSON field and exit code of that release",
+    "the current CLI keeps every JSON field and exit code of an earlier release",
     (t, programs) => compareJson(t, programs, commands),
   );
   testWith(release, "the released client library and CLI work with current nodes", useTodaysNodes);

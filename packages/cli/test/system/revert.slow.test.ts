@@ -27,7 +27,7 @@ function withFakeTty(shell: ManualShell): ManualShell {
   return shell;
 }
 
-test("revert: asks after a preview, skips keys changed since the preview, and prints a working undo command", async (t) => {
+test("quorate revert: asks to confirm a preview, skips keys changed since the preview, and prints a working undo command", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 1);
   const shell = withFakeTty(new ManualShell(t, quorate));
   await quorate.up("-n", "1");

@@ -86,7 +86,7 @@ test("up --secure: local commands run as the admin, and other clients need crede
   );
 
   await context.test(
-    "status, why and heal name the role that a restricted user lacks",
+    "the 'status', 'why' and 'heal' commands name the role that a restricted user lacks",
     async () => {
       assert.equal(await onceAnswered(...asShop, "status", "--wait", "healthy"), 0);
       await until("the note", async () =>
@@ -101,13 +101,16 @@ test("up --secure: local commands run as the admin, and other clients need crede
     },
   );
 
-  await context.test("verify does not pass for a user whose writes are denied", async () => {
-    await asAdmin("user", "grant-role", "shop", "monitor");
-    assert.equal(
-      await onceAnswered(...asShop, "verify", "--faults", "none", "--duration", "1s"),
-      10,
-    );
-  });
+  await context.test(
+    "'quorate verify' does not pass for a user whose writes are denied",
+    async () => {
+      await asAdmin("user", "grant-role", "shop", "monitor");
+      assert.equal(
+        await onceAnswered(...asShop, "verify", "--faults", "none", "--duration", "1s"),
+        10,
+      );
+    },
+  );
 
   await context.test(
     "--user logs in as the given user instead of the admin, and never prints the password",

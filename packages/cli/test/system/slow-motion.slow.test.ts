@@ -162,7 +162,7 @@ function panelOf(screen: string): { count: number; sentence: string; gaps: strin
 }
 
 test(
-  "slow motion: every displayed step of a real failover is confirmed by the nodes' traces",
+  "slow-motion replay: every displayed step of a real failover is confirmed by the nodes' traces",
   { skip },
   async (context) => {
     const quorate = await LocalQuorate.prepare(context);

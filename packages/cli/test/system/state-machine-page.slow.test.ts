@@ -137,7 +137,7 @@ test("up --app: a bad module is refused before a node is stopped or data is touc
   await transfer();
 });
 
-test("up --app: no check runs the module beside a lone node, and a throwing module costs no data", async (t) => {
+test("up --app: restarting a single-node cluster runs the application module only once, and a module that throws causes no data loss", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 1);
   const runs = join(quorate.stateHome, "runs");
   const count = `process.getBuiltinModule("fs").appendFileSync(${JSON.stringify(runs)}, "x")`;
@@ -157,7 +157,7 @@ test("up --app: no check runs the module beside a lone node, and a throwing modu
   await transfer();
 });
 
-test("with a new hashVersion, nodes stay healthy and ready during a rolling change of the state hash", async (t) => {
+test("nodes stay healthy and ready during a rolling upgrade that changes the application's hash function and its hashVersion", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 6);
   const first = ledgerWith(quorate, "v1", "hash() { return this.save(); }");
   await quorate.up("--app", first, "--http-listen", String(quorate.basePort + 3));

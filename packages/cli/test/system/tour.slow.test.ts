@@ -8,7 +8,7 @@ const skip = HAS_TMUX ? false : "tmux is not installed: no terminal to draw on";
 const TOUR_MS = 300_000;
 
 test(
-  "tour: runs in the dashboard, then lets the user control its cluster",
+  "the guided tour runs in the dashboard, then lets the user control the tour's cluster",
   { skip, timeout: 2 * TOUR_MS },
   async (context) => {
     const { stateHome } = await LocalQuorate.prepare(context);

@@ -13,11 +13,11 @@ interface UpResult {
   readonly started: readonly string[];
 }
 
-test("up, kill and start handle conflicts and failures on a three-node cluster", async (context) => {
+test("the 'up', 'kill' and 'start' commands handle conflicts and failures on a three-node cluster", async (context) => {
   const quorate = await LocalQuorate.prepare(context);
 
   await context.test(
-    "up: two concurrent runs both succeed and create a single cluster",
+    "quorate up: two concurrent runs both succeed and create a single cluster",
     async () => {
       const arguments_ = ["up", "--base-port", String(quorate.basePort), "-o", "json"];
       const [one, other] = await Promise.all([
@@ -36,7 +36,7 @@ test("up, kill and start handle conflicts and failures on a three-node cluster",
   );
 
   await context.test(
-    "up: each node runs in its own process session, so it outlives the terminal",
+    "quorate up: each node runs in its own process session, so it outlives the terminal",
     () => {
       const processes = quorate.livingProcesses();
       assert.equal(processes.length, 3);
@@ -50,7 +50,7 @@ test("up, kill and start handle conflicts and failures on a three-node cluster",
   );
 
   await context.test(
-    "up: a repeated run leaves running nodes alone and starts the nodes that are down",
+    "quorate up: a repeated run leaves running nodes alone and starts the nodes that are down",
     async () => {
       const pids = quorate.livingProcesses().map(({ pid }) => pid);
       assert.match(await quorate.up("-n", "3"), /^Cluster "demo" is already running\./u);
@@ -66,7 +66,7 @@ test("up, kill and start handle conflicts and failures on a three-node cluster",
   );
 
   await context.test(
-    "up: a different node count for an existing cluster exits 9 and changes nothing",
+    "quorate up: a different node count for an existing cluster exits 9 and changes nothing",
     async () => {
       const { stderr } = await quorate.fail(9, "up", "-n", "5");
       assert.match(
@@ -80,7 +80,7 @@ test("up, kill and start handle conflicts and failures on a three-node cluster",
   );
 
   await context.test(
-    "up: if another cluster uses the ports, the error names that cluster and its node",
+    "quorate up: if another cluster uses the ports, the error names that cluster and its node",
     async () => {
       const args = ["up", "--name", "second", "--base-port", String(quorate.basePort)];
       const { stderr } = await quorate.fail(9, ...args);
@@ -88,22 +88,25 @@ test("up, kill and start handle conflicts and failures on a three-node cluster",
     },
   );
 
-  await context.test("kill: a recycled pid in a run file is never signalled", async () => {
-    const own = quorate.runFile("n1");
-    const stranger = quorate.runFile("n2");
-    context.after(() => quorate.signalNoted(own));
-    // The file of n1 names the pid of n2's process, with the start time of n1's.
-    const isSameTick = own.startTime === stranger.startTime;
-    const startTime = isSameTick ? `${own.startTime}0` : own.startTime;
-    const swapped = { ...own, pid: stranger.pid, startTime };
-    writeFileSync(join(quorate.nodeDirectory("n1"), "run.json"), JSON.stringify(swapped));
-    const { stderr } = await quorate.fail(1, "kill", "n1");
-    assert.match(stderr, /n1 is not running: nothing was signalled/u);
-    assert.match(await quorate.succeed("ps"), /n1\tdown \(its pid was reused\)/u);
-    process.kill(stranger.pid, 0);
-    process.kill(own.pid, 0);
-    writeFileSync(join(quorate.nodeDirectory("n1"), "run.json"), JSON.stringify(own));
-  });
+  await context.test(
+    "quorate kill: never signals an unrelated process that has reused a node's recorded pid",
+    async () => {
+      const own = quorate.runFile("n1");
+      const stranger = quorate.runFile("n2");
+      context.after(() => quorate.signalNoted(own));
+      // The file of n1 names the pid of n2's process, with the start time of n1's.
+      const isSameTick = own.startTime === stranger.startTime;
+      const startTime = isSameTick ? `${own.startTime}0` : own.startTime;
+      const swapped = { ...own, pid: stranger.pid, startTime };
+      writeFileSync(join(quorate.nodeDirectory("n1"), "run.json"), JSON.stringify(swapped));
+      const { stderr } = await quorate.fail(1, "kill", "n1");
+      assert.match(stderr, /n1 is not running: nothing was signalled/u);
+      assert.match(await quorate.succeed("ps"), /n1\tdown \(its pid was reused\)/u);
+      process.kill(stranger.pid, 0);
+      process.kill(own.pid, 0);
+      writeFileSync(join(quorate.nodeDirectory("n1"), "run.json"), JSON.stringify(own));
+    },
+  );
 
   await context.test("kill: signals no node unless all the named nodes are running", async () => {
     await quorate.succeed("kill", "n3");
@@ -146,7 +149,7 @@ test("up, kill and start handle conflicts and failures on a three-node cluster",
   );
 });
 
-test("up: exits 9 without starting any node if a port is in use", async (context) => {
+test("quorate up: exits 9 without starting any node if a port is in use", async (context) => {
   const quorate = await LocalQuorate.prepare(context);
   const stranger = createServer().listen(quorate.basePort + 1, "127.0.0.1");
   context.after(() => stranger.close());
@@ -159,7 +162,7 @@ test("up: exits 9 without starting any node if a port is in use", async (context
   assert.equal(existsSync(join(quorate.stateHome, "quorate", "demo")), false);
 });
 
-test("up: both commands suggested for a port conflict with another cluster work", async (context) => {
+test("quorate up: if another cluster uses the ports, both commands that the error suggests work", async (context) => {
   const quorate = await LocalQuorate.prepare(context, 1);
   await quorate.up("-n", "1", "--name", "first");
   await quorate.succeed("down", "--name", "first");
@@ -173,7 +176,7 @@ test("up: both commands suggested for a port conflict with another cluster work"
   await quorate.succeed("up", "--name", "first");
 });
 
-test("up: Ctrl-C during the first start stops the nodes and deletes the new cluster", async (context) => {
+test("quorate up: Ctrl-C during the first start stops the nodes and deletes the new cluster", async (context) => {
   const quorate = await LocalQuorate.prepare(context);
   const child = quorate.spawn(["up", "--base-port", String(quorate.basePort)]);
   assert.ok(child.stdout !== null);
@@ -240,7 +243,7 @@ test("up --dir stores node files in the given folder, and down --purge keeps unr
   assert.deepEqual(readdirSync(folder), ["mine.txt"]);
 });
 
-test("ps and start find a running node whose run.json is lost, and the file is recreated", async (context) => {
+test("the 'ps' and 'start' commands find a running node whose run.json is lost, and the file is recreated", async (context) => {
   const quorate = await LocalQuorate.prepare(context);
   await quorate.up("-n", "2");
   const before = quorate.runFile("n2");
@@ -273,7 +276,7 @@ test("--name overrides QUORATE_ENDPOINTS, which overrides the default local clus
   assert.equal(await endOf("status", "--endpoints", `127.0.0.1:${quorate.basePort}`), 0);
 });
 
-test("up: local nodes ignore QUORATED_* variables in the shell's environment", async (context) => {
+test("quorate up: local nodes ignore QUORATED_* variables in the shell's environment", async (context) => {
   const quorate = await LocalQuorate.prepare(context, 1);
   const variables = { QUORATED_CONFIG: "/nonexistent/quorate.json", QUORATED_SECURE: "true" };
   const up = quorate.spawn(["up", "-n", "1", "--base-port", String(quorate.basePort)], variables);

@@ -112,7 +112,7 @@ test("quorate verify runs against a real three-node cluster", async (context) =>
   await quorate.up();
 
   await context.test(
-    "verify: passes under kills, pauses and partitions, and leaves the cluster as it was",
+    "quorate verify: passes under kills, pauses and partitions, and leaves the cluster as it was",
     async () => {
       const history = join(quorate.stateHome, "history.ndjson");
       const result = await verifyLongEnough(quorate, history);
@@ -137,7 +137,7 @@ test("quorate verify runs against a real three-node cluster", async (context) =>
   );
 
   await context.test(
-    "verify: refuses the kill fault for a remote cluster, and suggests the faults that are possible",
+    "quorate verify: refuses to kill the nodes of a remote cluster, and suggests the faults that it can inject",
     async () => {
       const endpoints = [0, 1, 2].map((at) => `127.0.0.1:${quorate.basePort + at}`).join(",");
       const args = ["--endpoints", endpoints, "verify", "--clients", "4", "--rate", "100"];
@@ -156,7 +156,7 @@ test("quorate verify runs against a real three-node cluster", async (context) =>
   );
 
   await context.test(
-    "verify: Ctrl-C undoes the injected faults, so that the cluster becomes healthy again",
+    "quorate verify: Ctrl-C undoes the injected faults, so that the cluster becomes healthy again",
     async () => {
       const child = quorate.spawn(
         "verify --duration 50s --faults kill,pause --clients 4 --rate 100".split(" "),
@@ -175,7 +175,7 @@ test("quorate verify runs against a real three-node cluster", async (context) =>
   );
 });
 
-test("verify: a fault that never took effect fails the run, and history and logs are kept", async (context) => {
+test("quorate verify: a fault that never took effect fails the run, and history and logs are kept", async (context) => {
   const quorate = await LocalQuorate.prepare(context, 1);
   await quorate.up("-n", "1");
   const words = "verify --duration 150ms --faults kill --clients 2 --min-rate 0 -o json".split(" ");

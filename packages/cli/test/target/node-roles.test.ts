@@ -23,7 +23,7 @@ test("selectors: 'leader' picks the leader, and 'follower' picks a follower that
   assert.throws(() => resolve("leader"), /no eligible node is currently a leader/u);
 });
 
-test("an auto-joined member can be named without its ID suffix, unless that is ambiguous", () => {
+test("a member with a generated ID suffix can be selected by its name alone, unless that name is ambiguous", () => {
   const cluster = SyntheticCluster.healthy(["n1", "n2", "n3"]);
   const resolve = (name: string, ...ids: string[]): string => {
     const nodes = ids.map((id) => ({ id, address: "" }));

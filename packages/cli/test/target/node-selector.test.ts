@@ -44,7 +44,7 @@ test("selectors: 'all' selects every eligible node once", () => {
   assert.deepEqual(select(["all"], ["down"]), ["n5"]);
 });
 
-test("selectors: an unknown name fails with notFound and lists the existing nodes", () => {
+test("selectors: an unknown name fails with a 'notFound' error and lists the existing nodes", () => {
   assert.throws(
     () => select(["n9"]),
     (error: { code: string; why: string[] }) =>

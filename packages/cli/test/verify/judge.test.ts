@@ -48,9 +48,9 @@ function codes(changes: Partial<Evidence>): string[] {
   return findProblems({ ...PASSED, ...changes }).map(({ code }) => code);
 }
 
-test("verify: a run without any problem passes", () => assert.deepEqual(codes({}), []));
+test("quorate verify: a run without any problem passes", () => assert.deepEqual(codes({}), []));
 
-test("verify: a run fails if its history is not linearizable or is undecided", () => {
+test("quorate verify: a run fails if its history is not linearizable or is undecided", () => {
   const unknown: Verdict = {
     kind: "unknown",
     why: "time",
@@ -81,7 +81,7 @@ test("verify: a run fails if its history is not linearizable or is undecided", (
   assert.deepEqual(codes({ verdict: violation }), ["notLinearizable"]);
 });
 
-test("verify: a run fails on lost writes, unreadable keys or diverged nodes", () => {
+test("quorate verify: a run fails on lost writes, unreadable keys or diverged nodes", () => {
   const losses = Array.from({ length: 7 }, (_unused, at) => ({ key: `k${at}`, explanation: "e" }));
   const problems = findProblems({ ...PASSED, readBack: { losses, unread: ["k9"] } });
   assert.deepEqual(
@@ -93,7 +93,7 @@ test("verify: a run fails on lost writes, unreadable keys or diverged nodes", ()
   assert.deepEqual(codes({ comparison: { kind: "unsettled", explanation: "e" } }), ["notLevel"]);
 });
 
-test("verify: a run fails with a reason if a requested fault never took effect", () => {
+test("quorate verify: a run fails with a reason if a requested fault never took effect", () => {
   const missed = {
     ...KILLED,
     kind: "pause",
@@ -110,7 +110,7 @@ test("verify: a run fails with a reason if a requested fault never took effect",
   );
 });
 
-test("verify: a run fails if nodes do not catch up after a fault, or if too few operations succeed", () => {
+test("quorate verify: a run fails if nodes do not catch up after a fault, or if too few operations succeed", () => {
   assert.deepEqual(codes({ faults: [{ ...KILLED, caughtUpAfterMs: null }] }), ["notLevel"]);
   assert.deepEqual(codes({ workloadMs: 10_001 }), ["tooFew"]);
   assert.deepEqual(codes({ workloadMs: 10_000 }), []);

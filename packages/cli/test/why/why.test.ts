@@ -21,7 +21,7 @@ function evidenceOf(changes: Record<string, Partial<NodeStatus>> = {}) {
   return { report: cluster.state.report, events: new Map() };
 }
 
-test("quorate why: finds no problem in a healthy cluster", () => {
+test("'quorate why': finds no problem in a healthy cluster", () => {
   const well = evidenceOf();
   for (const { isSo, causes } of [
     whyNoLeader(well),
@@ -33,7 +33,7 @@ test("quorate why: finds no problem in a healthy cluster", () => {
   }
 });
 
-test("quorate why not-committed: explains too few replicas, a missing entry and an entry of an earlier term", () => {
+test("'quorate why not-committed' explains an entry that has too few replicas, does not exist, or is from an earlier term", () => {
   assert.match(whyNotCommitted(evidenceOf(), 1046).verdict, /stored by n2: 1 of the 2 voters/u);
   assert.match(whyNotCommitted(evidenceOf(), 1048).verdict, /has no entry 1048/u);
   const replaced = { commitIndex: 1047, logTail: [{ term: 8, count: 2 }] };
@@ -48,7 +48,7 @@ test("quorate why not-committed: explains too few replicas, a missing entry and 
   );
 });
 
-test("quorate why no-leader: reports missing peer connections, and omits events before the last election", () => {
+test("'quorate why no-leader': reports missing peer connections, and omits events before the last election", () => {
   const peers = statusOf("n1", IDS).peers.map((peer) => ({ ...peer, connected: false }));
   const evidence = evidenceOf({ n1: { peers }, n2: { role: "follower" } });
   evidence.events.set("n3", [
@@ -61,7 +61,7 @@ test("quorate why no-leader: reports missing peer connections, and omits events 
   assert.deepEqual(facts, ["n3 refused n1"]);
 });
 
-test("quorate why: reports no leader if the leader stepped down after sending its status", () => {
+test("'quorate why': reports no leader if the leader stepped down after sending its status", () => {
   const evidence = evidenceOf();
   evidence.events.set("n2", [eventOf(1, "stepped down", { kind: "steppedDown" })]);
   assert.equal(whyNoLeader(evidence).verdict, "There is no leader.");
@@ -70,7 +70,7 @@ test("quorate why: reports no leader if the leader stepped down after sending it
   assert.match(whyNoLeader(evidence).verdict, /^There is a leader: n2/u);
 });
 
-test("quorate why and status: a leader that hears from no majority is reported as unable to commit", () => {
+test("'quorate why' and 'quorate status' report that a leader without contact with a majority cannot commit", () => {
   const evidence = evidenceOf({ n2: { leaderId: null } });
   const { health, note } = evidence.report.leader ?? {};
   assert.deepEqual([health, note], ["minority", "cannot commit"]);
@@ -78,7 +78,7 @@ test("quorate why and status: a leader that hears from no majority is reported a
   assert.match(whyReadOnly(evidence).facts.join(), /cannot commit/u);
 });
 
-test("quorate why: the read-only topic names a full store, and the slow topic lists the slowest disk first", () => {
+test("'quorate why read-only' reports a full store, and 'quorate why slow' lists the slowest disk first", () => {
   assert.equal(
     whyReadOnly(evidenceOf({ n2: { storeBytes: 9, storeMaxBytes: 9 } })).causes[0]?.code,
     "storeFull",
@@ -93,7 +93,7 @@ test("quorate why: the read-only topic names a full store, and the slow topic li
   );
 });
 
-test("quorate why slow: counts each recent election once, even if its winner has crashed", () => {
+test("'quorate why slow': counts each recent election once, even if its winner has crashed", () => {
   const follows = (term: number, wallMs = NOON) =>
     eventOf(term, "", { kind: "leaderChanged", wallMs, details: { leaderId: "n2", term } });
   const evidence = evidenceOf();
@@ -102,7 +102,7 @@ test("quorate why slow: counts each recent election once, even if its winner has
   assert.match(whySlow(evidence, NOON).causes[0]?.text ?? "", /there were 3 elections/u);
 });
 
-test("quorate why no-leader: suggests all the needed repair commands, with member replace last", () => {
+test("'quorate why no-leader' suggests all the needed repair commands, and lists 'member replace' last", () => {
   const gone = { answer: { kind: "refused" }, localState: "down", dataLost: true } as const;
   const changes = [{}, gone, { answer: { kind: "silent" }, localState: "paused" } as const];
   const { nodes } = evidenceOf().report;
@@ -163,7 +163,7 @@ test("doctor: gives advice for exactly the timing checks that fail", () => {
   assert.match(advised({ status: { ...well.status, electionTimeoutMs: 600 } }), /^settings: .*$/u);
 });
 
-test("quorate why slow: blames a disk's p99 sync latency only if commits are slow too", () => {
+test("'quorate why slow': blames a disk's p99 sync latency only if commits are slow too", () => {
   const disk = { persistP50Ms: 9.8, persistP99Ms: 70 };
   const causesWith = (leader: Partial<NodeStatus>): string[] =>
     whySlow(evidenceOf({ n1: disk, n2: { ...disk, ...leader }, n3: disk }), NOON).causes.map(
@@ -174,7 +174,7 @@ test("quorate why slow: blames a disk's p99 sync latency only if commits are slo
   assert.match(causesWith({ commitP99Ms: 80 })[0] ?? "", /took 70 ms or more for the slowest 1 %/u);
 });
 
-test("quorate why: lists a candidacy before its votes, even if the voter's clock is behind", () => {
+test("'quorate why': lists a candidacy before its votes, even if the voter's clock is behind", () => {
   const evidence = evidenceOf({ n2: { role: "follower" } });
   const details = { candidateId: "n3", term: 8 };
   evidence.events.set("n1", [eventOf(1, "voted", { details, wallMs: NOON - 9_000 })]);
@@ -182,7 +182,7 @@ test("quorate why: lists a candidacy before its votes, even if the voter's clock
   assert.deepEqual(whyNoLeader(evidence).facts, ["n3 campaigned", "n1 voted"]);
 });
 
-test("quorate why without a topic reports the most serious problem", () => {
+test("'quorate why' without arguments reports the most serious problem", () => {
   const answer = (changes: Record<string, Partial<NodeStatus>>): string => {
     const { isSo, verdict, causes } = diagnose(evidenceOf(changes), NOON);
     return `${isSo} ${verdict} ${causes.map(({ code }) => code).join()}`;
@@ -201,7 +201,7 @@ test("quorate why without a topic reports the most serious problem", () => {
   assert.match(answer({ n1: slow, n2: { role: "follower" } }), /^true There is no leader/u);
 });
 
-test("quorate why without a topic does not report a cluster as slow because of past elections", () => {
+test("'quorate why' without arguments does not report a cluster as slow because of past elections", () => {
   const evidence = evidenceOf();
   const won = [4, 5, 6, 7].map((term) =>
     eventOf(term, "leads", { kind: "electionWon", term, details: { term } }),
@@ -210,13 +210,13 @@ test("quorate why without a topic does not report a cluster as slow because of p
   assert.match(diagnose(evidence, NOON).verdict, /^The cluster works now, after several recent/u);
 });
 
-test("quorate why without a topic reports a configured host that is not a member", () => {
+test("'quorate why' without arguments reports a configured host that is not a member", () => {
   const { verdict, causes } = diagnose({ ...evidenceOf(), absentHosts: ["n4 is absent"] }, NOON);
   assert.match(verdict, /^The cluster works, but not on all its hosts/u);
   assert.equal(causes[0]?.text, "n4 is absent");
 });
 
-test("quorate why slow: does not blame a learner's disk", () => {
+test("'quorate why slow': does not blame a learner's disk", () => {
   const members = statusOf("n2", IDS).members.map((one) =>
     one.id === "n3" ? { ...one, voter: false, role: "learner" as const } : one,
   );
@@ -226,7 +226,7 @@ test("quorate why slow: does not blame a learner's disk", () => {
   );
 });
 
-test("quorate why: reports a node that is replaying its log as replaying, not as disconnected", () => {
+test("'quorate why': reports a node that is replaying its log as replaying, not as disconnected", () => {
   const peers = statusOf("n1", IDS).peers.map((peer) => ({ ...peer, connected: false }));
   const evidence = evidenceOf({ n1: { peers, leaderId: null, lastApplied: 40, commitIndex: 900 } });
   const { causes } = diagnose(evidence, NOON);

@@ -101,7 +101,7 @@ for (const [state, takeAway] of Object.entries(OUTAGES)) {
   }
 }
 
-test("client shutdown: await using releases held locks and leases at once while the cluster is up", async (scene) => {
+test("client shutdown: leaving an 'await using' block releases held locks and leases at once while the cluster is up", async (scene) => {
   const { other, othersLock, stack, dispose } = await setUp(scene);
   await scene.until(othersLock.release());
   await scene.until(dispose(), 300);

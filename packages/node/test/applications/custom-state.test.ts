@@ -22,7 +22,7 @@ test("apply: no reply is lost when a burst of replies exceeds the node's memory 
   }
 });
 
-test("backup: is never taken from an outvoted diverged member, and is marked disputed if no majority agrees", async (scene) => {
+test("a backup is never taken from a member whose state differs from the majority's, and is marked as disputed if no majority agrees", async (scene) => {
   let created = 0;
   const cluster = await scene.cluster({
     applicationOf: () => {

@@ -36,7 +36,7 @@ async function setUp(scene: Scene) {
   };
 }
 
-test("revoked access: discovery and registration report permissionDenied, and recover once access returns", async (scene) => {
+test("service discovery and registration report a 'permissionDenied' error while access is revoked, and recover afterwards", async (scene) => {
   const { admin, shop, revoke, restore } = await setUp(scene);
   const causes: unknown[] = [];
   const onStateChange = (_: unknown, error: Error | null) => causes.push(codeOf(error));
@@ -103,7 +103,7 @@ test("revoked access: a lock is lost at once, and watches and election observers
   await scene.until(Promise.all(others), 62_000);
 });
 
-test("revoked access: a lease that expires after its user is deleted is lost with unauthenticated", async (scene) => {
+test("a lease that expires after its user is deleted is reported as lost, with an 'unauthenticated' error", async (scene) => {
   const { admin, shop } = await setUp(scene);
   const lease = await scene.until(shop.grantLease(3000));
   await scene.until(admin.auth.change([{ kind: "deleteUser", user: ROLE.user }]));

@@ -49,7 +49,7 @@ test("revert: a time in the future is refused", async (scene) => {
   await assert.rejects(scene.until(revert), { code: "invalid", message: /in the future/u });
 });
 
-test("auth: requireTls warns about plaintext clients, and refuses with force: false", async (scene) => {
+test("auth: requiring TLS warns that plaintext clients will be locked out, and is refused instead if force is false", async (scene) => {
   const { endpoints } = await scene.cluster({ issuer: "ownCa" });
   scene.streams.certify(
     "admin",

@@ -36,7 +36,7 @@ test("lock: a waiter acquires the lock from the leader's watch event, without an
 });
 
 for (const order of ["before", "after"] as const) {
-  test(`lock: a waiter is refused if its key was deleted just ${order} the release`, async (scene) => {
+  test(`lock: a waiter does not acquire the lock if its own key was deleted just ${order} the holder released the lock`, async (scene) => {
     const cluster = await scene.cluster({ hosts: ["n1"] });
     const holder = connect(scene, cluster, "holder");
     const waiter = scene.program("waiter", { endpoints: cluster.endpoints });
@@ -56,7 +56,7 @@ for (const order of ["before", "after"] as const) {
   });
 }
 
-test("lock: a waiter near the front watches its own key only after acquiring the lock", async (scene) => {
+test("lock: a waiter near the front of the queue watches its own key only after acquiring the lock", async (scene) => {
   const cluster = await scene.cluster({ hosts: ["n1"] });
   const holder = connect(scene, cluster, "holder");
   const lock = await scene.until(holder.lock("m"));
@@ -99,7 +99,7 @@ test("lock: a holder that used tryLock is notified when its key is deleted", asy
   assert.ok(await scene.runUntil(() => lock.signal.aborted, 100));
 });
 
-test("lock: a long queue is served in order, and releases cause no traffic from distant waiters", async (scene) => {
+test("lock: a long queue is served in order, and releases cause no traffic from waiters far back in the queue", async (scene) => {
   const cluster = await scene.cluster({ hosts: ["n1"] });
   const first = await scene.until(connect(scene, cluster, "first").lock("m"));
   const waits: Promise<Lock>[] = [];
@@ -122,7 +122,7 @@ test("lock: a long queue is served in order, and releases cause no traffic from 
   }
 });
 
-test("lock: when earlier waiters cancel, the next waiter acquires the lock only after its release", async (scene) => {
+test("lock: when earlier waiters cancel, the next waiter still waits until the holder releases the lock", async (scene) => {
   const cluster = await scene.cluster({ hosts: ["n1"] });
   const crowd = connect(scene, cluster, "crowd");
   const lock = await scene.until(crowd.lock("m"));

@@ -137,7 +137,7 @@ test("hot key: slow update callbacks are not starved by the same client's freque
   await scene.until(stopped);
 });
 
-test("hot key: a queued update fails as notApplied on its own timeout or abort signal", async (scene) => {
+test("hot key: a queued update that times out or is aborted fails, and is reported as not applied", async (scene) => {
   const { client, stored } = await setUp(scene, 200);
   const controller = new AbortController();
   const ahead = times(500, () => add(client));
@@ -189,7 +189,7 @@ test("hot key: a slow transaction that keeps conflicting fails with the name of 
   });
 });
 
-test("hot key: queued updates that conflict on every attempt eventually fail with conflict", async (scene) => {
+test("hot key: queued updates that conflict on every attempt eventually fail with a 'conflict' error", async (scene) => {
   const { client, other } = await setUp(scene);
   const lose = () => client.json().update("n", () => other.put("n", "0").then(() => 1));
   const calls = times(2, () => assert.rejects(lose(), { code: "conflict", message: /"n"/u }));

@@ -36,7 +36,7 @@ async function setUp(scene: Scene) {
 }
 
 for (const way of ["signal", "close"]) {
-  test(`client.lead: when stopped by ${way}, resigns as soon as its callback has returned`, async (scene) => {
+  test(`client.lead: when stopped by ${way}, gives up leadership as soon as its callback has returned`, async (scene) => {
     const { a, b } = await setUp(scene);
     const first = candidate(a.client, async (leading) => {
       await untilAborted(leading);
@@ -217,7 +217,7 @@ test("client.lead: reports an outage through onError, and becomes leader once th
   assert.equal(only.isRunning, true);
 });
 
-test("client.lead: reports storageFull through onError when the store is full", async (scene) => {
+test("client.lead: passes a 'storageFull' error to onError when the store is full", async (scene) => {
   const { endpoints } = await scene.cluster({
     hosts: ["n1"],
     storeLimits: { ...STORE_LIMITS, maxBytes: 1000 },

@@ -24,7 +24,7 @@ for (const clusterId of ["other", "main"]) {
   });
 }
 
-test("cluster identity: until all founders have started, a client recognizes its cluster by the members", async (scene) => {
+test("until all initial members have started, a client tells its cluster from another with the same name by the member list", async (scene) => {
   // It has no origin until all members have been heard.
   const cluster = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
   for (const server of cluster.servers.slice(1)) server.start();
@@ -57,7 +57,7 @@ test("cluster identity: a client refuses a new cluster's node that reuses a memb
 
 for (const hasMetFollower of [true, false]) {
   const first = hasMetFollower ? "follower" : "leader";
-  test(`cluster identity: with one founder never started, a client detects a rebuild at the former ${first}`, async (scene) => {
+  test(`a client detects a re-created cluster via the former ${first}, even if one initial member never started`, async (scene) => {
     const cluster = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
     const startTwo = async (): Promise<string> => {
       for (const server of cluster.servers.slice(1)) server.start();
@@ -101,7 +101,7 @@ test("cluster identity: with the clusterId option, a client uses only the cluste
   assert.equal(successor.lineage.revision, 0);
 });
 
-test("cluster identity: another cluster's node at one member's address is not mistaken for a rebuild", async (scene) => {
+test("a client does not assume that its cluster was re-created when another cluster's node answers at one member's address", async (scene) => {
   const cluster = await scene.cluster();
   const { client } = scene.program("app", { endpoints: cluster.endpoints.slice(0, 1) });
   await scene.until(client.put("k", "1"));
@@ -113,7 +113,7 @@ test("cluster identity: another cluster's node at one member's address is not mi
   assert.equal(stranger.lineage.revision, 0);
 });
 
-test("cluster identity: after each rebuild, an idle client's first call fails and later calls succeed", async (scene) => {
+test("each time the cluster is wiped and re-created, an idle client's first call fails and later calls succeed", async (scene) => {
   const cluster = await scene.cluster();
   const { client } = scene.program("app", { endpoints: cluster.endpoints });
   await scene.until(client.put("k", "first"));
@@ -184,7 +184,7 @@ for (const hosts of [["n1"], ["n1", "n2", "n3"]]) {
   });
 }
 
-test("cluster identity: restarts and failovers are not mistaken for a restore or rebuild", async (scene) => {
+test("a client does not mistake restarts and failovers for a restored or re-created cluster", async (scene) => {
   const cluster = await scene.cluster();
   const { client } = scene.program("app", { endpoints: cluster.endpoints });
   const watch = client.watch("k", { startRevision: 1 });
@@ -197,7 +197,7 @@ test("cluster identity: restarts and failovers are not mistaken for a restore or
   }
 });
 
-test("cluster identity: a client does not bind to the cluster of a node that never had a leader", async (scene) => {
+test("a client that has only reached a node that never had a leader can still switch to another cluster", async (scene) => {
   new Deployment(scene, { name: "main", hosts: ["lonely", "gone"] }).servers[0]?.start();
   const { client } = scene.program("app", { endpoints: ["lonely:7001", "n1:7001"] });
   await assert.rejects(scene.until(client.put("k", "1")), { outcome: "notApplied" });

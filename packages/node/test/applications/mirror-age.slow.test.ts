@@ -15,11 +15,11 @@ async function setUp(scene: Scene) {
   return { cluster, app, writer, states, onStateChange };
 }
 
-test("mirror: reports its true age at a lagging member, and a watch moves to another member", (scene) =>
+test("client-side cache: reports its true staleness when connected to a lagging member, and a watch moves to another member", (scene) =>
   checkSlowMember(scene));
 
 for (const isSuspended of [false, true]) {
-  test(`mirror: its age is correct immediately after a ${isSuspended ? "machine suspension" : "process pause"}`, async (scene) => {
+  test(`client-side cache: reports its true staleness immediately after a ${isSuspended ? "machine suspension" : "process pause"}`, async (scene) => {
     const { app, writer } = await setUp(scene);
     const discovery = await scene.until(app.client.discover("web"));
     const resume = app.pause(isSuspended);
@@ -33,7 +33,7 @@ for (const isSuspended of [false, true]) {
   });
 }
 
-test("mirror: reports tooStale while a slow validator lags, and becomes current once it catches up", async (scene) => {
+test("client-side cache: reports 'tooStale' while a slow value validator lags, and 'current' once the validator catches up", async (scene) => {
   const { cluster, app, writer, states, onStateChange } = await setUp(scene);
   const json = (value: unknown) => app.sleep(1000).then(() => value);
   const mirror = await scene.until(app.client.mirror("k", { json, onStateChange }));
@@ -45,7 +45,7 @@ test("mirror: reports tooStale while a slow validator lags, and becomes current 
   assert.deepEqual([states, mirror.get("k")], [["disconnected tooStale", "current -"], 10]);
 });
 
-test("mirror: idle mirrors share their freshness checks, and write nothing", async (scene) => {
+test("idle client-side caches share their freshness checks, and write nothing to the cluster", async (scene) => {
   const { cluster, app, states, onStateChange } = await setUp(scene);
   const opening = Array.from({ length: 500 }, () => app.client.mirror("k", { onStateChange }));
   const mirrors = await scene.until(Promise.all(opening));
@@ -88,7 +88,7 @@ test("watch: moves away from a partitioned member even before any change is miss
   assert.equal(connects, 2);
 });
 
-test("mirror: after a slow first load, onStateChange is called only once the opening call has resolved", async (scene) => {
+test("client-side cache: after a slow first load, onStateChange is called only once the opening call has resolved", async (scene) => {
   const { app, writer } = await setUp(scene);
   await scene.until(writer.put("services/web/a", "1"));
   const json = (value: unknown) => app.sleep(7000).then(() => value);

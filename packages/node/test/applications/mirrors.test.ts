@@ -24,7 +24,7 @@ function eventsOf(change: MirrorChange<StoredRecord> | undefined): string[] | un
   });
 }
 
-test("mirror: reads are synchronous, and a transaction arrives as a single change", async (scene) => {
+test("client-side cache: reads are synchronous, and a transaction arrives as a single change", async (scene) => {
   const { client } = await setUp(scene);
   const mirror = await scene.until(client.mirror(CONFIG));
   const before = mirror.entries();
@@ -46,7 +46,7 @@ test("mirror: reads are synchronous, and a transaction arrives as a single chang
   );
 });
 
-test("mirror: works for a single key, a key range and binary keys", async (scene) => {
+test("client-side cache: works for a single key, a key range and binary keys", async (scene) => {
   const { client } = await setUp(scene);
   const binary = [Uint8Array.of(0xfe), Uint8Array.of(0xff)] as const;
   for (const key of binary) await scene.until(client.put(key, key));
@@ -62,7 +62,7 @@ test("mirror: works for a single key, a key range and binary keys", async (scene
   assert.throws(() => range.has("d"), { code: "invalid" });
 });
 
-test("mirror: waitFor resolves for a write outside the mirrored keys, and times out for a future revision", async (scene) => {
+test("client-side cache: waitFor(revision) resolves for a write outside the cached keys, and times out for a future revision", async (scene) => {
   const { client } = await setUp(scene);
   const mirror = await scene.until(client.mirror(CONFIG));
   const { revision } = await scene.until(client.put("elsewhere", ""));
@@ -76,7 +76,7 @@ test("mirror: waitFor resolves for a write outside the mirrored keys, and times 
   await assert.rejects(mirror.waitFor(undefined as never), { code: "invalid" });
 });
 
-test("mirror: a slow consumer of changes() gets only the net difference", async (scene) => {
+test("client-side cache: a slow consumer of changes() gets only the net difference", async (scene) => {
   const { client, writer } = await setUp(scene);
   const mirror = await scene.until(client.mirror(CONFIG));
   const changes = mirror.changes();
@@ -88,7 +88,7 @@ test("mirror: a slow consumer of changes() gets only the net difference", async 
   assert.deepEqual(eventsOf((await changes.next()).value), ["c/a 1 > v19"]);
 });
 
-test("mirror: reports disconnected from the start of an outage until it has caught up", async (scene) => {
+test("client-side cache: its state is 'disconnected' from the start of an outage until it has caught up", async (scene) => {
   const { cluster, client, writer } = await setUp(scene);
   const seen: string[] = [];
   const mirror: Mirror = await scene.until(
@@ -107,7 +107,7 @@ test("mirror: reports disconnected from the start of an outage until it has caug
   assert.deepEqual([seen, mirror.error], [["disconnected 1", "current 2"], null]);
 });
 
-test("mirror: after a short disconnection, reports current only once it has caught up", async (scene) => {
+test("client-side cache: after a short disconnection, its state returns to 'current' only once it has caught up", async (scene) => {
   const { cluster, client, writer } = await setUp(scene);
   const seen: string[] = [];
   const mirror: Mirror = await scene.until(
@@ -122,7 +122,7 @@ test("mirror: after a short disconnection, reports current only once it has caug
   assert.deepEqual(seen, ["disconnected 1", "current 2"]);
 });
 
-test("mirror: if missed revisions were compacted, reports the net difference", async (scene) => {
+test("client-side cache: if missed revisions were compacted, reports the net difference", async (scene) => {
   const { cluster, client, writer } = await setUp(scene);
   await scene.until(writer.put("c/same", "0"));
   const mirror = await scene.until(client.mirror(CONFIG));
@@ -140,7 +140,7 @@ test("mirror: if missed revisions were compacted, reports the net difference", a
   assert.deepEqual([value?.historyChanged, mirror.state], [false, "current"]);
 });
 
-test("mirror: shows the restored cluster's values after a restore, even where revision numbers are reused", async (scene) => {
+test("client-side cache: shows the restored cluster's values after a restore, even where revision numbers are reused", async (scene) => {
   const { cluster, client, writer } = await setUp(scene);
   const backup = cluster.backUp();
   await scene.start(cluster);
@@ -164,7 +164,7 @@ test("mirror: shows the restored cluster's values after a restore, even where re
   await waiting;
 });
 
-test("mirror: after a rebuild, waitFor does not confuse a new revision with the old cluster's revision", async (scene) => {
+test("client-side cache: after the cluster is re-created, waitFor does not confuse new revisions with the old cluster's", async (scene) => {
   const { cluster, app, client } = await setUp(scene);
   const causes: unknown[] = [];
   const json = async (value: unknown) => app.sleep(1000).then(() => value);
@@ -186,7 +186,7 @@ test("mirror: after a rebuild, waitFor does not confuse a new revision with the 
   assert.equal(mirror.get("c/a"), 7);
 });
 
-test("mirror: an invalid value is reported, and does not affect other keys", async (scene) => {
+test("client-side cache: an invalid value is reported, and does not affect other keys", async (scene) => {
   const { client } = await setUp(scene);
   const json = (value: unknown): number => {
     if (typeof value !== "number") throw new Error("not a number");
@@ -216,7 +216,7 @@ test("mirror: an invalid value is reported, and does not affect other keys", asy
   assert.equal(mirror.get("c/a"), 5);
 });
 
-test("mirror: stops when it is closed, when its signal aborts, or when its client closes", async (scene) => {
+test("client-side cache: stops when it is closed, when its signal aborts, or when its client closes", async (scene) => {
   const { client, writer } = await setUp(scene);
   const controller = new AbortController();
   const closed = await scene.until(client.mirror(CONFIG));
@@ -245,7 +245,7 @@ test("mirror: stops when it is closed, when its signal aborts, or when its clien
   await assert.rejects(client.mirror(CONFIG), { code: "closed" });
 });
 
-test("mirror: opening fails on invalid options, an aborted signal or an unreachable cluster", async (scene) => {
+test("client-side cache: opening fails on invalid options, an aborted signal or an unreachable cluster", async (scene) => {
   const { cluster, client } = await setUp(scene);
   for (const options of [
     { json: "yes" },
@@ -262,7 +262,7 @@ test("mirror: opening fails on invalid options, an aborted signal or an unreacha
   await assert.rejects(scene.until(client.mirror(CONFIG)), { code: "unreachable" });
 });
 
-test("mirror: opening fails with historyChanged if it is the client's first call after a rebuild", async (scene) => {
+test("opening a client-side cache fails with a 'historyChanged' error if it is the first call after the cluster was re-created", async (scene) => {
   const { cluster, client } = await setUp(scene);
   await scene.until(client.get("c/a"));
   cluster.rebuild();
@@ -271,7 +271,7 @@ test("mirror: opening fails with historyChanged if it is the client's first call
   assert.equal((await scene.until(client.mirror(CONFIG))).size, 0);
 });
 
-test("mirror: a transaction becomes visible atomically even with a slow validator", async (scene) => {
+test("client-side cache: a transaction becomes visible atomically even with a slow validator", async (scene) => {
   const { app, client } = await setUp(scene);
   const json = (value: unknown) => app.sleep(100).then(() => value);
   const mirror = await scene.until(client.mirror(CONFIG, { json }));
@@ -284,7 +284,7 @@ test("mirror: a transaction becomes visible atomically even with a slow validato
   assert.deepEqual([...seen], ["1,2", "3,4"]);
 });
 
-test("mirror: one reader cannot mutate the values, records or lists that other readers see", async (scene) => {
+test("client-side cache: one reader cannot mutate the values, records or lists that other readers see", async (scene) => {
   const { client } = await setUp(scene);
   await scene.until(client.put("services/web/a", '{"ports":[1,2]}'));
   const json = (value: unknown) => value as { ports: number[] };
@@ -306,7 +306,7 @@ test("mirror: one reader cannot mutate the values, records or lists that other r
   assert.deepEqual([contentOf(mirror), event.record.keyText()], [["c/a=3", "c/b=2"], "c/a"]);
 });
 
-test("mirror: readers cannot mutate the maps, sets, dates or buffers that a validator returns", async (scene) => {
+test("client-side cache: readers cannot mutate the maps, sets, dates or buffers that a validator returns", async (scene) => {
   const { client } = await setUp(scene);
   const build = () =>
     Object.freeze({
@@ -332,7 +332,7 @@ test("mirror: readers cannot mutate the maps, sets, dates or buffers that a vali
   assert.deepEqual(bytes.entries()[0]?.value, Uint8Array.of(7));
 });
 
-test("mirror: copies a validator's result instead of freezing the application's own objects", async (scene) => {
+test("client-side cache: copies a validator's result instead of freezing the application's own objects", async (scene) => {
   const { client } = await setUp(scene);
   class Registry extends Map<string, number> {}
   const tags: string[] = [];
@@ -356,7 +356,7 @@ test("mirror: copies a validator's result instead of freezing the application's 
   assert.equal(value.registry.set("a", 1), registry);
 });
 
-test("mirror: each returned record makes one private copy of its bytes", async (scene) => {
+test("client-side cache: each returned record makes one private copy of its bytes", async (scene) => {
   const { client } = await setUp(scene);
   const mirror = await scene.until(client.mirror(CONFIG));
   const read = () => [mirror.get("c/a"), mirror.entries()[0]?.value, mirror.entries()[0]?.record];

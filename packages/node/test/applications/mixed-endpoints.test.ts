@@ -33,7 +33,7 @@ for (const clusterId of ["main", "other"]) {
   });
 }
 
-test("endpoints: until all founders have started, same-named clusters are distinguished by their members", async (scene) => {
+test("until all initial members have started, a client distinguishes clusters with the same name by their member lists", async (scene) => {
   const main = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
   for (const server of main.servers.slice(1)) server.start();
   await scene.cluster({ name: "other", hosts: ["other"], clusterId: "main" });
@@ -50,7 +50,7 @@ test("endpoints: the option clusterId chooses between clusters, with a warning",
   assert.match(warnings.join(), /other at other:7001/u);
 });
 
-test("endpoints: a silent endpoint delays only the first call, and causes one warning if it is another cluster's", async (scene) => {
+test("an unresponsive endpoint delays only a client's first call, and causes one warning if it later answers for another cluster", async (scene) => {
   const { main, other, endpoints } = await twoClusters(scene);
   const { client, name, warnings } = scene.program("app", { endpoints });
   const join = scene.cut(name, other.hosts);
@@ -78,7 +78,7 @@ test("endpoints: if only one endpoint replies, the client warns unless the other
 });
 
 for (const clusterId of ["main", "other"]) {
-  test(`endpoints: a leaderless node of a cluster named ${clusterId} is ignored only at a member's address`, async (scene) => {
+  test(`a client ignores a leaderless node of another cluster (named ${clusterId}) only if that node is at a known member's address`, async (scene) => {
     const stray = await scene.cluster({ name: "stray", hosts: ["other", "gone", "n3"], clusterId });
     stray.stop();
     const main = await scene.cluster();
@@ -119,7 +119,7 @@ for (const at of [0, 1, 2]) {
   });
 }
 
-test("endpoints: a cluster's last live node causes mixedClusters, even if the other cluster lists its address", async (scene) => {
+test("a client fails with a 'mixedClusters' error if it reaches one cluster's last live node at an address that another cluster lists", async (scene) => {
   const other = await scene.cluster({ name: "other", hosts: ["other", "second", "n3"] });
   other.servers[2]?.crash(true);
   const main = await scene.cluster();

@@ -77,7 +77,7 @@ test("a query at any member sees the last command, and writes no entry", async (
   }
 });
 
-test("a partitioned member serves only stale queries, within maxStalenessMs and never older than the client has seen", async (scene) => {
+test("a partitioned member serves only queries that allow stale data, within maxStalenessMs and with monotonic reads", async (scene) => {
   const { follower, isolate, connect, query, add } = await start(scene);
   isolate(follower);
   await add();
@@ -116,7 +116,7 @@ test("an application's query method is never called unless answersQueries is set
   assert.equal(counterAt(leader).evaluations, 0);
 });
 
-test("a query handler that throws or returns a wrong type fails only that call, even a waiting call", async (scene) => {
+test("a query handler that throws or returns the wrong type fails only that query, even if it is a long-polling query", async (scene) => {
   const { leader, counterAt, query, add } = await start(scene);
   const counter = counterAt(leader);
   const options = { ...FOREVER, endpoint: leader.address };
@@ -159,7 +159,7 @@ test("a member that loads a snapshot runs no query until it has finished", async
   assert.equal(await scene.until(linearizable), 120);
 });
 
-test("a waiting query is not re-evaluated for unrelated writes, and returns null after waitMs", async (scene) => {
+test("a long-polling query is not re-evaluated for unrelated writes, and returns null after waitMs", async (scene) => {
   const { leader, counterAt, client, query } = await start(scene);
   await scene.until(client.put("k", "1"));
   const beganMs = scene.nowMs;
@@ -172,7 +172,7 @@ test("a waiting query is not re-evaluated for unrelated writes, and returns null
   await assert.rejects(query(1, { waitMs: -1 }), { code: "invalid" });
 });
 
-test("aborting a waiting query or closing its client frees the query's memory on the node", async (scene) => {
+test("aborting a long-polling query or closing its client frees the query's memory on the node", async (scene) => {
   const { leader, counterAt, connect, query, add } = await start(scene);
   await add();
   const usedBytes = leader.serving?.budget.usedBytes;
@@ -193,7 +193,7 @@ test("aborting a waiting query or closing its client frees the query's memory on
 });
 
 for (const fault of ["crashed", "frozen", "partitioned", "stuck"]) {
-  test(`waiting queries, both linearizable and stale, fail over from a ${fault} member`, async (scene) => {
+  test(`long-polling queries, both linearizable and stale, fail over from a ${fault} member`, async (scene) => {
     const { leader, follower, isolate, connect, query } = await start(scene);
     await scene.until(query(0));
     await scene.runFor(100);
@@ -214,7 +214,7 @@ for (const fault of ["crashed", "frozen", "partitioned", "stuck"]) {
   });
 }
 
-test("600 slow waiting queries block neither their connection nor the node's event loop", async (scene) => {
+test("600 slow long-polling queries block neither their connection nor the node's event loop", async (scene) => {
   const { leader, counterAt, query, add } = await start(scene);
   await add();
   const process = leader.process ?? assert.fail();
@@ -232,7 +232,7 @@ test("600 slow waiting queries block neither their connection nor the node's eve
   assert.ok(most > 1 && most < 100, `${most} evaluations in one turn`);
 });
 
-test("waiting queries stay within the memory budget, and a query that does not fit is still answered", async (scene) => {
+test("long-polling queries stay within the node's memory limit, and a query that does not fit is still answered", async (scene) => {
   const budgetBytes = 2 * 1024 * 1024;
   const { leader, client, add } = await start(scene, { budgetBytes });
   await add();
@@ -249,7 +249,7 @@ test("waiting queries stay within the memory budget, and a query that does not f
   assert.equal((await scene.until(many)).size, 45);
 });
 
-test("a cluster without an application refuses a query at once", async (scene) => {
+test("a cluster without a custom state machine rejects application queries immediately", async (scene) => {
   const { client } = scene.program("user", { endpoints: (await scene.cluster()).endpoints });
   await assert.rejects(scene.until(client.query("q", FOREVER)), /no custom state machine/u);
 });

@@ -67,7 +67,7 @@ test("recipes: an option that would have no effect is rejected, and the error sa
   }
 });
 
-test("recipes: a ttlMs that looks like seconds is rejected, except by methods that existed in 0.1", async (scene) => {
+test("a ttlMs so small that it was probably meant as seconds is rejected, except by client methods that existed in version 0.1", async (scene) => {
   const client = await clientOf(scene);
   const options = { ttlMs: 30 };
   const permits = client.semaphore("s", 2);
@@ -86,7 +86,7 @@ test("recipes: a ttlMs that looks like seconds is rejected, except by methods th
   assert.equal((await scene.until(client.grantLease(30))).ttlMs, 2000);
 });
 
-test("mirrors and discoveries show their state in util.inspect, and their iterators end when the client closes", async (scene) => {
+test("client-side caches and service discovery objects show their state in util.inspect, and stop iterating when the client closes", async (scene) => {
   const client = await clientOf(scene);
   const registration = await scene.until(client.register("web", "here", { id: "1" }));
   const mirror = await scene.until(client.mirror(ALL_KEYS));

@@ -84,28 +84,37 @@ revertTest(
   },
 );
 
-revertTest("keys that change after the preview are kept and reported", {}, async ({ client }) => {
-  await client.txn({ success: ["a", "b", "c", "d"].map((key) => op.put(key, "old")) });
-  await client.txn({
-    success: [op.deleteRange("a"), ...["b", "c", "d", "e"].map((key) => op.put(key, "bad"))],
-  });
-  const late = [op.put("a", "late"), op.put("b", "bad"), op.deleteRange("c"), op.put("e", "late")];
-  const { changed, failed, failures } = await client.revert(ALL_KEYS, {
-    toRevision: 1,
-    confirm: async () => (await client.txn({ success: late })).succeeded,
-  });
-  assert.deepEqual(await contentOf(client), ["a=late", "b=bad", "d=old", "e=late"]);
-  assert.deepEqual([changed, failed], [1, 4]);
-  assert.deepEqual(failures.map(({ key }) => Buffer.from(key).toString()).sort(), [
-    "a",
-    "b",
-    "c",
-    "e",
-  ]);
-});
+revertTest(
+  "keys that change between the preview and the actual revert are left unchanged and reported",
+  {},
+  async ({ client }) => {
+    await client.txn({ success: ["a", "b", "c", "d"].map((key) => op.put(key, "old")) });
+    await client.txn({
+      success: [op.deleteRange("a"), ...["b", "c", "d", "e"].map((key) => op.put(key, "bad"))],
+    });
+    const late = [
+      op.put("a", "late"),
+      op.put("b", "bad"),
+      op.deleteRange("c"),
+      op.put("e", "late"),
+    ];
+    const { changed, failed, failures } = await client.revert(ALL_KEYS, {
+      toRevision: 1,
+      confirm: async () => (await client.txn({ success: late })).succeeded,
+    });
+    assert.deepEqual(await contentOf(client), ["a=late", "b=bad", "d=old", "e=late"]);
+    assert.deepEqual([changed, failed], [1, 4]);
+    assert.deepEqual(failures.map(({ key }) => Buffer.from(key).toString()).sort(), [
+      "a",
+      "b",
+      "c",
+      "e",
+    ]);
+  },
+);
 
 revertTest(
-  "skips lock keys and keys of ended leases, and restores keys with live leases",
+  "reverting keys to an earlier revision skips lock keys and keys whose leases have ended, but restores keys with live leases",
   {},
   async ({ client }) => {
     const grant = (leaseId: string) => client.grantLease(60_000, { leaseId });
@@ -147,7 +156,7 @@ revertTest(
 );
 
 revertTest(
-  "skips keys that are now attached to a different lease",
+  "reverting keys to an earlier revision skips keys that are now attached to a different lease",
   ONE_NODE,
   async ({ client }) => {
     const grant = (leaseId: string) => client.grantLease(60_000, { leaseId });
@@ -185,7 +194,7 @@ revertTest(
 );
 
 revertTest(
-  "handles maximum-size keys and values by spilling to an unlinked temporary file",
+  "reverting maximum-size keys and values works by spilling them to an unlinked temporary file",
   ONE_NODE,
   async ({ client }) => {
     const space = client.namespace(Buffer.alloc(KEY_MAX_BYTES - 1, 0xff));
@@ -215,7 +224,7 @@ revertTest(
 const SMALL = { ...ONE_NODE, storeLimits: { ...STORE_LIMITS, maxBytes: 1_000_000 } };
 
 revertTest(
-  "finishes even if its own writes cause the target revision to be compacted",
+  "reverting keys finishes even if its own writes cause the target revision to be compacted",
   SMALL,
   async ({ client }, scene) => {
     const toRevision = await fill(client, "app/", 1500, "x".repeat(400));
@@ -231,7 +240,7 @@ revertTest(
 );
 
 revertTest(
-  "succeeds in a full store when deleting the unwanted keys frees enough space",
+  "reverting keys succeeds in a full store if deleting the unwanted keys frees enough space",
   SMALL,
   async ({ client }) => {
     const { revision: toRevision } = await client.put("app/port", "80");
@@ -245,7 +254,7 @@ revertTest(
 );
 
 revertTest(
-  "an interrupted run is reported as incomplete, and a second run finishes the work",
+  "an interrupted revert is reported as incomplete, and a second run finishes the work",
   {},
   async ({ client }) => {
     const toRevision = await fill(client, "app/", 300, "old");
@@ -312,7 +321,7 @@ test("revert: requires read and write permissions, and reports keys whose lease 
 });
 
 revertTest(
-  "with a target time, keeps the changes made up to that time",
+  "reverting keys to a point in time keeps the changes made up to that time",
   {},
   async ({ client }, scene) => {
     for (const value of ["first", "second", "third"]) {
@@ -330,16 +339,20 @@ revertTest(
   },
 );
 
-revertTest("rejects ambiguous options and a future revision", ONE_NODE, async ({ client }) => {
-  await client.put("app/a", "1");
-  for (const options of [
-    [undefined, {}, { toRevision: 0 }, { revision: 1 }, { to: 1 }, { to: new Date(Number.NaN) }],
-    [{ to: new Date(0) }, { dryRun: true }, { prefix: true }, { confirm: true }].map((more) => ({
-      toRevision: 1,
-      ...more,
-    })),
-  ].flat()) {
-    await assert.rejects(client.revert("app/", options as RevertOptions), { code: "invalid" });
-  }
-  await assert.rejects(client.revert(APP, { toRevision: 2 }), { code: "futureRevision" });
-});
+revertTest(
+  "a request to revert keys is rejected if its options are ambiguous or its target revision is in the future",
+  ONE_NODE,
+  async ({ client }) => {
+    await client.put("app/a", "1");
+    for (const options of [
+      [undefined, {}, { toRevision: 0 }, { revision: 1 }, { to: 1 }, { to: new Date(Number.NaN) }],
+      [{ to: new Date(0) }, { dryRun: true }, { prefix: true }, { confirm: true }].map((more) => ({
+        toRevision: 1,
+        ...more,
+      })),
+    ].flat()) {
+      await assert.rejects(client.revert("app/", options as RevertOptions), { code: "invalid" });
+    }
+    await assert.rejects(client.revert(APP, { toRevision: 2 }), { code: "futureRevision" });
+  },
+);

@@ -32,7 +32,7 @@ async function setUp(scene: Scene) {
 }
 
 for (const order of ["before", "after"]) {
-  test(`rollback: a mirror discards undone events that arrive ${order} the handshake with the restored cluster`, async (scene) => {
+  test(`a client-side cache discards events of rolled-back writes that arrive ${order} it connects to the restored cluster`, async (scene) => {
     const { writer, client, rollBack, meetOther, fresh } = await setUp(scene);
     const mirror = await scene.until(client.mirror({ prefix: "flags/" }));
     const release = await rollBack(() => writer.put("flags/a", "undone"));
@@ -49,7 +49,7 @@ for (const order of ["before", "after"]) {
   });
 }
 
-test("rollback: a delayed event of an undone release does not give the lock to a waiter", async (scene) => {
+test("after a cluster rollback undoes a lock release, the delayed event of that release does not give the lock to a waiter", async (scene) => {
   const { writer, client, rollBack, meetOther } = await setUp(scene);
   const held = await scene.until(writer.lock("m", { ttlMs: 600_000 }));
   const waited = assert.rejects(client.lock("m", { ttlMs: 600_000, timeoutMs: 20_000 }), {
@@ -62,7 +62,7 @@ test("rollback: a delayed event of an undone release does not give the lock to a
   await scene.until(waited, 20_000);
 });
 
-test("rollback: a delayed acknowledgement of an undone write is ignored, and the write is resent", async (scene) => {
+test("after a cluster rollback undoes a write, the client ignores the write's delayed acknowledgement and resends the write", async (scene) => {
   const cluster = await scene.cluster({ hosts: ["n1"] });
   const { client } = scene.program("app", { endpoints: ["n1:7001"] });
   await scene.until(client.put("k", "1"));
@@ -83,7 +83,7 @@ test("rollback: a delayed acknowledgement of an undone write is ignored, and the
 });
 
 for (const hosts of [["n1"], ["n1", "n2", "n3"]]) {
-  test(`rollback: a client of a ${hosts.length}-node cluster detects the rollback even if a write at once reuses the revision`, async (scene) => {
+  test(`a client detects that a ${hosts.length}-node cluster was rolled back, even if a new write immediately reuses the lost revision`, async (scene) => {
     const cluster = await scene.cluster({ hosts });
     const { endpoints } = cluster;
     const { client } = scene.program("app", { endpoints });

@@ -24,7 +24,7 @@ function listOf({ instances }: Pick<Discovery, "instances">): string {
   return instances.map(({ id, value }) => `${id}=${value}`).join();
 }
 
-test("services: discovery follows instances that join, change and leave", async (scene) => {
+test("service registry: discovery follows instances that join, change and leave", async (scene) => {
   const { program, web } = await setUp(scene);
   const lists: string[] = [];
   const loop = (async () => {
@@ -46,7 +46,7 @@ test("services: discovery follows instances that join, change and leave", async 
   await assert.rejects(registration.update("c"), { code: "closed", outcome: "notApplied" });
 });
 
-test("services: a registration restores its key after a delete, an overwrite or a lease revocation", async (scene) => {
+test("service registry: a registration restores its key after a delete, an overwrite or a lease revocation", async (scene) => {
   const { program, admin, untilState } = await setUp(scene);
   const states: string[] = [];
   const options = { ...WEB_1, onStateChange: (state: string) => states.push(state) };
@@ -68,7 +68,7 @@ test("services: a registration restores its key after a delete, an overwrite or 
   assert.equal(states.join(), "registering,registered,".repeat(3).slice(0, -1));
 });
 
-test("services: after a partition, an instance registers again with its latest value", async (scene) => {
+test("service registry: after a partition, an instance registers again with its latest value", async (scene) => {
   const { cluster, program, untilListed } = await setUp(scene);
   const registration = await scene.until(program("app").client.register("web", "a", WEB_1));
   const join = scene.cut("app", cluster.hosts);
@@ -82,7 +82,7 @@ test("services: after a partition, an instance registers again with its latest v
   await untilListed("1=b");
 });
 
-test("services: an instance's key is never deleted during a restart of the whole cluster", async (scene) => {
+test("service registry: an instance's key is never deleted during a restart of the whole cluster", async (scene) => {
   const { cluster, program, web, untilListed } = await setUp(scene);
   const states: string[] = [];
   const options = { id: "1", onStateChange: (state: string) => states.push(state) };
@@ -100,7 +100,7 @@ test("services: an instance's key is never deleted during a restart of the whole
   assert.deepEqual(states, ["registering", "registered"]);
 });
 
-test("services: a restarted process replaces its dead predecessor, even after a restore", async (scene) => {
+test("service registry: a restarted process replaces its dead predecessor, even after a restore", async (scene) => {
   const { cluster, program, web, untilListed } = await setUp(scene);
   const old = program("old");
   await scene.until(old.client.register("web", "old", { id: "1", ttlMs: 60_000 }));
@@ -120,7 +120,7 @@ test("services: a restarted process replaces its dead predecessor, even after a 
   }
 });
 
-test("services: a replaced instance that expires or deregisters does not affect its successor's key", async (scene) => {
+test("service registry: a replaced instance that expires or deregisters does not affect its successor's key", async (scene) => {
   const { program, web, untilListed, untilState } = await setUp(scene);
   const dead = program("dead");
   await scene.until(dead.client.register("web", "dead", WEB_1));
@@ -136,7 +136,7 @@ test("services: a replaced instance that expires or deregisters does not affect 
   assert.equal(web.instances, instances);
 });
 
-test("services: a superseded instance registers again when its successor deregisters", async (scene) => {
+test("service registry: a superseded instance registers again when its successor deregisters", async (scene) => {
   const { program, untilListed, untilState } = await setUp(scene);
   const old = await scene.until(program("old").client.register("web", "old", WEB_1));
   const successor = await scene.until(program("new").client.register("web", "new", WEB_1));
@@ -147,7 +147,7 @@ test("services: a superseded instance registers again when its successor deregis
   await untilState(old, "registered");
 });
 
-test("services: an abort signal deregisters at once, while a closed client's instance expires after its TTL", async (scene) => {
+test("service registry: an abort signal deregisters at once, while a closed client's instance expires after its TTL", async (scene) => {
   const { program, web, untilListed } = await setUp(scene);
   const { client } = program("app");
   const controller = new AbortController();
@@ -162,7 +162,7 @@ test("services: an abort signal deregisters at once, while a closed client's ins
   await untilListed("", 5000);
 });
 
-test("services: discovery skips an instance whose value is invalid", async (scene) => {
+test("service registry: discovery skips an instance whose value is invalid", async (scene) => {
   const { admin } = await setUp(scene);
   await scene.until(admin.register("api", '{"port":80}', { id: "good" }));
   await scene.until(admin.register("api", "port 80", { id: "bad" }));
@@ -177,7 +177,7 @@ test("services: discovery skips an instance whose value is invalid", async (scen
   );
 });
 
-test("services: register fails on invalid arguments or an unreachable cluster, and writes nothing", async (scene) => {
+test("service registry: register fails on invalid arguments or an unreachable cluster, and writes nothing", async (scene) => {
   const { cluster, admin } = await setUp(scene);
   await assert.rejects(
     admin.register("services/web", "a"),
@@ -198,7 +198,7 @@ test("services: register fails on invalid arguments or an unreachable cluster, a
   assert.equal(cluster.lineage.revision, 0);
 });
 
-test("services: a namespace has its own instances, and its mirrors omit its prefix", async (scene) => {
+test("service discovery: each namespace has its own instances, and its client-side caches omit the namespace's key prefix", async (scene) => {
   const { admin, web } = await setUp(scene);
   const staging = admin.namespace("staging/");
   const own = await scene.until(staging.discover("web"));

@@ -33,13 +33,13 @@ async function untilFree(scene: Scene, cluster: Deployment): Promise<void> {
 
 for (const seed of [2, 3]) {
   test(
-    `memory budget: clients that overload a tiny budget still get correct outcomes (${seed})`,
+    `clients that overload a node with a tiny memory limit still get correct outcomes (${seed})`,
     checkTightBudget,
   );
 }
 
 for (const route of ["at the leader", "through a follower"]) {
-  test(`memory budget: when it is full, lease renewals and deletes still work ${route}`, async (scene) => {
+  test(`when the memory for requests is exhausted, lease renewals and deletes still work ${route}`, async (scene) => {
     const cluster = await scene.cluster(SMALL);
     const leads = route === "at the leader";
     const at = cluster.servers.findIndex(({ isLeader }) => isLeader === leads);
@@ -76,7 +76,7 @@ test("memory budget: a transaction is not proposed until there is memory for its
   assert.equal((await scene.until(large, 200)).revision, revision + 2);
 });
 
-test("memory budget: a transaction whose reply exceeds the estimate is applied once, and answered later", async (scene) => {
+test("a transaction whose reply needs more memory than estimated is applied once, and its reply is sent later", async (scene) => {
   const cluster = await scene.cluster({ ...SMALL, hosts: ["n1"] });
   const { client } = scene.program("app", { endpoints: cluster.endpoints, timeoutMs: 60_000 });
   const { revision } = await scene.until(client.put("grows", ""));
@@ -105,7 +105,7 @@ test("memory budget: one user's many watches do not stop another user from openi
   await untilFree(scene, cluster);
 });
 
-test("memory budget: a watch dropped because connections use up the memory is notified, and later resumes", async (scene) => {
+test("when a node drops a watch to free memory for connections, the client is notified and the watch later resumes", async (scene) => {
   const cluster = await scene.cluster({ ...SMALL, hosts: ["n1"] });
   const { endpoints } = cluster;
   const { client } = scene.program("app", { endpoints });

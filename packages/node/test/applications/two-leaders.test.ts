@@ -16,7 +16,7 @@ async function plainCluster(scene: Scene, hosts: string[], leaseReads = false) {
   return { cluster, old, client, others };
 }
 
-test("plain elections: when a partition leaves two leaders, clients of the old leader move to the new leader", async (scene) => {
+test("without CheckQuorum, when a partition leaves two leaders, clients of the old leader move to the new leader", async (scene) => {
   const { cluster, old, client, others } = await plainCluster(scene, [
     "n1",
     "n2",
@@ -42,7 +42,7 @@ test("plain elections: when a partition leaves two leaders, clients of the old l
 });
 
 for (const leaseReads of [false, true]) {
-  test(`plain elections: a leader without a majority refuses writes, ${leaseReads ? "and steps down if lease reads are on" : "but does not step down"}`, async (scene) => {
+  test(`without CheckQuorum, a minority leader refuses writes, ${leaseReads ? "and steps down if lease reads are on" : "but does not step down"}`, async (scene) => {
     const { old, client, others } = await plainCluster(scene, ["n1", "n2", "n3"], leaseReads);
     for (const node of others) node.crash();
     await scene.runFor(1000);

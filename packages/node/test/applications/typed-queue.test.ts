@@ -49,7 +49,7 @@ test("typed queue: 50 workers wait without writing to the log, and take each job
   );
 });
 
-test("typed queue: a RefusalError or invalid input fails only that call, and the log shows the call as refused", async (scene) => {
+test("job queue state machine: a RefusalError or invalid input fails only that call, and the log shows the call as refused", async (scene) => {
   const cluster = await scene.cluster({ applicationOf: jobQueue });
   const { client } = scene.program("producer", { endpoints: cluster.endpoints });
   const queue = client.application<typeof jobQueue>();

@@ -63,7 +63,7 @@ const CHANGES: readonly Change[] = [
   ({ bytes }, n) => bytes.fill(n),
 ];
 
-test("typed state: random commands match a plain JavaScript model, across rollbacks and snapshot restores", () => {
+test("typed state machine: random commands match a plain JavaScript model, across rollbacks and snapshot restores", () => {
   const steps = fc.array(fc.tuple(fc.constantFrom(...CHANGES), fc.nat(3)));
   const property = fc.property(fc.array(fc.tuple(steps, fc.boolean())), (commands) => {
     const model = createState();
@@ -85,7 +85,7 @@ test("typed state: random commands match a plain JavaScript model, across rollba
   fc.assert(property, { numRuns: 150, seed: 1 });
 });
 
-test("typed state: a query that changes anything fails, and the state stays as it was", () => {
+test("typed state machine: a query that changes anything fails, and the state stays as it was", () => {
   const { application, run } = createMember(createState());
   const before = application.hash();
   for (const change of CHANGES) {
@@ -113,7 +113,7 @@ test("typed values: the encoding in logs and snapshots is fixed", () => {
   assert.equal(hex, "0000001697920002a161920202a162920801920901920aa26666");
 });
 
-test("typed state: a linked list deeper than the call stack survives a snapshot", () => {
+test("typed state machine: a linked list deeper than the call stack survives a snapshot", () => {
   const { application, run } = createMember({ head: {} });
   run((state) => {
     for (let at = 0; at < 20_000; at += 1) state.head = { next: state.head };
@@ -124,7 +124,7 @@ test("typed state: a linked list deeper than the call stack survives a snapshot"
   assert.deepEqual(application.hash(), before);
 });
 
-test("typed state: an unserializable value is rejected in the initial state, in a mutation and in a result", () => {
+test("typed state machine: an unserializable value is rejected in the initial state, in a mutation and in a result", () => {
   const { application, run } = createMember({ list: [] as unknown[] });
   const before = application.hash();
   const getter = Object.defineProperty({}, "a", { get: () => 1, enumerable: true });
@@ -139,7 +139,7 @@ test("typed state: an unserializable value is rejected in the initial state, in 
   }
 });
 
-test("typed state: a reference that outlives its command cannot change the state", () => {
+test("typed state machine: a state reference that is kept after its command has finished cannot modify the state", () => {
   const { run } = createMember({ lists: [] as number[][] });
   const own = [1];
   let leaked: number[][] = [];
@@ -152,7 +152,7 @@ test("typed state: a reference that outlives its command cannot change the state
   );
 });
 
-test("typed state: __proto__ and constructor are ordinary keys", () => {
+test("typed state machine: __proto__ and constructor are ordinary keys", () => {
   const { run } = createMember<Record<string, { n: number }>>({});
   for (const key of ["__proto__", "constructor"]) {
     for (const count of [1, 2]) {
@@ -164,7 +164,7 @@ test("typed state: __proto__ and constructor are ordinary keys", () => {
   }
 });
 
-test("typed state: a version with a new field gets the same state from an old snapshot as from the log", () => {
+test("typed state machine: an application version that adds a field gets the same state from an old snapshot as from log replay", () => {
   const initial = { a: 0, added: 7, gone: 0 };
   const [old, replayed] = [createMember({ a: 0, gone: 0 }), createMember(initial)];
   for (const { run } of [old, replayed]) {
@@ -176,7 +176,7 @@ test("typed state: a version with a new field gets the same state from an old sn
   assert.notDeepEqual(restored.hash(), old.application.hash());
 });
 
-test("typed calls: an unknown command, invalid input or an async handler returns an error and changes nothing", () => {
+test("typed state machine: an unknown command, invalid input or an async handler returns an error and changes nothing", () => {
   const definition = defineApplication({ n: 0 })
     .command("add", z.number(), (state, n) => (state.n += n))
     .command(
@@ -207,7 +207,7 @@ test("typed calls: an unknown command, invalid input or an async handler returns
   assert.throws(() => definition.query("a", async () => await Promise.resolve(1)), /synchronous/u);
 });
 
-test("typed calls: a call that the leader rejected stays rejected when a later version replays the log", () => {
+test("typed state machine: a call that the leader rejected stays rejected when a later version replays the log", () => {
   const base = defineApplication({ n: 0 });
   const old = base.command("add", z.number().max(5), (state, n) => (state.n += n))();
   const next = base
@@ -224,14 +224,14 @@ test("typed calls: a call that the leader rejected stays rejected when a later v
   assert.deepEqual(next.hash(), old.hash());
 });
 
-test("typed calls: a handler that changes its argument leaves the schema's default alone", () => {
+test("typed state machine: a handler that mutates its argument does not modify the schema's default value", () => {
   const schema = z.object({ log: z.array(z.number()) }).default({ log: [] });
   const application = defineApplication({}).command("add", schema, (_, { log }) => log.push(1))();
   application.apply(Buffer.from("add"));
   assert.deepEqual(decode(application.apply(Buffer.from("add"))), ["ok", 1]);
 });
 
-test("typed state: storing a constant in the state and mutating the state leaves the original unchanged", () => {
+test("typed state machine: storing a constant in the state and mutating the state leaves the original unchanged", () => {
   for (const constant of [createState(), Object.freeze(createState())]) {
     const { run } = createMember({ all: [] as (typeof constant)[] });
     for (const change of CHANGES) {
@@ -246,7 +246,7 @@ test("typed state: storing a constant in the state and mutating the state leaves
   }
 });
 
-test("typed state: __proto__ and constructor are ordinary keys of an object created by the running command", () => {
+test("typed state machine: __proto__ and constructor are ordinary keys of an object created by the running command", () => {
   const { run } = createMember({ user: {} as Record<string, { n?: number }> });
   for (const key of ["__proto__", "constructor"]) {
     run((state) => {
@@ -260,7 +260,7 @@ test("typed state: __proto__ and constructor are ordinary keys of an object crea
   }
 });
 
-test("typed state: an old version keeps a newer version's field in snapshots but leaves it out of the hash", () => {
+test("typed state machine: an old version keeps a newer version's field in snapshots but leaves it out of the hash", () => {
   const [old, next] = [defineApplication({ a: 1 }), createMember({ added: 0, a: 1 })];
   next.run((state) => state.added++);
   let snapshot = next.application.save();
@@ -276,7 +276,7 @@ test("typed state: an old version keeps a newer version's field in snapshots but
   );
 });
 
-test("typed calls: handler exceptions other than RefusalError are logged with their index, at most 20 a minute", (t) => {
+test("typed state machine: handler exceptions other than RefusalError are logged with their index, at most 20 a minute", (t) => {
   const lines: string[] = [];
   t.mock.method(console, "error", (line: string) => lines.push(line));
   const application = defineApplication({}).command("run", (_state, _input, { index }) => {
@@ -289,7 +289,7 @@ test("typed calls: handler exceptions other than RefusalError are logged with th
   assert.match(lines.join(), /^application: log index 1: .*bug.*no more.*index 60/u);
 });
 
-test("typed state: deleting a property of a frozen constant fails the command", () => {
+test("typed state machine: deleting a property of a frozen constant fails the command", () => {
   const { run } = createMember({ stored: {} as { n?: number } });
   const [, reason] = run((state) => {
     state.stored = Object.freeze({ n: 1 });

@@ -54,7 +54,7 @@ test("archive: under faults, a restored revision has the hash that the live clus
   assert.ok(hashes >= 20, `only ${hashes} hashes were compared`);
 });
 
-test("archive: restored revisions of random workloads match the live hash, at each store level and across upgrades", async (t) => {
+test("archive: restored revisions of random workloads match the live state hash, in each store format version and across upgrades", async (t) => {
   let hashes = 0;
   for (let seed = 1; seed <= 2 * NEWEST_LEVEL * FACTOR; seed++) {
     await t.test(`seed ${seed}`, async () => {

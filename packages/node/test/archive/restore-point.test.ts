@@ -96,7 +96,7 @@ test("archive: a restore or a full backup can fall between two lease expiries of
   assert.equal((await archive.restore()).store.stateHash(), live.store.stateHash());
 });
 
-test("archive: a restore by time includes all entries proposed by that time, however late they were archived", async () => {
+test("archive: a point-in-time restore includes all entries proposed by that time, however late they were archived", async () => {
   const live = new LiveStore();
   for (const index of [2, 3, 4, 5]) live.apply(put("key"), { proposedAtMs: timeAt(index) });
   const archive = live.archive({ segmentEntries: 5 });
@@ -110,7 +110,7 @@ test("archive: a restore by time includes all entries proposed by that time, how
   }
 });
 
-test("archive: without entry timestamps, a restore by time uses segment timestamps and is marked approximate", async () => {
+test("archive: without entry timestamps, a point-in-time restore uses segment timestamps and is marked approximate", async () => {
   const archive = new LiveStore(7).puts(5).archive();
   const { header, isApproximate } = await archive.restore({ timeMs: timeAt(5) });
   assert.deepEqual([header.index, isApproximate], [4, true]);
@@ -159,7 +159,7 @@ test("archive: restoring the same revision gives identical bytes after the archi
   }
 });
 
-test("archive: a log gap splits the restorable range, and does not count as damage once a full backup follows", async () => {
+test("archive: missing log entries split the restorable range in two, but are not reported as damage once a full backup follows", async () => {
   const live = new LiveStore().puts(8);
   const gap = [5, 8] as const;
   const open = live.archive({ gap });
@@ -192,7 +192,7 @@ test("archive: a log gap splits the restorable range, and does not count as dama
   assert.ok(!("afterGap" in (await failedRestore(archive, { revision: 5 }))));
 });
 
-test("archive: a check reads the backup that replaced a damaged one at the same index", async () => {
+test("archive verification reads the full backup that replaced a damaged backup at the same log index", async () => {
   const archive = new LiveStore().puts(3).archive();
   const cut = fullName("prod/first", { index: 1, revision: 0, timeMs: timeAt(1) - 1 });
   archive.objects.set(cut, Buffer.from("cut"));
@@ -223,7 +223,7 @@ test("archive: a restore whose state hash differs from the leader's fails and na
   );
 });
 
-test("archive: a restore and a check go on while the archiver writes and deletes", async () => {
+test("archive: restore and verification keep working while the archiver writes and deletes objects", async () => {
   for (const job of ["restore", "check"]) {
     for (let reads = 1, isHit = true; isHit; reads++) {
       const live = new LiveStore().puts(9);
@@ -276,7 +276,7 @@ test("archive: a restore reads only the segments between the full backup and the
   assert.ok(reads < 70, `${reads} reads`);
 });
 
-test("archive: a restore follows a cluster to its successor lineage, and fails if the lineage is ambiguous", async () => {
+test("archive: if one cluster replaced another, a restore uses the newer cluster's data, and fails if the choice is ambiguous", async () => {
   const archive = new LiveStore().puts(3).archive();
   const second = new LiveStore(NEWEST_LEVEL, { origin: "second", replaces: ["first"] }).puts(10);
   second.recording.fulls.clear();
@@ -353,7 +353,7 @@ test("archive: an outage of the archive storage is not reported as corruption", 
   }
 });
 
-test("archive: a check reports a missing full backup, unless retention is deleting that lineage", async () => {
+test("archive verification reports a missing full backup, unless that cluster's archive has expired and is being deleted", async () => {
   const bare = deleteObjects(archiveWithTimes(2), /snap$/u);
   assert.match(JSON.stringify(await checkArchive(bare)), /"spans":\[\].*no full backup/u);
   assert.match(
@@ -365,7 +365,7 @@ test("archive: a check reports a missing full backup, unless retention is deleti
   assert.deepEqual(await checkArchive(expiring), []);
 });
 
-test("archive: a restore by time warns if the archive's head object is missing", async () => {
+test("archive: a point-in-time restore warns that changes may be missing if the archive's 'head' metadata object is lost", async () => {
   const { header, bypassed } = await deleteObjects(archiveWithTimes(2, 3), /head$/u).restore({
     timeMs: timeAt(2),
   });
@@ -373,7 +373,7 @@ test("archive: a restore by time warns if the archive's head object is missing",
   assert.match(bypassed[0]?.what ?? "", /it is missing.*may lack changes/u);
 });
 
-test("archive: if the clock went backwards, a restore by time fails and suggests only restorable revisions", async () => {
+test("archive: if the clock went backwards, a point-in-time restore fails and suggests only restorable revisions", async () => {
   for (const [lost, revisions] of [
     [/^$/u, [1, 4]],
     [/\/0+4-.*seg$/u, [1]],

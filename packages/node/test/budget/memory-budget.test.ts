@@ -90,7 +90,7 @@ test("freed memory goes to the user that holds the least", () => {
   assert.match(first.outcome?.message ?? "", /memory budget of 48 MiB has no room/u);
 });
 
-test("a full memory budget evicts a connection of the heaviest user to admit a light user", () => {
+test("when client memory is exhausted, a connection of the user with the highest usage is closed to admit a user with low usage", () => {
   const { clock, open, fill, evicted } = setUp();
   for (const name of ["a", "b", "c", "d", "e", "f"]) fill(name, "watches");
   const small = wait(open("small"), "requests", 2 * MIB);
@@ -99,7 +99,7 @@ test("a full memory budget evicts a connection of the heaviest user to admit a l
   assert.deepEqual([small.outcome, evicted], [null, ["a"]]);
 });
 
-test("a user with low memory use is admitted even when other users' deletes have exhausted the reserve", () => {
+test("a user with low memory use is admitted even when other users' delete requests have used up the emergency memory reserve", () => {
   const { clock, open, fill, evicted } = setUp();
   const app = open("app");
   app.charge("replies", 500 * KIB);

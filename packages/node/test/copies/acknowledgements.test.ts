@@ -66,7 +66,7 @@ test("rollback detection: losing state that was never durable does not count as 
   assert.match(lossAfter(messages, { votedFor: "n2" }), /entry 1,/u);
 });
 
-test("rollback detection: a node that is rolled back while running excludes itself permanently", () => {
+test("a running node permanently stops taking part in Raft if a peer shows that the node has lost entries it acknowledged", () => {
   const rows = new Map<string, PeerStart>();
   const view = { currentTerm: 3, lastLogIndex: 5 };
   const acknowledged = { term: 3, votedFor: null, lastIndex: 5, commitIndex: 5 };
@@ -78,7 +78,7 @@ test("rollback detection: a node that is rolled back while running excludes itse
   assert.match(restarted(view, rows).exclusion?.message ?? "", /acknowledged entry 6/u);
 });
 
-test("rollback detection: a node whose known log damage already restricts its votes is not excluded", () => {
+test("a node that lost acknowledged entries through known log damage is not banned as if its disk had been rolled back", () => {
   const node = restarted({ currentTerm: 3, lastLogIndex: 2, voteFloor: { index: 5, term: 3 } });
   const acknowledged = { term: 3, votedFor: null, lastIndex: 5, commitIndex: 5 };
   node.checkReply(clientHello({ acknowledged }));

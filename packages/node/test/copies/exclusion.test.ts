@@ -17,7 +17,7 @@ async function startSite(t: TestContext, size: number): Promise<CopySite> {
 }
 
 // Rules: 36
-test("exclusion: a node whose disk is rolled back to when it was the only voter steps down permanently", async (t) => {
+test("a node whose disk is rolled back to a time when it was the only voter steps down permanently", async (t) => {
   const site = await startSite(t, 1);
   const { leadingHost: first } = site;
   const image = first.data.copy();
@@ -50,7 +50,7 @@ test("exclusion: a node whose disk is rolled back to when it was the only voter 
   await site.untilHealthy(others);
 });
 
-test("exclusion: when both followers are rolled back, the intact member reports no exclusion or peer refusal", async (t) => {
+test("when both followers' disks are rolled back, only the followers report being banned, and the intact member does not", async (t) => {
   const site = await startSite(t, 3);
   const { leadingHost: leader } = site;
   const images = site.peersOf(leader).map((host) => ({ host, image: host.data.copy() }));

@@ -186,7 +186,7 @@ test("EntryApplier: a mass lease expiry applied in steps gives the same revision
   );
 });
 
-test("EntryApplier: history cleanup left by a large entry runs in steps before the next entry is applied", () => {
+test("EntryApplier: after a large entry, old key versions are cleaned up incrementally before the next entry is applied", () => {
   const machine = new KvStateMachine();
   const applier = createApplier(machine);
   const before = entriesOf([

@@ -189,7 +189,7 @@ test("snapshots: a follower that restarts after installing a snapshot catches up
   assert.equal(eventsWith(cluster, "sending").length, 1, cluster.told.join());
 });
 
-test("snapshots: three lagging followers catch up although writes exceed a third of the snapshot send rate (§7)", () => {
+test("snapshots: three lagging followers catch up even if the write rate exceeds a third of the snapshot transfer rate (§7)", () => {
   const { cluster, leader, stragglers } = withStragglers(3, BUSY);
   // Reads are slow enough for two transfers to overlap.
   cluster.fileDelayUs = (id) => (id === leader ? 100_000 : 200);
@@ -270,7 +270,7 @@ test("snapshots: a follower that receives a corrupt snapshot file catches up fro
   cluster.runUntilEqual(straggler);
 });
 
-test("snapshots: the leader replaces a corrupt snapshot file, even if its log still continues from that snapshot", () => {
+test("snapshots: the leader replaces a corrupt snapshot file, even if it still has all the log entries after that snapshot", () => {
   let damaged: Uint8Array | null = null;
   const { cluster, leader, straggler } = withStraggler({
     raft: { trailingEntries: 30 },

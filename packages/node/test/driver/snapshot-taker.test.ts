@@ -169,7 +169,7 @@ test("SnapshotTaker: a small state is snapshotted only when the log reaches the 
   assert.equal(scene.takingAfter(8, 100), 8);
 });
 
-test("SnapshotTaker: log bytes do not count toward the threshold while the state machine references them", () => {
+test("log entries whose buffers the state machine still references do not count toward the log size that triggers a snapshot", () => {
   const scene = new TakerFixture();
   scene.machine.borrowedBytes = 5000;
   assert.equal(scene.takingAfter(1, 5000), null);
@@ -177,7 +177,7 @@ test("SnapshotTaker: log bytes do not count toward the threshold while the state
   assert.equal(scene.takingAfter(2, 1), 2);
 });
 
-test("SnapshotTaker: a log at 16 times its limit is compacted, even if the state machine references its bytes", () => {
+test("a snapshot is taken once the log reaches 16 times its size limit, even if the state machine still references the log's buffers", () => {
   const scene = new TakerFixture();
   scene.machine.borrowedBytes = 15_000;
   assert.equal(scene.takingAfter(1, 15_000), null);
@@ -185,7 +185,7 @@ test("SnapshotTaker: a log at 16 times its limit is compacted, even if the state
   assert.equal(scene.takingAfter(2, 1000), 2);
 });
 
-test("SnapshotTaker: log bytes that the state references do not reduce the log kept for a lagging follower", () => {
+test("log entries whose buffers the state machine references do not count against the log size retained for a lagging follower", () => {
   const scene = new TakerFixture();
   scene.awaitedBytes = 1;
   scene.machine.borrowedBytes = 18_000;
@@ -193,7 +193,7 @@ test("SnapshotTaker: log bytes that the state references do not reduce the log k
   assert.equal(scene.takingAfter(2, 1000), 2);
 });
 
-test("SnapshotTaker: log bytes that grew the state count toward the threshold only once the state shrinks", () => {
+test("log entries that enlarged the state count toward the log size that triggers a snapshot only once the state shrinks again", () => {
   const scene = new TakerFixture(LIMIT);
   scene.machine.grownBytes = 2 * LIMIT;
   assert.equal(scene.takingAfter(1, 2 * LIMIT), null);
@@ -218,7 +218,7 @@ test("SnapshotTaker: an explicitly configured log limit is not extended for a gr
   }
 });
 
-test("SnapshotTaker: bytes that both grew the state and are referenced by it are deducted from the log size once", () => {
+test("snapshot threshold: log bytes are discounted only once, even if they both enlarged the state and are still referenced by it", () => {
   const scene = new TakerFixture(LIMIT);
   Object.assign(scene.machine, { borrowedBytes: LIMIT, grownBytes: LIMIT });
   assert.equal(scene.takingAfter(1, 2 * LIMIT), 1);
@@ -233,7 +233,7 @@ test("SnapshotTaker: delays a snapshot while the state machine is freeing memory
   assert.equal(scene.taker.takingIndex, 1);
 });
 
-test("SnapshotTaker: freeing memory delays each snapshot only until the log has doubled", () => {
+test("a snapshot that waits for the state machine to free memory is delayed only until the log has doubled in size", () => {
   const scene = new TakerFixture();
   scene.machine.isFreeing = true;
   for (const [first, bytes] of [
@@ -299,7 +299,7 @@ function continuesAfter(scene: TakerFixture, silenceMs: number): boolean {
   return scene.calls.length === 1;
 }
 
-test("SnapshotTaker: a large snapshot pauses when no entry is applied for twice the usual interval", () => {
+test("writing a large snapshot pauses when no entry has been applied for twice the usual interval between entries", () => {
   assert.equal(continuesAfter(underLoad(70, 5), 9), true);
   assert.equal(continuesAfter(underLoad(70, 5), 11), false);
   assert.equal(continuesAfter(underLoad(70, 20), 39), true, "that is this disk's pace");
@@ -335,7 +335,7 @@ test("SnapshotTaker: stopping a paused snapshot leaves no file", () => {
   assert.deepEqual([scene.calls.length, scene.files.count], [0, 0]);
 });
 
-test("SnapshotTaker: an early snapshot starts only with new entries, free disk space and no snapshot running", () => {
+test("a snapshot requested ahead of schedule starts only if there are new entries, enough disk space and no snapshot in progress", () => {
   const scene = new TakerFixture();
   const startEarly = (): unknown => [scene.taker.startEarly(), scene.taker.takingIndex];
   assert.deepEqual(startEarly(), [false, null]);

@@ -121,7 +121,7 @@ test("startNode: a node on a stale copy of a data directory stops, and the error
   );
 });
 
-test("startNode: wiped members that bootstrapped while all peers were down stop when an intact member returns", async (t) => {
+test("wiped members that bootstrapped again while their peers were down shut down once a member with intact data returns", async (t) => {
   const members = await EmbeddedMembers.prepare(t, 3);
   await Promise.all((await members.startThree()).map((node) => node.stop()));
   for (const id of ["a", "b"]) members.wipe(id);

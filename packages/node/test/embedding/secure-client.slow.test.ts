@@ -147,7 +147,7 @@ test("an idle watch of a user limited to one prefix is not disconnected by the c
   );
 });
 
-test("revoking a user's role fails both a held lock and a waiting lock call with permissionDenied", async (t) => {
+test("revoking a user's role fails both a held lock and a waiting lock call with a 'permissionDenied' error", async (t) => {
   const [client] = await userWithFile(t, "locker");
   const lock = await client.lock("locker/lock", LONG);
   const ended = assert.rejects(client.lock("locker/lock", LONG), { code: "permissionDenied" });
@@ -160,7 +160,7 @@ test("revoking a user's role fails both a held lock and a waiting lock call with
   assert.equal(await abortCode(lock.signal), "permissionDenied");
 });
 
-test("watches, mirrors, registrations and leases recover when a revoked certificate is replaced later", async (t) => {
+test("watches, client-side caches, service registrations and leases recover when a revoked certificate is replaced later", async (t) => {
   const [client, path, serial] = await userWithFile(t, "late");
   const space = client.namespace("late/");
   const watch = space.watch("a", { timeoutMs: Infinity });
@@ -213,7 +213,7 @@ test("a client keeps working when its password is reset to the same value, and f
   assert.equal((await admin.get("ann/a")).found?.text(), "2");
 });
 
-test("a user with a password writes through a follower that forwards", async (t) => {
+test("a user who logs in with a password can write through a follower that forwards requests to the leader", async (t) => {
   await addUser("far", PASSWORD);
   const follower = await eventually("a follower", async () => {
     const statuses = await Promise.all(endpoints.map((endpoint) => admin.status(endpoint)));

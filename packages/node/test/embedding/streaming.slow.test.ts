@@ -15,7 +15,7 @@ import { EmbeddedMembers, FREQUENT_SNAPSHOTS, LONG_TIMEOUT, send } from "./embed
 const settings = FREQUENT_SNAPSHOTS;
 
 for (const end of ["finishes", "is stopped"]) {
-  test(`streaming snapshots: a member has no state hash and is not caught up during a load that ${end}`, async (t) => {
+  test(`a member reports no state hash and is not caught up while it loads a streamed snapshot (the load ${end})`, async (t) => {
     const members = await EmbeddedMembers.prepare(t, 3);
     const start = (id: string, application = new Lines()): Promise<RunningNode> =>
       members.start(id, { settings }, (options) => startNode({ ...options, application }));

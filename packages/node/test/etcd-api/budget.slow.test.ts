@@ -193,7 +193,7 @@ budgetTest(
 );
 
 budgetTest(
-  "a large gzip request is inflated off the main thread, and counts against the budget until inflated",
+  "a large gzip request is decompressed off the main thread, and counts against the memory limit until that is done",
   async (t) => {
     const zlib = process.getBuiltinModule("node:zlib");
     const session = await openSession(t, ADMIN);
@@ -274,7 +274,7 @@ budgetTest(
 );
 
 budgetTest(
-  "an unauthenticated client that does not read replies gets backpressure, and uses none of the users' budget",
+  "an unauthenticated client that does not read replies gets backpressure, and uses no memory meant for logged-in users",
   async (t) => {
     const session = await openSession(t, ANONYMOUS, { initialWindowSize: 0 });
     const requests = Buffer.concat(
@@ -417,7 +417,7 @@ budgetTest(
 );
 
 budgetTest(
-  "near the login deadline, a health probe's connection is closed after a reply, never during a request",
+  "a health probe's connection that nears the time limit for logging in is closed after a reply, never during a request",
   async (t) => {
     const added = t.mock.method(LoginDeadlines.prototype, "add");
     const agent = new Agent({ ...ANONYMOUS, keepAlive: true });

@@ -130,7 +130,7 @@ test("etcd reads: a serializable read at a lagging follower sees the writes that
   assert.deepEqual([text(reply.kvs[0]?.value), revisionOf(reply)], ["new", revision]);
 });
 
-test("etcd Lock: a cancelled call whose write arrives after its retry does not delete the retry's key", async () => {
+test("etcd Lock: if a cancelled call's write arrives after the client has retried, the retry's lock key is not deleted", async () => {
   const leader = await cluster.leader();
   const [slow, quick, name] = [clientAt(leader, 1), clientAt(leader, 2), bytes("late")];
   const [held, lease, other] = [await grant(slow), await grant(slow), await grant(slow)];

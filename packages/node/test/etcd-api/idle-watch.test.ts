@@ -111,7 +111,7 @@ test("Watch: an idle watch can resume from before an automatic compaction, but n
   assert.deepEqual(store.resume("config", 4), ["6 put config"]);
 });
 
-test("Watch: after loading a snapshot older than store level 7, a watch from a compacted revision is cancelled", () => {
+test("Watch: after loading a snapshot in a store format older than version 7, a watch from a compacted revision is cancelled", () => {
   const store = new CompactedStore(6);
   store.age();
   assert.deepEqual(store.resume("a", 2), []);
@@ -188,7 +188,7 @@ test("Watch: watches of large ranges catch up while the store compacts, with one
   assert.ok(workOf(times(20, (at) => `k/..k0${at}`)) < 30 * alone);
 });
 
-test("Watch: a prev_kv watch gets a compacted put without its previous value, and a compacted delete cancels it", () => {
+test("Watch: with prev_kv, a compacted put is delivered without its previous value, and a compacted delete cancels the watch", () => {
   const store = new CompactedStore();
   for (const key of ["a", "b", "b"]) store.put(key);
   store.delete("a");
@@ -199,7 +199,7 @@ test("Watch: a prev_kv watch gets a compacted put without its previous value, an
   assert.deepEqual(store.resume("a", 5), ["5 delete a"]);
 });
 
-test("Watch: the summary of compacted deletes does not cover unrelated prefixes, for common key layouts", () => {
+test("Watch: the key ranges that record where deletes were compacted do not include unrelated prefixes, for common key layouts", () => {
   const shapes: [churn: (id: string, at: number) => string[], quiet: string][] = [
     [(id) => ["spec", "status", "owner"].map((name) => `/jobs/${id}/${name}`), "/"],
     [(id, at) => [`/registry/pods/ns-${at % 900}/web-${id}`], "/registry/"],

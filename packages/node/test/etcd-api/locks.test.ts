@@ -73,7 +73,7 @@ test("etcd Lock: cancelling a waiting call deletes its key", async () => {
   assert.deepEqual(keysOf(await client.call("Range", under("cancel"))), [holder.key]);
 });
 
-test("etcd Lock: a call that is cancelled after its retry started does not delete the retry's key", async () => {
+test("etcd Lock: cancelling a call after the client has retried it does not delete the retry's lock key", async () => {
   const [holder, first] = [await queueUp("retry"), await queueUp("retry")];
   const other = await queueUp("retry");
   const retry = await queueUp("retry", first.lease);
@@ -95,7 +95,7 @@ test("etcd Lock: the key contains the lease ID in signed hex, and a call without
   assert.equal((await client.call("LeaseTimeToLive", { id })).grantedTtl, 60);
 });
 
-test("etcd Lock: waits for a lock of the native client", async () => {
+test("etcd Lock: waits while the same lock is held by a client of Quorate's native API", async () => {
   await using native = new QuorateClient({
     endpoints: cluster.nativeEndpoints,
     timeoutMs: GENEROUS_MS,

@@ -36,7 +36,7 @@ test("etcd API: a require-leader stream is admitted during an election, but not 
   }
 });
 
-test("etcd API: a member that has stopped applying ends and rejects watches, but admits writes and keep-alives", () => {
+test("etcd API: a member that has stopped applying entries closes and rejects watches, but accepts writes and keep-alives", () => {
   const calls = new OpenCalls({
     clock: new SimClock(),
     electionTimeoutMs: 300,

@@ -98,7 +98,7 @@ async function accessResult(
   return REFUSAL.exec(text)?.[1] ?? "allowed";
 }
 
-test("permissions on etcd's API", async (t) => {
+test("the etcd API enforces user permissions", async (t) => {
   const cluster = await UsersCluster.start(t, 1, { hasKey: true, etcdListen: "0" });
   const endpoint = cluster.first.etcdAddress ?? "";
   const callers = await callersOf(cluster);

@@ -40,7 +40,7 @@ test("etcd-advertise: defaults to the node's own host, and must be reachable", (
   assert.throws(() => urlOf(undefined, "lb:80"), /etcd-listen/u);
 });
 
-test("etcd port: a port in use fails the start without creating data, and before init only health probes work", async (t) => {
+test("etcd port: startup fails without creating data if the port is in use, and an uninitialized node serves only health probes", async (t) => {
   const [local] = await localConfigs(t, 3);
   const [port] = await freePorts(1);
   const config = { ...local, etcdListen: String(port), bootstrap: false, autoJoin: true };

@@ -57,7 +57,7 @@ test("etcd Txn: a read-only transaction may return as many keys as a Range, from
   await assert.rejects(client.call("Txn", { compare: [allAreNew], success: [future] }), /future/u);
 });
 
-test("etcd Txn: a read-only branch is exempt from the reply limit for writes, even if the other branch writes", async () => {
+test("etcd Txn: the reply size limit for writes does not apply if the executed branch is read-only, even if the other branch writes", async () => {
   const write = { requestPut: pair("written") };
   const reply = await client.call("Txn", {
     compare: [noneIsNew],
@@ -85,7 +85,7 @@ test("etcd Txn: a write that is too large is not tried again while the store is 
   });
 });
 
-test("etcd Txn: compares over the scan limit are rejected if a branch writes, and allowed if read-only", async () => {
+test("etcd Txn: comparisons that scan too many keys are rejected if a branch writes, but allowed in a read-only transaction", async () => {
   const success = times(4, () => ({ requestTxn: { compare: times(100, () => allAreNew) } }));
   const request = { compare: [allAreNew], success, failure: [{ requestPut: pair("written") }] };
   await assert.rejects(client.call("Txn", request), { code: Code.invalidArgument });

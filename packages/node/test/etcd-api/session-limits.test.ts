@@ -89,7 +89,7 @@ test("the HTTP/2 stream limit tracks the number of long-lived calls, with few SE
   assert.equal(sent.at(-1)?.maxConcurrentStreams, 128);
 });
 
-test("a user's concurrent large uploads are capped, but buffers of queued uploads do not block the first upload", () => {
+test("a user's concurrent large requests are limited, but data buffered for queued requests does not block the first request", () => {
   const { account } = recordingSessions().open();
   const isGranted = (): boolean => {
     const need = { use: "requests", bytes: 2 * MIB, isEssential: false, isUpload: true } as const;
@@ -123,7 +123,7 @@ function fullUploads(keepsWaiting?: () => boolean) {
   return { clock, warnings, uploads, reserve, waiting: reserve() };
 }
 
-test("slow request uploads stop blocking the same user's queued uploads after a timeout", () => {
+test("after a timeout, slowly uploaded requests no longer block the same user's queued requests", () => {
   const { clock, warnings, uploads, reserve, waiting } = fullUploads();
   for (const held of uploads) held.startSlowTimer(clock);
   clock.pass(400);
@@ -154,7 +154,7 @@ test("a large put enlarges the HTTP/2 window, and a backlog of unfinished reques
   assert.equal(await put(session, 1), "0");
 });
 
-test("open streams raise their connection's stream limit, until the memory budget rejects further streams", async (t) => {
+test("a connection's HTTP/2 stream limit grows as streams are opened, until there is no memory for more streams", async (t) => {
   const session = await rawSession(t, endpoint);
   let refusal = "";
   const watch = (): Promise<unknown> =>

@@ -116,7 +116,7 @@ function setUpDeadlines(room = Infinity): {
   return { clock, deadlines, seen, add };
 }
 
-test("login deadline: an unauthenticated connection is told to reconnect, then closed unless it has logged in", () => {
+test("a connection that does not log in within the time limit is told to reconnect, then closed unless it has logged in by then", () => {
   const { clock, deadlines, seen, add } = setUpDeadlines();
   const [idle, late, early] = [add("idle"), add("late"), add("early")];
   add("hashed", "host a", "served");
@@ -135,7 +135,7 @@ test("login deadline: an unauthenticated connection is told to reconnect, then c
   ]);
 });
 
-test("login deadline: at capacity, the least active unauthenticated connection is evicted, from the same host first", () => {
+test("when there are too many unauthenticated connections, the least active is closed, preferably one from the new client's host", () => {
   const { clock, deadlines, seen, add } = setUpDeadlines(4);
   add("other", "host b");
   add("login", "host a", "served");
@@ -158,7 +158,7 @@ test("login deadline: at capacity, the least active unauthenticated connection i
   ]);
 });
 
-test("protocol overhead: counts received bytes minus a capped allowance for requests, responses and elapsed time", () => {
+test("flood detection: a connection's overhead is its received bytes minus a capped allowance for requests, responses and time", () => {
   const socket = { bytesRead: 0, bytesWritten: 0 };
   const overhead = new Overhead(socket, 0);
   Object.assign(socket, { bytesRead: 10_000, bytesWritten: 1000 });
@@ -171,7 +171,7 @@ test("protocol overhead: counts received bytes minus a capped allowance for requ
   assert.equal(overhead.measure(1000), 1024 * 1024);
 });
 
-test("protocol overhead: a sender's connections share a fixed limit, and exceeding it closes the noisiest", () => {
+test("flood detection: if a sender's connections together exceed the protocol overhead limit, the worst connection is closed", () => {
   const clock = new SimClock();
   const poll = new OverheadPoll(clock, OVERHEAD.strangers);
   const closed: string[] = [];

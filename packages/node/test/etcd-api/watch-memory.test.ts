@@ -37,7 +37,7 @@ const keysOf = (responses: WatchResponse[]): string[] =>
 
 const ALL = ["k-before", ...times(KEYS, (at) => textOf(keyAt("k", at))), "k-after"];
 
-test("Watch memory: a large revision is delivered although the user's idle connections hold much of the budget", () => {
+test("Watch: a revision with large events is delivered even if the user's idle connections use much of the available memory", () => {
   const { store, watch, write } = setUp();
   const client = watch();
   store.account.charge("connections", 3.5 * MIB);
@@ -59,7 +59,7 @@ test("Watch memory: closing the stream while a large revision is being encoded f
   assert.equal(store.budget.usedBytes, 0);
 });
 
-test("Watch memory: many watchers of a large revision share a small budget, and each gets every event once", () => {
+test("Watch: with little memory available, many watchers of a large revision each get every event exactly once", () => {
   for (const fragment of [false, true]) {
     const { store, watch, write } = setUp();
     const clients = times(16, () => watch({ fragment }));
@@ -95,7 +95,7 @@ test("Watch memory: a watch that waits for memory holds no buffers, and its stre
   assert.equal(store.budget.users.usage.replies, 0);
 });
 
-test("Watch memory: a revision that cannot fit in the budget cancels the watch, unless `fragment` is set", () => {
+test("Watch: a revision too large for the memory limit cancels the watch, unless `fragment` is set", () => {
   const { store, watch, write } = setUp();
   const [whole, fragmented] = [watch(), watch({ fragment: true })];
   store.account.charge("connections", 5.5 * MIB);

@@ -214,7 +214,7 @@ test("Watch: progress notifications need progress_notify, and come soon after a 
   assert.deepEqual(client.lines(), ["1@2"]);
 });
 
-test("Watch: a client that stops reading has one response buffered, delays no other client and misses no event", () => {
+test("Watch: if a client stops reading, only one response is buffered for it, no other client is delayed, and no event is lost", () => {
   const store = new WatchedStore();
   const [slow, fast] = [store.open(), store.open()];
   for (const client of [slow, fast]) client.create("a");

@@ -51,7 +51,7 @@ test("KvStateMachine: replies and watch events match the etcd model, across snap
   }
 });
 
-test("a maintenance entry that compacts nothing does not make a later Compact fail", () => {
+test("a periodic housekeeping log entry that compacts nothing does not make a later Compact request fail", () => {
   for (const asked of [new MachineAdapter(), new ModelAdapter()]) {
     const store = new StoreAsEtcd(asked);
     store.advance(1000);

@@ -93,7 +93,7 @@ test("injected faults: each fault expires after its own duration, reports its st
   ]);
 });
 
-test("link fault rules: a rule overrides an injected fault on the same link, and the two expire independently", () => {
+test("fault injection: a link rule overrides another injected fault on the same link, and the two expire independently", () => {
   const { faults, pass, links, timers } = bench();
   faults.aim(LINK, 300);
   faults.setRules([RULE], 100);
@@ -162,7 +162,7 @@ test("message faults: up to 16 MB of held messages are delivered in order when t
   );
 });
 
-test("disk faults: a slow disk delays a write, a full disk holds it until shutdown, and a failing disk never writes", () => {
+test("injected disk faults: a slow disk delays a write, a full disk blocks it until shutdown, and a failing disk never writes", () => {
   for (const [trouble, expected] of [
     ["slow", "write at 30"],
     ["full", "write at 60"],

@@ -31,7 +31,7 @@ async function openBlank(directory: string, nodeId?: string): Promise<BlankDirec
   return blank;
 }
 
-test("blank data directory: is locked while open, and keeps its init reservation when the same node reopens it", async (t) => {
+test("an uninitialized data directory is locked while open, and remembers a pending cluster bootstrap when the same node reopens it", async (t) => {
   const directory = temporaryFolder(t);
   mkdirSync(join(directory, "lost+found"));
   const first = await openBlank(directory);
@@ -44,7 +44,7 @@ test("blank data directory: is locked while open, and keeps its init reservation
   await second.close();
 });
 
-test("blank data directory: may contain the compile cache, but no other folder", async (t) => {
+test("uninitialized data directory: may contain the compile cache, but no other folder", async (t) => {
   for (const caches of [".cache", "cache", ""]) {
     const directory = temporaryFolder(t);
     mkdirSync(join(directory, caches, "quorate-compiled"), { recursive: true });
@@ -54,7 +54,7 @@ test("blank data directory: may contain the compile cache, but no other folder",
   }
 });
 
-test("blank data directory: a restore gives it the backup's format version and the supplied peer records", async (t) => {
+test("restoring into an uninitialized data directory stores the backup's format version and the given peer identities", async (t) => {
   const directory = temporaryFolder(t);
   const blank = await openBlank(directory);
   const snapshot = new KvSnapshot(
@@ -82,7 +82,7 @@ test("blank data directory: a restore gives it the backup's format version and t
   assert.deepEqual(storage.peerIdentity("(hold)"), row);
 });
 
-test("blank data directory: no waiting record remains once the node has become a member", async (t) => {
+test("the file that marks a data directory as uninitialized is gone once the node has become a member", async (t) => {
   const directory = join(temporaryFolder(t), "new");
   const blank = await openBlank(directory);
   blank.save(RESERVED);
@@ -95,7 +95,7 @@ test("blank data directory: no waiting record remains once the node has become a
   assert.ok(staysLearner(directory));
 });
 
-test("blank data directory: detects that another directory has replaced it at the same path", async (t) => {
+test("uninitialized data directory: detects that another directory has replaced it at the same path", async (t) => {
   const directory = join(temporaryFolder(t), "data");
   const blank = await openBlank(directory);
   t.after(() => blank.close());
@@ -107,7 +107,7 @@ test("blank data directory: detects that another directory has replaced it at th
   assert.equal(blank.isCovered(), true);
 });
 
-test("blank data directory: a directory with unrelated files or partial node data is rejected", async (t) => {
+test("uninitialized data directory: a directory with unrelated files or partial node data is rejected", async (t) => {
   const directory = temporaryFolder(t);
   writeFileSync(join(directory, "notes.txt"), "");
   await assert.rejects(open(directory), { code: "notEmpty" });
@@ -116,7 +116,7 @@ test("blank data directory: a directory with unrelated files or partial node dat
   assert.deepEqual(readdirSync(directory).toSorted(), ["notes.txt", "snapshots"]);
 });
 
-test("blank data directory: a node may be renamed until it has accepted an init reservation", async (t) => {
+test("an uninitialized node may be renamed until it has agreed to take part in a cluster bootstrap", async (t) => {
   const directory = temporaryFolder(t);
   const first = await openBlank(directory);
   first.save({ ...RESERVED, reservations: [] });
@@ -126,7 +126,7 @@ test("blank data directory: a node may be renamed until it has accepted an init 
   assert.equal(renamed.record, null);
 });
 
-test("blank data directory: a corrupt init reservation fails its checksum", async (t) => {
+test("an uninitialized data directory detects a corrupt record of a pending cluster bootstrap by its checksum", async (t) => {
   const directory = temporaryFolder(t);
   const blank = await openBlank(directory);
   blank.save(RESERVED);
@@ -140,7 +140,7 @@ test("blank data directory: a corrupt init reservation fails its checksum", asyn
   await assert.rejects(open(directory), { code: "damaged", message: /checksum/u });
 });
 
-test("blank data directory: a directory in which raft.db appears just before locking is not treated as blank", async (t) => {
+test("uninitialized data directory: a directory in which raft.db appears just before locking is not treated as blank", async (t) => {
   const directory = temporaryFolder(t);
   mockBuiltin(t, fs, "accessSync", () => writeFileSync(join(directory, "raft.db"), ""));
   assert.equal(await open(directory), null);

@@ -53,7 +53,7 @@ async function refusalOf(site: SimSite, send: Parameters<SimSite["request"]>[0])
 }
 
 for (let seed = 1; seed <= SEEDS; seed++) {
-  test(`upgrade hold: survives restarts without the setting, member replacements and leader changes (seed ${seed})`, async (t) => {
+  test(`a deferred format upgrade stays deferred across restarts without the setting, member replacements and elections (seed ${seed})`, async (t) => {
     const { site, n1 } = await heldCluster(t, seed);
     const random = new SeededRandom(`hold ${seed}`);
     site.keepConfirming();
@@ -82,14 +82,14 @@ for (let seed = 1; seed <= SEEDS; seed++) {
   });
 }
 
-test("upgrade hold: without hold-upgrades, the newest data format is enabled immediately", async (t) => {
+test("the newest data format is enabled immediately unless the hold-upgrades setting defers it", async (t) => {
   const three = threeHosts(t);
   three.site.chooseBackup = () => simBackup({ a: "1" }, {}, PREVIOUS_LEVEL);
   await founded(t, three);
   await untilAll(three.site, NEWEST, false);
 });
 
-test("upgrade hold: finishUpgrade needs every member up, supports a dry run and is idempotent", async (t) => {
+test("finishing a deferred format upgrade requires every member to be up, supports a dry run and is idempotent", async (t) => {
   const { site, n3 } = await heldCluster(t);
   n3.crash();
   await site.testbed.runFor(3000);
@@ -108,7 +108,7 @@ test("upgrade hold: finishUpgrade needs every member up, supports a dry run and 
   assert.deepEqual(again, { previousFormat: NEWEST, format: NEWEST });
 });
 
-test("upgrade hold: a request that needs the new format fails, and the error names finish-upgrade", async (t) => {
+test("while a format upgrade is deferred, a request that needs the new format fails with an error that suggests 'finish-upgrade'", async (t) => {
   const { site } = await heldCluster(t);
   for (let from = 0; from <= 20_000; from += 125) {
     const success = Array.from({ length: 125 }, (_, at) => op.put(`many/${from + at}`, ""));
@@ -136,7 +136,7 @@ test("upgrade hold: a request that needs the new format fails, and the error nam
   assert.deepEqual(isTimed, [true, false]);
 });
 
-test("upgrade hold: a leader whose finishUpgrade entry is lost rejoins with the new format, and a retry succeeds", async (t) => {
+test("a leader that upgraded its data format can rejoin after its upgrade log entry is lost, and retrying the upgrade succeeds", async (t) => {
   const { site } = await heldCluster(t);
   const leader = site.hosts.find((host) => host.status()?.role === "leader");
   assert.ok(leader !== undefined);
@@ -168,7 +168,7 @@ test("upgrade hold: a leader whose finishUpgrade entry is lost rejoins with the 
   await site.checkWrites();
 });
 
-test("upgrade hold: survives a quorum recovery that loses the only member with hold-upgrades set", async (t) => {
+test("a format upgrade stays deferred after a recovery from quorum loss, even if the only member configured to defer it is lost", async (t) => {
   const { site, n1, n2, n3 } = await heldCluster(t);
   const { scheduler, streams } = site.testbed;
   for (const host of [n1, n2]) host.swapDisk();
@@ -191,7 +191,7 @@ test("upgrade hold: survives a quorum recovery that loses the only member with h
 });
 
 for (const entries of [1, 2, 3]) {
-  test(`upgrade hold: a new cluster gets the newest format even if its leader dies at entry ${entries}`, async (t) => {
+  test(`with upgrades deferred, a new cluster still gets the newest data format, even if its leader dies at entry ${entries}`, async (t) => {
     const { site } = threeHosts(t);
     for (const host of site.hosts) setHold(host, true);
     site.startAll();

@@ -23,7 +23,7 @@ async function initCutFrom(site: SimSite, hosts: readonly SimNode[]): Promise<Si
   return run;
 }
 
-test("init: nodes without data wait for init, and reject clients with an error that names the command", async (t) => {
+test("quorate init: nodes without data wait for init, and reject clients with an error that names the command", async (t) => {
   const { site, n1 } = threeHosts(t);
   site.startAll();
   const refusals: unknown[] = [];
@@ -37,7 +37,7 @@ test("init: nodes without data wait for init, and reject clients with an error t
   assert.match(String(refusal), /is waiting for quorate init/u);
 });
 
-test("init: a second call changes nothing", async (t) => {
+test("quorate init: a second call changes nothing", async (t) => {
   const { site } = await founded(t);
   const volumes = site.hosts.map(({ volume }) => volume.member);
   assert.equal(succeeded(await site.initialize()).isNew, false);
@@ -46,7 +46,7 @@ test("init: a second call changes nothing", async (t) => {
   await site.checkWrites();
 });
 
-test("init: two concurrent calls both succeed and create a single cluster", async (t) => {
+test("quorate init: two concurrent calls both succeed and create a single cluster", async (t) => {
   for (let seed = 0; seed < sampled(4); seed++) {
     const { site, n3 } = threeHosts(t, seed);
     site.startAll();
@@ -60,7 +60,7 @@ test("init: two concurrent calls both succeed and create a single cluster", asyn
   }
 });
 
-test("init: fails without reserving any node if a listed node is down", async (t) => {
+test("quorate init: if a listed node is down, fails without committing any node to the new cluster", async (t) => {
   const { site, n1, n2 } = threeHosts(t);
   n1.start();
   n2.start();
@@ -70,7 +70,7 @@ test("init: fails without reserving any node if a listed node is down", async (t
   assert.ok(!site.hosts.some((host) => isReserved(host)));
 });
 
-test("init: fails if the nodes' initial-cluster settings differ", async (t) => {
+test("quorate init: fails if the nodes' initial-cluster settings differ", async (t) => {
   const { site, n3 } = threeHosts(t);
   n3.settings = { ...n3.settings, initialCluster: n3.settings.initialCluster.slice(1) };
   site.startAll();
@@ -81,7 +81,7 @@ test("init: fails if the nodes' initial-cluster settings differ", async (t) => {
 });
 
 for (const fault of ["crash", "wipe"] as const) {
-  test(`init: a retry succeeds after the command is killed at any step, together with a node ${fault}`, async (t) => {
+  test(`quorate init: a retry succeeds after the command is killed at any step, together with a node ${fault}`, async (t) => {
     // Three reservations, then three directories.
     for (let step = 1; step <= 6; step++) {
       const { site } = threeHosts(t, step);
@@ -102,7 +102,7 @@ for (const fault of ["crash", "wipe"] as const) {
   });
 }
 
-test("init: once one node has bootstrapped, the other nodes follow even if the command dies", async (t) => {
+test("quorate init: once one node has bootstrapped, the other nodes follow even if the command dies", async (t) => {
   const { site, n1, n2, n3 } = threeHosts(t);
   const run = await initCutFrom(site, [n2, n3]);
   await site.until("n1 has founded", () => n1.volume.member !== null);
@@ -111,7 +111,7 @@ test("init: once one node has bootstrapped, the other nodes follow even if the c
   assert.deepEqual(memberIds(site), ["n1", "n2", "n3"]);
 });
 
-test("init: a delayed message from an earlier call cannot create a second cluster", async (t) => {
+test("quorate init: a delayed message from an earlier call cannot create a second cluster", async (t) => {
   const { site, n1, n2, n3 } = threeHosts(t);
   const { streams } = site.testbed;
   const early = await initCutFrom(site, [n1, n2, n3]);
@@ -133,7 +133,7 @@ test("init: a delayed message from an earlier call cannot create a second cluste
   assert.deepEqual(memberIds(site), ["n1", "n2", "n3"]);
 });
 
-test("init: does not create an empty cluster after two of three disks are wiped", async (t) => {
+test("quorate init: does not create an empty cluster after two of three disks are wiped", async (t) => {
   const { site, n1, n2, n3 } = await founded(t);
   wipe(n1, n2);
   await site.testbed.runFor(3 * SIM_REPLACE_MS);
@@ -146,7 +146,7 @@ test("init: does not create an empty cluster after two of three disks are wiped"
   assert.ok([n1, n2].every((host) => host.volume.member === null && !isReserved(host)));
 });
 
-test("init: fails if a node holds a reservation for an earlier cluster that may have run without it", async (t) => {
+test("quorate init: fails if a node had agreed to bootstrap an earlier cluster, which may have run without that node", async (t) => {
   const { site, n1, n2, n3 } = threeHosts(t);
   const run = await initCutFrom(site, [n3]);
   n3.crash();
@@ -162,7 +162,7 @@ test("init: fails if a node holds a reservation for an earlier cluster that may 
   assert.ok(site.hosts.every(({ volume }) => volume.member === null));
 });
 
-test("init: fails while a member outside initial-cluster still has the cluster's data", async (t) => {
+test("quorate init: fails while a member outside initial-cluster still has the cluster's data", async (t) => {
   const { site, n1, n2, n3 } = await founded(t);
   site.addHost({ name: "n4", machine: "n4" }).start();
   await site.untilVoters();

@@ -28,7 +28,7 @@ function hostOfLeader(site: SimSite): SimNode {
   return host;
 }
 
-test("joining: a wiped node replaces its old member only after that member has been silent for the timeout", async (t) => {
+test("a wiped node replaces its former member identity only after that member has been unresponsive for a timeout", async (t) => {
   const { site, n3 } = await founded(t);
   wipe(n3);
   await site.testbed.runFor(SIM_REPLACE_MS - 500);
@@ -201,7 +201,7 @@ test("joining: a cluster created with --bootstrap can switch to auto-join", asyn
 });
 
 for (const side of ["leader", "joiner"] as const) {
-  test(`joining: with auto-replace off on the ${side}, a wiped node prints the member replace command`, async (t) => {
+  test(`with automatic replacement disabled on the ${side}, a wiped node prints the 'member replace' command to run`, async (t) => {
     const three = threeHosts(t);
     const { site, n1, n2, n3 } = three;
     for (const host of side === "leader" ? [n1, n2] : [n3]) {
@@ -235,7 +235,7 @@ test("joining: a node picks a new id if its first id was removed before the node
   assert.notEqual(n4.volume.member?.id, id);
 });
 
-test("joining: a data directory that a volume is mounted over during the join request gets no member data", async (t) => {
+test("if a volume is mounted over a node's data directory during its join request, no member data is written there", async (t) => {
   const { site } = await founded(t);
   const n4 = site.addHost({ name: "n4", machine: "n4" });
   const [late, covered] = [n4.swapDisk(), n4.volume];

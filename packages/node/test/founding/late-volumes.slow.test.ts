@@ -55,7 +55,7 @@ for (const [size, limit] of [
   [5, 2],
   [7, 3],
 ] as const) {
-  test(`late volume mounts: at most ${limit} of ${size} members are auto-replaced, so the quorum survives the mounts`, async (t) => {
+  test(`if nodes boot before their volumes are mounted, at most ${limit} of ${size} are replaced automatically, which keeps the quorum`, async (t) => {
     const site = await foundedWith(t, size);
     const mounts = [];
     for (const host of site.hosts.slice(0, limit)) {
@@ -77,7 +77,7 @@ for (const [size, limit] of [
   });
 }
 
-test("late volume mounts: an unresponsive voter counts against the limit on automatic replacements", async (t) => {
+test("an unresponsive voter counts against the limit on how many members may be replaced automatically", async (t) => {
   const site = await foundedWith(t, 5);
   const [n1, n2, n3] = site.hosts;
   assert.ok(n1 !== undefined && n2 !== undefined && n3 !== undefined);
@@ -92,7 +92,7 @@ test("late volume mounts: an unresponsive voter counts against the limit on auto
 });
 
 for (const way of ["promote", "force"] as const) {
-  test(`late volume mounts: a removal that makes the quorum depend on unconfirmed replacements needs ${way}`, async (t) => {
+  test(`removing a member requires '${way}' if the quorum would then depend on replacement members that no operator has confirmed`, async (t) => {
     const site = await foundedWith(t, 5);
     for (const host of site.hosts.slice(3)) {
       wipe(host);
@@ -117,7 +117,7 @@ for (const way of ["promote", "force"] as const) {
   });
 }
 
-test("late volume mounts: an operator can confirm a member replacement in advance or afterwards", async (t) => {
+test("an operator can confirm the replacement of a member that lost its data, either in advance or afterwards", async (t) => {
   const { site, n1, n2, n3 } = await founded(t);
   wipe(n3);
   await site.untilVoters();
@@ -137,7 +137,7 @@ test("late volume mounts: an operator can confirm a member replacement in advanc
   assert.deepEqual(provisionalIds(site), [n1.volume.member?.id]);
 });
 
-test("late volume mounts: a node whose old volume appears after it was replaced rejoins once the volume is wiped", async (t) => {
+test("a node whose old volume is mounted only after the node was replaced can rejoin once that volume is wiped", async (t) => {
   const { site, n3 } = await founded(t);
   const mount = bootLate(n3);
   await site.untilVoters();
@@ -148,7 +148,7 @@ test("late volume mounts: a node whose old volume appears after it was replaced 
   await site.checkWrites();
 });
 
-test("late volume mounts: a removed host that boots without data is subject to the limit on automatic replacements", async (t) => {
+test("a removed host that boots without data needs an operator to rejoin once the limit on automatic replacements is reached", async (t) => {
   const { site, n1, n2, n3 } = await founded(t);
   const n4 = site.addHost({ name: "n4", machine: "n4" });
   n4.start();
@@ -164,7 +164,7 @@ test("late volume mounts: a removed host that boots without data is subject to t
   await site.untilVoters();
 });
 
-test("late volume mounts: a waiting node resumes from its volume once mounted, without a membership change", async (t) => {
+test("a node that boots before its volume is mounted resumes from that volume once it appears, without a membership change", async (t) => {
   const { site, n3 } = await founded(t);
   const mount = bootLate(n3);
   await site.testbed.runFor(SIM_REPLACE_MS / 2);
@@ -177,7 +177,7 @@ test("late volume mounts: a waiting node resumes from its volume once mounted, w
 
 for (const isConfirmed of [false, true]) {
   const successor = isConfirmed ? "a confirmed replacement member" : "a replacement member";
-  test(`late volume mounts: ${successor} is removed if the original volume appears just as it is added`, async (t) => {
+  test(`${successor} is removed again if the original member's volume is mounted just as the replacement is added`, async (t) => {
     const { site, n2, n3 } = await founded(t);
     if (isConfirmed) {
       wipe(n2);

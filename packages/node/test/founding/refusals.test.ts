@@ -15,7 +15,7 @@ function reservation({ hosts }: Operator["site"]): FoundRequest {
   return { type: "Found", requestId: 1, step: "reserve", ballot: 1, founders };
 }
 
-test("uninitialized node: rejects init requests that conflict with its data directory, member list or reservation", () =>
+test("an uninitialized node rejects bootstrap requests that conflict with its data directory, its member list or a pending restore", () =>
   operate(3, async ({ site, target, host }) => {
     const reserve = reservation(site);
     const addresses = host(1).settings.initialCluster;
@@ -54,7 +54,7 @@ test("uninitialized node: rejects init requests that conflict with its data dire
     await assert.rejects(replyTo(foreign, address, STATUS), /belongs to cluster \S+, not other/u);
   }));
 
-test("uninitialized node: rejects an init reservation once a volume is mounted over its data directory", () =>
+test("an uninitialized node rejects a bootstrap request once a volume is mounted over its data directory", () =>
   operate(3, async ({ site, target, host }) => {
     const [reserve, { address, volume }] = [reservation(site), host(1)];
     host(1).mount(host(3).swapDisk());
@@ -62,7 +62,7 @@ test("uninitialized node: rejects an init reservation once a volume is mounted o
     assert.deepEqual(volume.record?.reservations, []);
   }));
 
-test("uninitialized node: rejects an init reservation once it has seen that the cluster exists", () =>
+test("an uninitialized node rejects a bootstrap request once it has seen that the cluster already exists", () =>
   operate(2, async ({ site, target, host, sleep }) => {
     await initCluster(target);
     host(1).swapDisk();

@@ -195,7 +195,7 @@ test("restore: nodes reject an upload that does not match the announced backup, 
   succeeded(await site.initialize());
 });
 
-test("restore: a node that lost its staged backup joins as a new member instead of bootstrapping an empty log", async (t) => {
+test("restore: a node that lost its uploaded backup joins as a new member instead of bootstrapping an empty log", async (t) => {
   const { site, n1, n3 } = blankHosts(t, MONDAY);
   let victim = n1;
   const run = await injectFaultAt(site, "created", (first) => {
@@ -252,7 +252,7 @@ test("restore: a node that is being restored does not join the old cluster when 
   assert.match(n3.waiting()?.text ?? "", /is being restored/u);
 });
 
-test("restore: an archive restore starts above the revisions of later archived clusters, and marks them replaced", async (t) => {
+test("restoring an old point from an archive starts above the revisions of newer archived clusters, and marks those as replaced", async (t) => {
   const { site, n1 } = blankHosts(t, MONDAY);
   await injectFaultAt(site, "prepared", (_, init) => kill(site, init));
   // Ahead of the clock, but near enough to the abandoned revision for that to be resumed.

@@ -57,7 +57,7 @@ function helloOfSuccessor(origin: string, changes: Partial<Hello> = {}): Hello {
   return clientHello({ ...who, origin: "successor", replaces: [origin], ...changes });
 }
 
-test("cluster replacement: old daemons exit and refuse to restart, even as a majority, but keep their data", async (t) => {
+test("after a new cluster replaces theirs, old daemons exit and refuse to restart, even if they are a majority, but keep their data", async (t) => {
   const cluster = await Daemons.start(t, { size: 3 });
   const [first, ...others] = cluster.nodes;
   assert.ok(first !== undefined);
@@ -144,7 +144,7 @@ test("cluster replacement: a client switches to the new cluster only through its
   assert.equal((await both.get("colour")).found, null);
 });
 
-test("cluster replacement: a handshake with the maximum number of predecessors and epochs fits in 4 KiB", () => {
+test("a handshake fits in 4 KiB even with the longest possible cluster history and list of replaced clusters", () => {
   const ids = Array.from({ length: 20 }, (_, at) => String(at).padEnd(32, "f"));
   const { replaces = [] } = replacing({ origin: "0".repeat(32), replaces: ids });
   assert.equal(replaces.length, REPLACES_MAX);

@@ -227,7 +227,7 @@ test("data verify: checks the data that an unfinished quorum recovery has set as
   assert.match(String(report["advice"]), /quorate recover --apply ab12 --lost n2,n3$/u);
 });
 
-test("data verify: reports an uninitialized node and its pending restore reservation", async (t) => {
+test("data verify: reports that a node is uninitialized, and which backup it is waiting to restore", async (t) => {
   const directory = join(temporaryFolder(t), "data");
   const blank = await BlankDirectory.open(place.bootstrapOptions(directory));
   const founders = ["n1", "n2"].map((id) => ({ id, incarnation: id }));
@@ -244,7 +244,7 @@ test("data verify: reports an uninitialized node and its pending restore reserva
   });
 });
 
-test("data verify: checks the store of an embedded node without its application", async (t) => {
+test("data verify: checks an embedded node's key-value store without needing the application's state machine", async (t) => {
   const [config] = await localConfigs(t, 1);
   const { dataDirectory, listenAddress } = config;
   const application = { apply: () => Uint8Array.of(7), save: () => Uint8Array.of(1), load() {} };

@@ -42,7 +42,7 @@ test("KvStateMachine: referencing values in log buffers gives the same hash and 
   assert.deepEqual(readAll(borrowing.snapshot()), readAll(copying.snapshot()));
 });
 
-test("KvStateMachine: a value in a log buffer counts in borrowedBytes until it is freed or a snapshot starts", () => {
+test("KvStateMachine: borrowedBytes counts a value that references a log buffer until the value is freed or a snapshot starts", () => {
   const store = new KvStateMachine();
   store.apply(lasting(put(1, "a")));
   store.apply(lasting(put(2, "b")));
@@ -86,7 +86,7 @@ test("KvStateMachine: grownBytes resets when a snapshot is taken or restored", (
   }
 });
 
-test("KvStateMachine: a packed range reply includes values that are stored in log buffers", () => {
+test("KvStateMachine: a compactly encoded range reply includes values that are stored in log buffers", () => {
   const store = new KvStateMachine();
   store.apply(lasting(put(1, "a")));
   store.apply(put(2, "b", 10));

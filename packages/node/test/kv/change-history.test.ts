@@ -112,7 +112,7 @@ test("history: every kind of change keeps its time and user, across snapshots an
   }
 });
 
-test("history: the state hash covers each change's time and user only from store level 8 on", () => {
+test("key history: the state hash covers each change's time and user only in store format version 8 and later", () => {
   const hashOf = (level: number, proposedAtMs: number, principal: Principal | null): string => {
     const { machine } = storeAt(level);
     const data = encodeCommand(put("a"), {
@@ -257,7 +257,7 @@ test("history: an arbitrary cursor returns no keys outside the requested range",
   }
 });
 
-test("history: a full author table evicts deleted users and never reuses their ids", () => {
+test("key history: when the table of users who made writes is full, deleted users are evicted and their ids are never reused", () => {
   assert.ok(AUTHORS_MAX > LIMITS.users.value);
   const authors = new Authors();
   const numberOf = (name: string) =>

@@ -122,7 +122,7 @@ test("KvCommand: version 1 commands from old logs still decode", () => {
   });
 });
 
-test("KvCommand: markEtcdApi matches its golden bytes", () => {
+test("KvCommand: the encoding of the command that enables the etcd API matches its golden bytes", () => {
   const head = "030b00" + "0000000000000000";
   assert.equal(hex(encodeCommand({ kind: "markEtcdApi", isServed: true })), `${head}01`);
   assert.equal(hex(encodeCommand({ kind: "markEtcdApi", isServed: false })), `${head}00`);

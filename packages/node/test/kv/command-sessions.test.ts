@@ -115,7 +115,7 @@ test("application commands: the state hash does not depend on cached replies", (
   assert.equal(members[0]?.machine.stateHash(), members[1]?.machine.stateHash());
 });
 
-test("application commands: below store level 9 retries are not deduplicated, as in 0.3.0", () => {
+test("application commands: before store format version 9, retries are not deduplicated, as in release 0.3.0", () => {
   const member = new Member(8);
   const before = member.machine.stateHash();
   member.send(1);

@@ -25,7 +25,7 @@ test("KvStateMachine: isFreeing is false while a watch pins the compacted versio
   assert.equal(machine.isFreeing, false);
 });
 
-test("KvStateMachine: each new change frees three compacted changes", () => {
+test("KvStateMachine: each new write frees the memory of three compacted key versions", () => {
   const store = compacted();
   const put = { kind: "put", value: bytes("v"), clusterTimeMs: 0, session: null } as const;
   const changes = Array.from({ length: 334 }, (_, at) => ({ ...put, key: bytes(`new/${at}`) }));

@@ -18,7 +18,7 @@ function putIf(operand: number, lease: string | null = null) {
   return { kind: "txn", transaction: transaction ?? assert.fail() } as const;
 }
 
-test("guarded writes: the log has a fixed layout, and a cut or oversized field is invalid", () => {
+test("the compact log encoding of a conditional write has a fixed layout, and a truncated or oversized field is invalid", () => {
   const data = Buffer.from(encodeCommand(putIf(7, "100000002"), GUARDED));
   const layout = "030104 0000000000000001 0043 0001 0000000000000007 0000000100000002 6b 76";
   assert.equal(data.toString("hex"), layout.replaceAll(" ", ""));
@@ -30,7 +30,7 @@ test("guarded writes: the log has a fixed layout, and a cut or oversized field i
   for (const at of [1, 11, 13, 15]) assert.equal(decodeCommand(data.with(at, 8)).kind, "invalid");
 });
 
-test("guarded writes: expanding an entry keeps its time, senders and sessions", () => {
+test("converting compactly encoded conditional writes to general transactions keeps the entry's time, users and sessions", () => {
   const session = { sessionId: 2, serial: 3, ackedBelow: 1 };
   const sent = { session, principal: { kind: "admin" }, proposedAtMs: 2e12 } as const;
   const changes = [
@@ -48,7 +48,7 @@ test("guarded writes: expanding an entry keeps its time, senders and sessions", 
   }
 });
 
-test("guarded writes: a retry in the other encoding gets the first reply, and changes nothing", () => {
+test("a conditional write that is retried in a different log encoding gets the original reply and is not applied again", () => {
   for (const envelopes of [
     [STEPS, GUARDED],
     [GUARDED, STEPS],

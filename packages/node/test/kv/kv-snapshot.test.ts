@@ -61,7 +61,7 @@ test("KvSnapshot: a snapshot taken mid-compaction keeps the applied index and re
   assert.ok(snapshots > 1);
 });
 
-test("KvSnapshot: keeps all sessions last used by the same entry, even if they change during the snapshot", () => {
+test("KvSnapshot: keeps all client sessions whose last activity is at the same log index, even if they change during the snapshot", () => {
   const store = new StoreUnderTest();
   const ids = [1, 2, 3, 4];
   for (const _ of ids) store.apply({ kind: "openSession", ttlMs: 5000 });

@@ -112,7 +112,7 @@ test("large deletes: a conditional range delete runs in bounded steps, and appea
   assert.equal(restarted.changes.end - restarted.changes.placeOf(revision + 1), KEYS + 2);
 });
 
-test("large deletes: are accepted only from store level 7 on, and never with too many prev_kv records", () => {
+test("large range deletes are accepted only in store format version 7 and later, and never with too many prev_kv records", () => {
   const store = new Store(6).load(times(20_001, (at) => put(keyAt("k", at))));
   assert.equal(outcomeOf(store.txn(unconditional(remove(ALL)))), "tooLarge");
   const compares = { ...unconditional(), compare: times(5, () => ALL_EXIST) };
@@ -138,7 +138,7 @@ test("large deletes: a transaction that rescans the same keys many times is reje
   assert.ok(store.machine.work < 6_000_000, `both stop at the limit: ${store.machine.work}`);
 });
 
-test("large deletes: a retry of a delete at the scan limit gets the original result, although the keys are gone", () => {
+test("retrying a range delete of the maximum size returns the original result, although the keys are already gone", () => {
   const store = new Store(7).load(times(10_000, (at) => put(keyAt("k", at))));
   const session = { sessionId: 2 ** 52 + 1, serial: 1, ackedBelow: 1 };
   store.apply({ kind: "openSession", ttlMs: 60_000, sessionId: session.sessionId });
@@ -148,7 +148,7 @@ test("large deletes: a retry of a delete at the scan limit gets the original res
   }
 });
 
-test("large deletes: generated long transactions match the model, with a pause at every step", () => {
+test("large deletes: random long transactions match the reference model when applying them is paused after every step", () => {
   const keys = 400;
   for (let seed = 1; seed <= 4; seed++) {
     const random = new SeededRandom(`long ${seed}`);

@@ -11,7 +11,7 @@ function reloaded(store: StoreUnderTest): KvStateMachine {
   return copy;
 }
 
-test("store level 6: enabling the etcd API moves an empty store to revision 1, exactly once", () => {
+test("store format version 6: enabling the etcd API moves an empty store to revision 1, exactly once", () => {
   const store = storeAt(6);
   store.apply({ kind: "markEtcdApi", isServed: false });
   assert.equal(store.machine.revision, 0);
@@ -32,7 +32,7 @@ test("store level 6: enabling the etcd API moves an empty store to revision 1, e
   assert.equal(reloaded(store).compactRevision, 1);
 });
 
-test("store level 6: enabling the etcd API keeps a non-empty store's revision, and is invalid at level 5", () => {
+test("enabling the etcd API keeps a non-empty store's revision in store format version 6, and is rejected in version 5", () => {
   const written = storeAt(6);
   written.put("a", "1");
   const before = written.machine.stateHash();
@@ -45,7 +45,7 @@ test("store level 6: enabling the etcd API keeps a non-empty store's revision, a
   assert.equal(earlier.machine.revision, 0);
 });
 
-test("store level 6: maximum-size values and their history survive a snapshot", () => {
+test("store format version 6: maximum-size values and their history survive a snapshot", () => {
   const store = storeAt(6);
   const key = filled(4096);
   const values = [1, 2, 3].map((fill) => new Uint8Array(VALUE_MAX_BYTES).fill(fill));

@@ -84,7 +84,7 @@ test("paged ranges: the first count of many keys takes several pages, and later 
   }
 });
 
-test("paged ranges: packed records equal the plain records, and later writes do not change them", () => {
+test("range reads: compactly encoded records decode to the same records as the plain encoding, even after later writes", () => {
   const store = storeOf(3);
   store.apply({ kind: "leaseGrant", leaseId: "a0", ttlMs: 60_000 });
   const leased = put(bytes(keyOf(1)), new Uint8Array(0), { lease: "a0" });

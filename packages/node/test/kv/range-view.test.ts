@@ -117,7 +117,7 @@ function randomSelection(random: SeededRandom, store: Store, keys: number): Rang
   });
 }
 
-test("range view: a reply encoded in slices equals the whole reply, despite concurrent writes and compaction", () => {
+test("a range reply that is encoded incrementally equals one encoded all at once, despite concurrent writes and compaction", () => {
   for (let seed = 0; seed < sampled(60); seed++) {
     const random = new SeededRandom(`slices ${seed}`);
     const store = new Store(random.pick([0, 2 ** 31 - 100, 1.9e15]));
@@ -183,7 +183,7 @@ test("range view: a reply encoded in slices equals the whole reply, despite conc
   }
 });
 
-test("range view: each slice of a stream is one message, and only the last has the totals", () => {
+test("a streamed range read sends each chunk as one message, and only the last message has the totals", () => {
   const store = new Store();
   times(3000, (at) => store.put(keyAt("k", at), filled(at % 400)));
   const selection = read(first("k", 3000), { limit: 2900 });
@@ -216,7 +216,7 @@ test("range view: each slice of a stream is one message, and only the last has t
   );
 });
 
-test("range view: a compare runs in steps, and reads the same revision as the transaction's ranges", () => {
+test("a transaction's comparison is evaluated incrementally, at the same revision as the transaction's range reads", () => {
   const store = new Store();
   times(20_000, (at) => store.put(keyAt("k", at), filled(1)));
   const [{ view }, last] = [store.open(), keyAt("k", 19_999)];
@@ -241,7 +241,7 @@ test("range view: a compare runs in steps, and reads the same revision as the tr
   assert.equal(view.records.fieldsOf(view.ranges[0]?.versions[0] ?? NONE).version, 1);
 });
 
-test("range view: compacted versions that readers pin are charged to the slowest reader, not to the store quota", () => {
+test("memory for compacted key versions that range reads still need is charged to the slowest reader, not to the store quota", () => {
   const store = new Store();
   const overwrite = (prefix: string): void => {
     times(10, (at) => store.put(keyAt(prefix, at), filled(MIB)));
@@ -264,7 +264,7 @@ test("range view: compacted versions that readers pin are charged to the slowest
   assert.deepEqual(state(), [0, 0, 10]);
 });
 
-test("range view: a scan delays the freeing of compacted versions only until 8 MiB of new history accumulates", () => {
+test("a range scan keeps compacted key versions in memory only until 8 MiB of new history has accumulated", () => {
   const store = new Store();
   store.put(keyAt("k", 0), filled(MIB));
   const { view } = store.open(read(first("k", 1)));
@@ -277,7 +277,7 @@ test("range view: a scan delays the freeing of compacted versions only until 8 M
   assert.ok(store.versions.oldVersionBytes < MIB);
 });
 
-test("range view: holdWithin() lets a scan pin compacted versions while the quota has space for writes", () => {
+test("with holdWithin(), a range scan keeps compacted key versions readable as long as the store quota leaves space for writes", () => {
   const store = new Store();
   store.put(keyAt("k", 0), filled(MIB));
   const selection = read(first("k", 1), { revision: store.revision });
@@ -296,7 +296,7 @@ test("range view: holdWithin() lets a scan pin compacted versions while the quot
   assert.equal(store.open().view.add([selection], view)?.code, "compacted");
 });
 
-test("range view: the limit on history pinned by a scan includes the per-version overhead", () => {
+test("the limit on old key versions kept in memory for a range scan includes each version's bookkeeping overhead", () => {
   const store = new Store();
   const { view } = store.open();
   view.holdWithin(16 * MIB);
@@ -313,7 +313,7 @@ for (const [freeMib, loss, heldMib] of [
   [1, "compacted", [0, 7]],
   [20, null, [7, 0]],
 ] as const) {
-  test(`range view: a slowly read delete reply does not use up the quota for writes, with ${freeMib} MiB free`, async () => {
+  test(`a client that reads a delete's reply slowly does not use up the store quota for writes, with ${freeMib} MiB free`, async () => {
     const store = new Store();
     times(7, (at) => store.put(keyAt("k", at), filled(MIB)));
     const timers: (() => void)[] = [];
@@ -341,7 +341,7 @@ for (const [freeMib, loss, heldMib] of [
   });
 }
 
-test("range view: a Range or HashKV at the current revision survives compactions, or fails with Unavailable", async () => {
+test("a Range or HashKV request at the current revision either survives concurrent compactions or fails with gRPC Unavailable", async () => {
   const store = new Store();
   times(10_000, (at) => store.put(keyAt("k", at), filled(1)));
   const openView = (listener: ViewListener): RangeView =>
@@ -378,7 +378,7 @@ test("range view: a Range or HashKV at the current revision survives compactions
   assert.ok(store.versions.oldVersionBytes < 2 * MIB, "no view is left open");
 });
 
-test("range view: sorting a few large values is split into many steps", () => {
+test("a range read that sorts a few large values splits the sort into many small steps", () => {
   const store = new Store();
   times(64, (at) => store.put(keyAt("k", at), filled(MIB)));
   const { view } = store.open(read(first("k", 64), { sortTarget: "value", keysOnly: true }));
@@ -386,7 +386,7 @@ test("range view: sorting a few large values is split into many steps", () => {
   assert.ok([...view.select()].length >= 30);
 });
 
-test("range view: an open view is invalidated when a snapshot replaces the store", () => {
+test("a range read in progress is invalidated when a snapshot replaces the store", () => {
   const store = storeAt(4);
   store.put("k/0", "v");
   let losses = 0;

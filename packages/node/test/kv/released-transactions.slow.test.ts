@@ -22,7 +22,7 @@ function assertSameResult(ours: KvResult, theirs: KvResult): void {
 }
 
 test(
-  "store level 2: transactions and their retries give the same results and hashes as release 179b542",
+  "store format version 2: transactions and their retries give the same results and hashes as release 179b542",
   { skip: typeof RELEASED === "string" && RELEASED },
   async () => {
     assert.ok(typeof RELEASED !== "string");

@@ -53,7 +53,7 @@ function hasGaps(snapshot: Uint8Array): boolean {
   return check.finish().hasGapsAtCompaction;
 }
 
-test("a snapshot keeps every change of the revision at the compaction point", () => {
+test("a snapshot keeps every change made at exactly the compaction revision", () => {
   const machine = storeWithRepeatedChanges();
   const snapshot = readAll(machine.snapshot());
   const events = ["put c", "delete a", "delete b", "delete c", "put a", "put d"];
@@ -62,7 +62,7 @@ test("a snapshot keeps every change of the revision at the compaction point", ()
   assert.equal(hasGaps(snapshot), false);
 });
 
-test("a 0.2.0 snapshot that lacks changes at the compaction revision loads, and is saved again without gaps", () => {
+test("a snapshot from release 0.2.0 can be loaded although it lacks changes at the compaction revision, and is re-saved without gaps", () => {
   const snapshot = Buffer.from(WRITTEN_BY_0_2, "hex");
   assert.equal(hasGaps(snapshot), true);
   const rescued = loaded(snapshot);

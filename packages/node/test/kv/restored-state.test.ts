@@ -51,7 +51,7 @@ test("restored state: a lease that was about to expire has its full TTL, and kee
   });
 });
 
-test("restored state: keys keep their change times and users, but the time index of revisions starts empty", () => {
+test("after a restore, keys keep the time and user of their last change, but the time-to-revision index starts empty", () => {
   const firstTimed = { revision: 0, timeMs: 1000 };
   const state = Object.assign(new KvState(), { level: NEWEST_LEVEL, revision: 1, firstTimed });
   state.stampTime(2000);

@@ -104,7 +104,7 @@ test("KvStateMachine: all members reject a read of a compacted revision, even if
 });
 
 // Rules: 49
-test("Sessions: a write in an unknown or closed session fails with sessionExpired and has no effect", () => {
+test("Sessions: a write in an unknown or closed session fails with a 'sessionExpired' error and has no effect", () => {
   const store = new StoreUnderTest();
   const session = { sessionId: 1, serial: 1, ackedBelow: 1 };
   const expired = { kind: "sessionExpired", revision: 0, sessionId: 1 };
@@ -174,7 +174,7 @@ test("Sessions: opening session 10,001 evicts the least recently used session, e
   assert.equal(restored.machine.stateHash(), store.machine.stateHash());
 });
 
-test("Sessions: eviction is deterministic among sessions that were last used by the same entry", () => {
+test("Sessions: eviction is deterministic among sessions whose last activity is at the same log index", () => {
   const store = new StoreUnderTest();
   for (let count = 0; count < 10_000; count++) open(store);
   const putOf = (sessionId: number) => ({

@@ -157,7 +157,7 @@ test("streaming snapshots: slow saves and loads yield to the event loop, and a s
   assert.equal(turns, 10 + 49);
 });
 
-test("streaming snapshots: concurrent borrowApplication() calls run one at a time, each from the initial state", async () => {
+test("concurrent borrowApplication() calls use the application's state machine one at a time, each starting from its initial state", async () => {
   const application = new Lines(["initial"]);
   const work = async (): Promise<void> => {
     application.apply(bytes("own"));

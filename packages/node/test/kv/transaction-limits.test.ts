@@ -89,7 +89,7 @@ for (const [name, make] of Object.entries(UNDERESTIMATED)) {
     assert.equal(store.machine.stateHash(), hash);
   });
 
-  test(`transaction limits: store level 2 commits despite an oversized reply from ${name}`, () => {
+  test(`in store format version 2, a transaction takes effect even if its reply is made too large by ${name}`, () => {
     const [stored, steps] = make();
     const store = new Store(2, stored);
     const session = store.newSession();
@@ -118,7 +118,7 @@ const OVERESTIMATED: Readonly<Record<string, () => readonly [Operation[], Operat
 };
 
 for (const [name, make] of Object.entries(OVERESTIMATED)) {
-  test(`transaction limits: a transaction with ${name} is accepted from store level 3 on`, () => {
+  test(`transaction limits: a transaction with ${name} is accepted in store format version 3 and later`, () => {
     const [stored, steps] = make();
     const store = new Store(2, stored);
     assert.equal(describeResult(store.txn(unconditional(...steps))), "tooLarge notApplied");

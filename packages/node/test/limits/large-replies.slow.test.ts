@@ -32,7 +32,7 @@ async function withReleasedClient(
   await check(client);
 }
 
-test("large replies: a lease's keys are paginated, and an old client without pagination gets tooLarge", async (t) => {
+test("large replies: a lease's keys are paginated, and an old client without pagination gets a 'tooLarge' error", async (t) => {
   const node = await LimitsNode.start(t);
   const lease = await node.newLease();
   const keys = times(2100, (at) => keyAt("k", at, 4096));
@@ -133,7 +133,7 @@ test("large replies: transactions whose replies together overflow a connection a
   }
 });
 
-test("large replies: a range's continuation truncates a multi-megabyte range end instead of echoing it", async (t) => {
+test("a paginated range reply truncates a multi-megabyte range end in its next-page cursor instead of echoing it", async (t) => {
   const node = await LimitsNode.start(t);
   await node.load(
     times(2, (at) => put(keyAt("b", at), filled(MIB))),

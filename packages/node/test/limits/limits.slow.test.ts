@@ -73,7 +73,7 @@ test("limits: a request is accepted up to each limit, and refused without effect
       );
     }
     await t.test(
-      `a transaction at all of its limits at once is accepted, but not above any, through ${way}`,
+      `a transaction sent through ${way} is accepted when it reaches all its limits at once, and rejected if it exceeds any`,
       async () => {
         const names = Object.keys(TRANSACTION_MAX) as (keyof Amounts)[];
         const beside = (name: keyof Amounts, by: number): Promise<Request> =>
@@ -120,7 +120,7 @@ test("limits: a connection may have at most 50,000 watches and 16 subscriptions"
   assert.equal(replyOutcome(await other.ask(SUBSCRIBE)), "invalid notApplied");
 });
 
-test("limits: ReadLog returns 100 entries at most, and Measure takes 10 s at most", async (t) => {
+test("limits: a ReadLog request returns at most 100 entries, and a Measure request runs for at most 10 s", async (t) => {
   const node = await LimitsNode.start(t);
   await node.addLeases(110);
   for (const [count, expected] of [

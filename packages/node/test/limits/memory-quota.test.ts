@@ -96,7 +96,7 @@ test("default quota: a store that exceeds the quota still opens and serves reads
   assert.equal(server.status().keyCount, 6);
 });
 
-test("default quota: each key counts as a minimum size, and only the leader's quota applies", async (t) => {
+test("store quota: each key is charged at least a minimum size, and only the leader's quota setting applies", async (t) => {
   const configs = await localConfigs(t, 2);
   const small = { ...STORE_LIMITS, maxBytes: 100 * 256, keyMinBytes: 256 };
   const [tight, roomy] = await Promise.all(

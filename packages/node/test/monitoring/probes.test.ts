@@ -70,7 +70,7 @@ test("probes: the same HTTP port answers before and after the cluster is initial
   assert.ok((samples.get('requests_total{type="Found",code="ok"}') ?? 0) > 0);
 });
 
-test("probes: a non-member reports node_waiting, and a learner is not ready", async (t) => {
+test("health probes: a node that is not yet a member reports 'node_waiting', and a learner reports that it is not ready", async (t) => {
   await using cluster = await startCluster({ size: 1 });
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
   await using node = await startNode({

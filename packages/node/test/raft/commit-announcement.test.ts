@@ -19,7 +19,7 @@ function commit(server: ServerUnderTest, index?: number): string[] {
     );
 }
 
-test("a quiet leader announces a commit right after applying it, once for each idle tick", () => {
+test("a mostly idle leader sends a new commit index to its followers immediately, at most once for each tick it spent idle", () => {
   const server = new ServerUnderTest().lead();
   propose(server);
   assert.deepEqual(commit(server), ["n2 2", "n3 2"]);
@@ -31,7 +31,7 @@ test("a quiet leader announces a commit right after applying it, once for each i
   assert.deepEqual(commit(server), ["n2 4", "n3 4"]);
 });
 
-test("a leader that has an entry in flight at every tick sends no extra commit announcements", () => {
+test("a leader that has an entry in flight at every tick sends no extra messages just to announce its commit index", () => {
   const server = new ServerUnderTest().lead();
   propose(server);
   propose(server);
@@ -42,7 +42,7 @@ test("a leader that has an entry in flight at every tick sends no extra commit a
   assert.deepEqual(commit(server), []);
 });
 
-test("after a pause, a leader announces the commits of four writes in a row, but not the fifth", () => {
+test("after being idle, a leader sends its commit index immediately for four consecutive writes, but not for the fifth", () => {
   const server = new ServerUnderTest().lead();
   server.tick(6);
   const recipients = Array.from({ length: 5 }, () => {

@@ -305,7 +305,7 @@ test("Leader exit: the followers start their pre-votes within a few ticks, stagg
   assert.deepEqual(waits(1), [1, 4, 6, 8]);
 });
 
-test("Leader exit: the first voter sends PreVote immediately, and retries once at the next tick", () => {
+test("when the leader's process exits, the follower with the lowest id sends PreVote immediately, and retries once at the next tick", () => {
   const server = new ServerUnderTest({ currentTerm: 1 });
   server.receive("n2", appendEntries({ term: 1 }));
   const asked = ["n2", "n3"].map((to) => ({ to, message: preVote("n1", 2, [0, 0]) }));
@@ -315,7 +315,7 @@ test("Leader exit: the first voter sends PreVote immediately, and retries once a
   assert.deepEqual(server.tick().messages, []);
 });
 
-test("Leader exit: a voter grants an early pre-vote only if it has detected the exit itself (Diss. §4.2.3)", () => {
+test("after the leader's process exits, a voter grants a pre-vote before its timeout only if it saw the exit itself (Diss. §4.2.3)", () => {
   const server = new ServerUnderTest({ currentTerm: 1 });
   server.receive("n2", appendEntries({ term: 1 }));
   const ask = preVote("n3", 2, [0, 0]);

@@ -83,7 +83,7 @@ test("a failover takes one term, whichever disks are slow", () => {
   assert.ok(failovers({ size: 3, diskMs: [40], revision: 1 }).some(({ terms }) => terms > 1));
 });
 
-test("on fast disks no failover is slower than in 0.3, even after a split vote", () => {
+test("on fast disks no failover is slower than in release 0.3, even after a split vote", () => {
   let splits = 0;
   for (const size of [3, 5]) {
     for (const lateMs of [0, 25, 30, 35]) {

@@ -520,7 +520,7 @@ test("Leader: sends no snapshot to a removed server", () => {
   assert.deepEqual(output.snapshotsToSend, []);
 });
 
-test("Leader: a follower enters the replicate state after a snapshot, or probe when a 0.3 trace is replayed", () => {
+test("Leader: after a snapshot, a follower's progress state is 'replicate', or 'probe' when replaying a trace from release 0.3", () => {
   const states = [true, false].map((hasRevision) => {
     const server = compactedLeader();
     loseFollowerLog(server);

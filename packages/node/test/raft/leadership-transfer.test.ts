@@ -108,7 +108,7 @@ test("Leadership transfer: a voter that lacks committed entries is the last choi
   }
 });
 
-test("Leadership transfer: a default target is found at any tick while the followers respond", () => {
+test("Leadership transfer: the leader can choose a default target at any time, as long as its followers respond", () => {
   for (let ticks = 0; ticks <= 2 * TICKS.electionTicks; ticks += 1) {
     const server = new ServerUnderTest().lead();
     for (let passed = 0; passed < ticks; passed += 1) {

@@ -117,7 +117,7 @@ test("Leader lease: sending TimeoutNow disables lease reads for the term, even i
   assert.equal(server.core.leaseReadIndex(), null);
 });
 
-test("Leader lease: each heartbeat of an idle leader starts a confirmation round only if lease reads are on", () => {
+test("Leader lease: an idle leader uses each heartbeat to confirm its leadership only if lease reads are enabled", () => {
   for (const leaseReads of [true, false]) {
     const server = new ServerUnderTest({ config: { leaseReads } }).lead();
     const { round } = server.core.view();

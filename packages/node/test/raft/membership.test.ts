@@ -369,7 +369,7 @@ test("Removed leader: aborts its pending reads and leadership transfer when it s
 });
 
 // Rules: 34, S26
-test("Removed follower: is replicated to until it learns of its removal, and then never campaigns", () => {
+test("Removed follower: keeps receiving entries until it learns of its removal, and then never campaigns", () => {
   const all = cluster(["n1", "n2", "n3"]);
   all.changeMembers("n1", { voters: ["n1", "n2"] });
   all.settle();

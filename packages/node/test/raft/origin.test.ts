@@ -28,7 +28,7 @@ function mint(all: Cluster, id: NodeId, origin: Origin): ChangeResult {
 const originAt = (all: Cluster, id: NodeId): string | null => all.view(id).origin?.id ?? null;
 
 // Rules: 38
-test("Cluster origin id: takes effect on every server once committed, and can be set only once", () => {
+test("the cluster's unique id takes effect on every server once its log entry is committed, and can be set only once", () => {
   const all = cluster();
   assert.equal(mint(all, "n1", originOf("first")).kind, "accepted");
   assert.equal(originAt(all, "n1"), null, "it may still be lost");
@@ -42,13 +42,13 @@ test("Cluster origin id: takes effect on every server once committed, and can be
   assert.equal(mint(all, "n1", originOf("second")).kind, "refused");
 });
 
-test("Cluster origin id: can be set only by the leader, and only if every member is known to support it", () => {
+test("the cluster's unique id can be set only by the leader, and only if every member is known to support such ids", () => {
   const all = cluster();
   assert.equal(mint(all, "n1", originOf("some", ["n1", "n2"])).kind, "refused");
   assert.equal(mint(all, "n2", originOf("any")).kind, "notLeader");
 });
 
-test("Cluster origin id: an uncommitted id is discarded with its entry, and a new leader can set another", () => {
+test("the cluster's unique id is discarded if its uncommitted log entry is overwritten, and a new leader can set another id", () => {
   const all = cluster();
   all.isolate("n1");
   assert.equal(mint(all, "n1", originOf("lost")).kind, "accepted");
@@ -67,7 +67,7 @@ test("Cluster origin id: an uncommitted id is discarded with its entry, and a ne
 });
 
 // Rules: 38
-test("Cluster origin id: a restarted server treats the id as committed if its log has a later membership change", () => {
+test("a restarted server treats the entry that sets the cluster's unique id as committed if a membership change follows it", () => {
   const all = cluster();
   mint(all, "n1", originOf("first"));
   all.settle();
@@ -81,7 +81,7 @@ test("Cluster origin id: a restarted server treats the id as committed if its lo
 });
 
 // Rules: 38
-test("Cluster origin id: membership changes are rejected until the id is committed, and then preserve it (§6)", () => {
+test("membership changes are rejected while the cluster's unique id is uncommitted, and preserve the id afterwards (§6)", () => {
   const all = cluster();
   mint(all, "n1", originOf("first"));
   const target = { voters: THREE, learners: ["n4"], staging: ["n4"] };

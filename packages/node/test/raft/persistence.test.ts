@@ -155,7 +155,7 @@ test("Commit index: is persisted together with its entries, never ahead of them 
   assert.deepEqual(persist, batchOf([2, null, 3], [entry(3, 1)]));
 });
 
-test("Commit index: is persisted once on its own if no other write follows within an election timeout", () => {
+test("Commit index: gets one disk write of its own if no other write follows within an election timeout", () => {
   const server = new ServerUnderTest({ log: [1, 1] });
   const committed = { term: 1, prevLogIndex: 2, prevLogTerm: 1, leaderCommit: 2 };
   server.receive("n2", appendEntries(committed));

@@ -18,7 +18,7 @@ function follower(start: InitialState = {}): ServerUnderTest {
   return server;
 }
 
-test("plain elections: only a timeout starts an election, and RequestVote is sent without a pre-vote", () => {
+test("in basic Raft election mode, only a timeout starts an election, and RequestVote is sent without a pre-vote", () => {
   const server = follower();
   server.step((core) => core.peerDown("n2"));
   assert.deepEqual(server.tick(TICKS.electionTicks - 1), outputOf({}));
@@ -30,7 +30,7 @@ test("plain elections: only a timeout starts an election, and RequestVote is sen
   );
 });
 
-test("plain elections: a follower votes for an up-to-date candidate even while its leader is alive (Raft §5.4.1)", () => {
+test("in basic Raft election mode, a follower votes for an up-to-date candidate even while its leader is alive (Raft §5.4.1)", () => {
   for (const [last, votedFor] of [
     [0, null],
     [1, "n3"],
@@ -41,7 +41,7 @@ test("plain elections: a follower votes for an up-to-date candidate even while i
   }
 });
 
-test("plain elections: RequestVote is still ignored from a non-member or during a leader lease", () => {
+test("in basic Raft election mode, RequestVote is still ignored if it comes from a non-member or during a leader lease", () => {
   for (const [from, leaseReads] of [
     ["n9", false],
     ["n3", true],

@@ -238,7 +238,7 @@ test("Invalid replies: a reply from a non-member, or for an index or round that 
 });
 
 // Rules: 18
-test("Heartbeat: its high leaderCommit does not commit a divergent follower's entries (Raft §5.3)", () => {
+test("a heartbeat with a high leaderCommit does not make a follower commit entries that differ from the leader's (Raft §5.3)", () => {
   // The follower's entries 2 and 3 are of a leader that lost; the new one probes at index 1.
   const follower = new ServerUnderTest({ log: [1, 2, 2], currentTerm: 3 });
   const heartbeat = { term: 3, prevLogIndex: 1, prevLogTerm: 1, leaderCommit: 9 };

@@ -29,7 +29,7 @@ test("Damaged log: the server starts, with its commit index capped at the last i
 });
 
 // Rules: 58
-test("Damaged log: the server votes only for logs as up to date as its own was before the damage (Raft §5.4.1)", () => {
+test("a server with a damaged log votes only for candidates at least as up to date as it was before the damage (Raft §5.4.1)", () => {
   const server = damaged();
   for (const last of [
     [2, 1],
@@ -57,7 +57,7 @@ test("Damaged log: the server never campaigns, even on TimeoutNow", () => {
   assert.equal(server.core.view().currentTerm, 3);
 });
 
-test("Damaged log: the voting restriction is lifted in the same disk write that restores the lost entries", () => {
+test("a server that lost entries to log damage returns to normal voting in the same disk write that restores those entries", () => {
   const server = damaged();
   const first = server.receive("n2", appendAfter(3, [2, 1], [entry(3, 3), entry(4, 3)]));
   assert.equal(first.persist?.clearsVoteFloor, undefined);
@@ -72,13 +72,13 @@ test("Damaged log: the voting restriction is lifted in the same disk write that 
   assert.equal(third.persist?.clearsVoteFloor, undefined, "it is forgotten once");
 });
 
-test("Damaged log: an entry from a later term lifts the voting restriction", () => {
+test("a server that lost entries to log damage returns to normal voting once it stores an entry from a later term", () => {
   const server = damaged();
   server.receive("n2", appendAfter(4, [2, 1], [noop(3, 4)]));
   assert.equal(server.core.view().voteFloor, null);
 });
 
-test("Damaged log: a vote granted after the repair waits until the repairing entries are durable", () => {
+test("a server whose damaged log was just repaired sends its vote only once the restored entries are durable", () => {
   const server = damaged();
   server.receive("n2", requestVote("n2", 4, [5, 3]));
   // That vote is being written.
@@ -96,7 +96,7 @@ test("Damaged log: a vote granted after the repair waits until the repairing ent
   assert.equal(output.persist?.hardState?.votedFor, "n3");
 });
 
-test("Damaged log: a snapshot lifts the voting restriction only if it covers the lost entries", () => {
+test("a server that lost entries to log damage returns to normal voting after a snapshot only if the snapshot covers those entries", () => {
   for (const [lastIncludedIndex, isLifted] of [
     [4, false],
     [5, true],

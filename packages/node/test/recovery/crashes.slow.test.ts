@@ -78,7 +78,7 @@ async function loseHalf(t: TestContext, size: number) {
 }
 
 for (const size of IS_LONG ? [2, 4] : [2]) {
-  test(`recovery: keeps the uncommitted log tail with ${size / 2} of ${size} daemons left and killed after every step`, async (t) => {
+  test(`quorum recovery with ${size / 2} of ${size} nodes left keeps uncommitted entries, even if the nodes are killed after every step`, async (t) => {
     const { client, steps, options } = await loseHalf(t, size);
     const { leader } = await applyRecovery(options);
     assert.equal(leader.members.length, size / 2);
@@ -93,7 +93,7 @@ for (const size of IS_LONG ? [2, 4] : [2]) {
 }
 
 test(
-  "recovery: a daemon that is killed after every step of cancelling a recovery rejoins its old cluster",
+  "a daemon rejoins its old cluster when a quorum recovery is cancelled, even if it is killed after every step of the cancellation",
   { skip: !IS_LONG },
   async (t) => {
     const { nodes, client, steps, options } = await loseHalf(t, 2);

@@ -34,7 +34,7 @@ class Counter implements Application {
   }
 }
 
-test("recovery: a secure embedded node keeps its application and users, through interruptions and a cancellation", async () => {
+test("a secure embedded node keeps its application state and users when a quorum recovery is interrupted or cancelled", async () => {
   const counters: Counter[] = [];
   const application = (): Counter => counters[counters.push(new Counter()) - 1] as Counter;
   await using cluster = await startCluster({ size: 2, secure: true, application });
@@ -156,7 +156,7 @@ test("recovery: a node restarted mid-recovery still requires TLS, and tolerates 
   );
 });
 
-test("recovery: a cancellation is refused if the endpoints lead to two clusters", async () => {
+test("cancelling a quorum recovery is refused if the endpoints belong to two different clusters", async () => {
   await using one = await startCluster({ size: 1 });
   await using other = await startCluster({ size: 1 });
   const caller = { stack: systemStack, hello: clientHello("test", "test"), ...LONG_TIMEOUT };

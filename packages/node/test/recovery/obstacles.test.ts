@@ -58,7 +58,7 @@ function during(step: string, fault: () => unknown): Options {
 }
 
 recoveryTest(
-  "a wrong plan id or list of lost members is rejected before any node is changed",
+  "a quorum recovery with a wrong plan id or a wrong list of lost members is rejected before any node is changed",
   async ({ apply, host }) => {
     await assert.rejects(apply({ planId: "0" }), { code: "moved", message: /is not the plan/u });
     await assert.rejects(apply({ lost: [] }), { code: "moved", why: ["they are: n2"] });
@@ -67,7 +67,7 @@ recoveryTest(
 );
 
 recoveryTest(
-  "a node with an empty data directory counts as lost",
+  "a quorum recovery treats a node with an empty data directory as a lost member",
   async ({ target, host, sleep }) => {
     host(2).swapDisk();
     host(2).start();
@@ -77,7 +77,7 @@ recoveryTest(
 );
 
 recoveryTest(
-  "planning fails on a node of an older release, instead of counting that node as lost",
+  "planning a quorum recovery fails if a node runs an older release, instead of counting that node as lost",
   async ({ target }) => {
     const dial: typeof target.dialer.dial = (options) => {
       const dialing = target.dialer.dial(options);
@@ -99,7 +99,7 @@ for (const [step, message] of [
   ["verifying", /not every node is reachable/u],
 ] as const) {
   recoveryTest(
-    `a survivor that crashes in the ${step} step blocks the recovery until it restarts`,
+    `a surviving node that crashes in the '${step}' step blocks the quorum recovery until that node restarts`,
     async ({ apply, host }) => {
       await assert.rejects(apply(during(step, () => host(2).crash())), {
         code: "unreachable",
@@ -114,7 +114,7 @@ for (const [step, message] of [
 }
 
 recoveryTest(
-  "fails with `denied` if a survivor rejects the caller's handshake midway",
+  "a quorum recovery fails with a 'denied' error if a surviving node rejects the caller's handshake midway",
   async ({ apply, target }) => {
     const hello = { ...target.hello };
     const fault = during("verifying", () => (hello.clusterId = "other"));
@@ -143,7 +143,7 @@ const DISK_FAULTS: readonly (readonly [string, Partial<SealedData>, object])[] =
 
 for (const [what, fault, error] of DISK_FAULTS) {
   recoveryTest(
-    `can still be cancelled if the source node's disk ${what}`,
+    `a quorum recovery can still be cancelled if the source node's disk ${what}`,
     async ({ apply, seal, target }) => {
       Object.assign(await seal(), fault);
       await assert.rejects(apply(), error);
@@ -153,7 +153,7 @@ for (const [what, fault, error] of DISK_FAULTS) {
 }
 
 recoveryTest(
-  "cancelling fails if no survivor confirms the cancellation",
+  "cancelling a quorum recovery fails if no surviving node confirms the cancellation",
   async ({ site, seal, target }) => {
     await seal();
     site.onWritten = (host) => host.crash();
@@ -163,7 +163,7 @@ recoveryTest(
 );
 
 recoveryTest(
-  "a node locked to a plan rejects a new plan that does not match the node or cannot be stored",
+  "a node that has accepted one recovery plan rejects a new plan that does not list it as a survivor or cannot be stored",
   async ({ seal, plan, target, host }) => {
     const kept = await seal();
     kept.reseal = () => {
@@ -182,7 +182,7 @@ recoveryTest(
 );
 
 recoveryTest(
-  "a node that has just accepted a cancellation rejects further recovery requests",
+  "a node that has just cancelled a quorum recovery rejects further recovery requests",
   async ({ seal, plan, target, host }) => {
     await seal();
     assert.match(
@@ -193,7 +193,7 @@ recoveryTest(
 );
 
 recoveryTest(
-  "a node that is already reserved for the new cluster rejects a cancellation",
+  "a node refuses to cancel a quorum recovery once it has agreed to bootstrap the new cluster",
   async ({ apply, target, host }) => {
     await assert.rejects(
       apply(during("founding", () => assert.fail("interrupted"))),
@@ -203,9 +203,12 @@ recoveryTest(
   },
 );
 
-recoveryTest("a cancellation that cannot be stored is refused", async ({ seal, target }) => {
-  (await seal()).unseal = () => {
-    throw damaged("the seal", "EIO");
-  };
-  await assert.rejects(cancelRecovery(target), { code: "refused", message: /seal is damaged/u });
-});
+recoveryTest(
+  "a node refuses to cancel a quorum recovery if it cannot persist the cancellation",
+  async ({ seal, target }) => {
+    (await seal()).unseal = () => {
+      throw damaged("the seal", "EIO");
+    };
+    await assert.rejects(cancelRecovery(target), { code: "refused", message: /seal is damaged/u });
+  },
+);

@@ -8,7 +8,7 @@ const TODAY = {
 };
 
 for (const [name, file] of Object.entries(TODAY)) {
-  test(`released: @quorate/wire/${name} still exports what has moved to another package`, async () => {
+  test(`backward compatibility: @quorate/wire/${name} still exports the names that have moved to another package`, async () => {
     const today: object = await import(new URL(`../../../${file}`, import.meta.url).href);
     assert.deepEqual({ ...(await import(`@quorate/wire/${name}`)) }, { ...today });
   });

@@ -116,7 +116,7 @@ test("events: a campaign is attributed to the leader's exit only if that exit tr
   assert.match(textsWith(true)[2] ?? "", /term 8: heard nothing from n2 for 300 ms/u);
 });
 
-test("events: with plain elections, each campaign reports why it started and ended", () => {
+test("events: in basic Raft election mode, each campaign reports why it started and ended", () => {
   const scene = follower({ config: { plainElections: true } });
   scene.core.expireTimer();
   scene.timeOut();
@@ -128,7 +128,7 @@ test("events: with plain elections, each campaign reports why it started and end
   ]);
 });
 
-test("events: a deposed leader does not wrongly report the winner's log as the reason for denying a vote", () => {
+test("events: a deposed leader does not falsely report that it denied the new leader a vote because of an outdated log", () => {
   const scene = leader();
   scene.receive("n2", preVote("n2", 2, [1, 1]));
   scene.receive("n2", requestVote("n2", 2, [1, 1]));

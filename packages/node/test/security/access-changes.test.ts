@@ -93,7 +93,7 @@ test("access: a grant replaces the permission on the same range, and deleting a 
   assert.deepEqual(infoOf(store, ann).users[0]?.roles, ["backup"]);
 });
 
-test("access: authentication needs level 5 and TLS, and enabling it twice changes nothing", () => {
+test("enabling authentication requires TLS and store format version 5, and enabling it again changes nothing", () => {
   const store = new StoreUnderTest();
   const change = (kind: "requireTls" | "enableAuth"): string =>
     resultCode(store.apply({ kind: "changeAccess", changes: [{ kind }] }));
@@ -222,7 +222,7 @@ test("access: users and roles at their limits fit in one reply and one snapshot,
   assert.deepEqual([decoded.users.length, decoded.roles.length], [users, roles]);
 });
 
-test("access: the log's layout of principals and access changes does not change", () => {
+test("the log encoding of caller identities and of user and role changes matches its golden bytes", () => {
   const envelope = { clusterTimeMs: 1, session: null, principal: user("a") };
   const command = {
     kind: "changeAccess",

@@ -109,7 +109,7 @@ function filesIn(folder: string): string {
     .join("\n");
 }
 
-test("Rule 10: no password, hash or private key is in a log, event, status, trace, reply or data directory", async (t) => {
+test("no password, hash or private key is in a log, event, status, trace, reply or data directory (security rule 10)", async (t) => {
   const cluster = await UsersCluster.start(t, 1, { hasKey: true, snapshotLogBytes: 16_384 });
   const password = "planted password";
   const admin = await cluster.connect(ADMIN);

@@ -30,7 +30,7 @@ function fillShare(budget: MemoryBudget, share = 5 / 8): () => void {
   return () => account.close();
 }
 
-test("connection shares: a user's memory share applies to both logins and forwarded connections", async (t) => {
+test("the per-user memory limit applies both to direct logins and to connections forwarded by a follower", async (t) => {
   const cluster = await UsersCluster.start(t, 3);
   const ann = await cluster.addUser("ann", { prefixes: ["a/"], password: "right" });
   await cluster.settled();
@@ -38,7 +38,7 @@ test("connection shares: a user's memory share applies to both logins and forwar
   const budget = await budgetOf(t, cluster, leader);
 
   await t.test(
-    "a login beyond the user's memory share is refused, and existing connections stay open",
+    "a login that would exceed the per-user memory limit is refused, and existing connections stay open",
     async () => {
       const early = await cluster.connect(ANONYMOUS, leader);
       assert.equal(await finalReplyCode(early, LOGIN), "AuthenticateReply");
@@ -55,7 +55,7 @@ test("connection shares: a user's memory share applies to both logins and forwar
   );
 
   await t.test(
-    "a follower can still forward for a user whose connections fill their memory share at the leader",
+    "a follower can still forward a user's requests when that user's connections have reached their memory limit at the leader",
     async () => {
       const client = await cluster.connect(ann, follower);
       client.send({ type: "EnableForwarding" });
@@ -67,7 +67,7 @@ test("connection shares: a user's memory share applies to both logins and forwar
   );
 
   await t.test(
-    "a forwarded put is refused and not applied when its user is far over their memory share",
+    "a forwarded put is refused and not applied when its user is far above the per-user memory limit",
     async () => {
       const client = await cluster.connect(ann, follower);
       client.send({ type: "EnableForwarding" });

@@ -122,11 +122,11 @@ async function endsWithMembership(cluster: UsersCluster): Promise<void> {
 test("followers: a request is authorized as its original caller, whichever node serves it", async (t: TestContext) => {
   const cluster = await UsersCluster.start(t, 3, { allowFaults: true });
   await t.test(
-    "Rule 9: a follower forwards requests as the connection's user, even after a login changes that user",
+    "a follower forwards requests as the connection's user, even after a login changes that user (security rule 9)",
     () => forwardsForItsCaller(cluster),
   );
   await t.test(
-    "Rule 9: a node certificate grants no user rights, and forwarded callers get no node rights",
+    "a node certificate grants no user rights, and forwarded callers get no node rights (security rule 9)",
     () => keepsNodeAndUserRightsApart(cluster),
   );
   await t.test(
@@ -134,10 +134,11 @@ test("followers: a request is authorized as its original caller, whichever node 
     () => catchesUpInOrder(cluster),
   );
   await t.test(
-    "Rule 5: a linearizable read is authorized against the state after its read barrier",
+    "a linearizable read is authorized against the permissions in effect once its read index is applied (security rule 5)",
     () => authorizesReadsAfterBarrier(cluster),
   );
-  await t.test("Rule 9: a removed member can no longer send requests on behalf of a user", () =>
-    endsWithMembership(cluster),
+  await t.test(
+    "a removed member can no longer send requests on behalf of a user (security rule 9)",
+    () => endsWithMembership(cluster),
   );
 });

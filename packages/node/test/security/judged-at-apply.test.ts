@@ -41,7 +41,7 @@ function outcomeOf(result: KvResult): string {
   return result.kind === "refusal" ? (result.refusal.outcome ?? "notApplied") : result.kind;
 }
 
-test("Rule 7: every client command without a valid principal is refused, and changes nothing", () => {
+test("every client command without a valid principal is refused, and changes nothing (security rule 7)", () => {
   const store = new SecuredStore();
   store.addUser("ann", ["readwrite", "\0.."]);
   for (const principal of [null, user("nobody"), user("ann", "2")]) {
@@ -53,7 +53,7 @@ test("Rule 7: every client command without a valid principal is refused, and cha
   assert.equal(store.verdict(null, put("a")), "put");
 });
 
-test("Rule 7: compaction, application commands and access changes each need their role", () => {
+test("compaction, application commands and changes to users or roles each require the corresponding role (security rule 7)", () => {
   const applied: Uint8Array[] = [];
   const apply = (command: Uint8Array): Uint8Array => command.slice(0, applied.push(command));
   const store = new SecuredStore(
@@ -82,7 +82,7 @@ test("Rule 7: compaction, application commands and access changes each need thei
   assert.equal(applied.length, 2);
 });
 
-test("Rule 7: a retried command gets its original result despite role changes, but only for the same user", () => {
+test("a retried command gets its original result despite role changes, but only for the same user (security rule 7)", () => {
   let count = 0;
   const apply = (): Uint8Array => Uint8Array.of(++count);
   const store = new SecuredStore(
@@ -103,7 +103,7 @@ test("Rule 7: a retried command gets its original result despite role changes, b
   );
 });
 
-test("Rule 7: each write in a batched entry is authorized for its own user, and each user is encoded once", () => {
+test("each write in a batched entry is authorized for its own user, and each user is encoded once (security rule 7)", () => {
   const store = new SecuredStore();
   store.addUser("ann", ["write", "a"]);
   store.addUser("bob", ["write", "b"]);
@@ -118,7 +118,7 @@ test("Rule 7: each write in a batched entry is authorized for its own user, and 
   assert.equal(Buffer.from(encodeCommand(list)).toString("latin1").split("ann").length, 2);
 });
 
-test("Rule 7: lease expiry and the leader's maintenance commands need no user", () => {
+test("lease expiry and the leader's maintenance commands need no user (security rule 7)", () => {
   const store = new SecuredStore();
   const ann = store.addUser("ann", ["write", "a"]);
   store.apply(ann, SAMPLES.leaseGrant);
@@ -131,7 +131,7 @@ test("Rule 7: lease expiry and the leader's maintenance commands need no user", 
   assert.deepEqual([leaseCount, keyCount, compactRevision], [0, 0, 1]);
 });
 
-test("Rule 7: only a session's owner can use, renew or close the session, or get its cached replies", () => {
+test("only a session's owner can use, renew or close the session, or get its cached replies (security rule 7)", () => {
   const store = new SecuredStore();
   const ann = store.addUser("ann", ["write", "a"]);
   const bob = store.addUser("bob", ["write", "a"]);
@@ -156,7 +156,7 @@ test("Rule 7: only a session's owner can use, renew or close the session, or get
   assert.equal(store.apply(user("ann", "2"), put("a"), session).kind, "sessionExpired");
 });
 
-test("Rule 7: enabling authentication keeps a user's sessions, and ends anonymous ones", () => {
+test("enabling authentication keeps a user's sessions, and ends anonymous ones (security rule 7)", () => {
   const store = new SecuredStore();
   const ann = store.addUser("ann", ["write", "a"]);
   store.change({ kind: "disableAuth" });
@@ -166,7 +166,7 @@ test("Rule 7: enabling authentication keeps a user's sessions, and ends anonymou
   assert.deepEqual(results, ["put", "sessionExpired"]);
 });
 
-test("Rule 7: a retry of a write that was applied before a revocation is never notApplied", () => {
+test("a write that was applied before its user lost access is never reported as not applied when retried (security rule 7)", () => {
   const revocations: readonly (readonly [AccessChange, string, string])[] = [
     [{ kind: "revokePermission", role: "ann", range: rangeOf("a") }, "put", "unknown"],
     [{ kind: "revokeCertificate", user: "ann", serial: "1" }, "unknown", "unknown"],
@@ -187,7 +187,7 @@ test("Rule 7: a retry of a write that was applied before a revocation is never n
   }
 });
 
-test("Rule 7: a refused write stays refused when a duplicate arrives after permission is granted", () => {
+test("a refused write stays refused when a duplicate arrives after permission is granted (security rule 7)", () => {
   const store = new SecuredStore();
   const ann = store.addUser("ann");
   const session = store.openSession(ann);
@@ -198,7 +198,7 @@ test("Rule 7: a refused write stays refused when a duplicate arrives after permi
   assert.equal(resultCode(store.apply(ann, put("a"), { ...session, serial: 2 })), "put");
 });
 
-test("Rule 7: the state hash covers users, roles, passwords, and the owners of sessions and leases", () => {
+test("the state hash covers users, roles, passwords, and the owners of sessions and leases (security rule 7)", () => {
   const change = (one: AccessChange): [Principal, KvCommand] => [
     ADMIN,
     { kind: "changeAccess", changes: [one] },
@@ -228,7 +228,7 @@ test("Rule 7: the state hash covers users, roles, passwords, and the owners of s
   assert.equal(new Set(hashes).size, last.length);
 });
 
-test("Rule 7: a snapshot holds the users and session owners as of its start, despite later entries", () => {
+test("a snapshot holds the users and session owners as of its start, despite later entries (security rule 7)", () => {
   const store = new SecuredStore();
   const ann = store.addUser("ann", ["write", "a"]);
   const session = store.openSession(ann);
@@ -241,7 +241,7 @@ test("Rule 7: a snapshot holds the users and session owners as of its start, des
   assert.equal(store.apply(ann, put("a"), session).kind, "put");
 });
 
-test("Rule 7: below level 5 no entry names a principal, since an older member would skip it", () => {
+test("before store format version 5, log entries omit the caller, since older members would skip such entries (security rule 7)", () => {
   const versions = ([4, 5] as const).map((level) => {
     const entries: Uint8Array[] = [];
     const driver = {

@@ -40,7 +40,7 @@ function renews(store: SecuredStore, principal: Principal): boolean {
   return isRenewed;
 }
 
-test("Rule 4: only root can renew, attach to or revoke another user's empty lease", () => {
+test("only root can renew, revoke or attach keys to another user's lease that has no keys (security rule 4)", () => {
   const store = withLease();
   store.reload();
   assert.equal(renews(store, BOB), false);
@@ -51,7 +51,7 @@ test("Rule 4: only root can renew, attach to or revoke another user's empty leas
   assert.equal(store.verdict(BOB, REVOKE), "leaseNotFound");
 });
 
-test("Rule 4: using a lease needs WRITE on all its keys, but the owner can always renew the lease", () => {
+test("using a lease needs WRITE on all its keys, but the owner can always renew the lease (security rule 4)", () => {
   const store = withLease();
   attach(store, ANN, "shared/1");
   assert.equal(renews(store, BOB), true);
@@ -63,14 +63,14 @@ test("Rule 4: using a lease needs WRITE on all its keys, but the owner can alway
   assert.equal(renews(store, BOB), false);
 });
 
-test("Rule 4: a user who is deleted and re-created does not own their earlier leases", () => {
+test("a user who is deleted and re-created does not own their earlier leases (security rule 4)", () => {
   const store = withLease();
   store.change({ kind: "deleteUser", user: "ann" });
   store.change({ kind: "addUser", user: "ann", password: null }, certificate("ann", "2"));
   assert.equal(renews(store, user("ann", "2")), false);
 });
 
-test("Rule 4: listing leases or a lease's keys needs READ on the attached keys", () => {
+test("listing leases or a lease's keys needs READ on the attached keys (security rule 4)", () => {
   const store = withLease();
   const allowed = (action: Action): boolean[] => [ANN, BOB].map((one) => store.allows(one, action));
   attach(store, ANN, "ann/secret");
@@ -84,7 +84,7 @@ test("Rule 4: listing leases or a lease's keys needs READ on the attached keys",
   );
 });
 
-test("Rule 4: a permission error reveals neither other keys nor whether the requested key exists", () => {
+test("a permission error reveals neither other keys nor whether the requested key exists (security rule 4)", () => {
   const store = withLease();
   const rights = store.machine.access.rightsOf(BOB);
   assert.ok(rights !== null);
@@ -101,7 +101,7 @@ test("Rule 4: a permission error reveals neither other keys nor whether the requ
   }
 });
 
-test("Rule 4: access to a large lease is re-evaluated when its keys or the user's permissions change", () => {
+test("access to a large lease is re-evaluated when its keys or the user's permissions change (security rule 4)", () => {
   const store = withLease();
   for (let at = 0; at < 40; at++) assert.equal(attach(store, ANN, `shared/${at}`), "txnAnswer");
   for (let round = 0; round < 2; round++) {
@@ -149,7 +149,7 @@ test("leases: a request is refused up front if its leases have too many keys to 
   assert.ok(!state.leases.hasMoreKeysThan(120_000));
 });
 
-test("leases: while writes are staged, each visible key of a lease gets only one permission check", () => {
+test("leases: while a write is only partly applied, each visible key of a lease gets only one permission check", () => {
   const { leases } = new KvState();
   leases.add({ id: "1", owner: NO_OWNER, ttlMs: 5000, endsAtMs: 5000 });
   leases.shownKeys = new Map([["1", new Set(Array(100).keys())]]);

@@ -64,7 +64,7 @@ test("logins: pipelined requests wait for the login, and a failed login leaves t
   assert.equal(await finalReplyCode(admin, getOf("a")), "unauthenticated");
 });
 
-test("Rule 11: an unauthenticated connection is closed at the login deadline, or when it starts a large frame", async (t) => {
+test("an unauthenticated connection is closed when its login deadline passes or it starts sending a large frame (security rule 11)", async (t) => {
   const cluster = await UsersCluster.start(t, 1);
   await cluster.change({ kind: "addUser", user: "ann", password: "right" });
   // From the operator's own CA, so it is valid without being recorded.
@@ -103,7 +103,7 @@ test("Rule 11: an unauthenticated connection is closed at the login deadline, or
   }
 });
 
-test("Rule 11: a deleted user's large frame is refused at its first fragment", async (t) => {
+test("a large request from a deleted user is refused as soon as its first fragment arrives (security rule 11)", async (t) => {
   const cluster = await UsersCluster.start(t, 1);
   const ann = await cluster.addUser("ann", { prefixes: ["a/"] });
   const client = await cluster.connect(ann);
@@ -117,7 +117,7 @@ test("Rule 11: a deleted user's large frame is refused at its first fragment", a
   assert.equal(await finalReplyCode(client, { type: "Status" }), "unauthenticated");
 });
 
-test("Rule 10: passwords are refused over plaintext, and requireTls is refused while a member lacks TLS", async (t) => {
+test("passwords are refused without TLS, and TLS cannot be made mandatory while a member lacks it (security rule 10)", async (t) => {
   const [withTls, without] = await localConfigs(t, 2);
   const servers = [await startOne(t, await withCertificate(withTls)), await startOne(t, without)];
   await leaderOf(servers);
@@ -159,7 +159,7 @@ test("Rule 10: passwords are refused over plaintext, and requireTls is refused w
   }
 });
 
-test("settings: a node restarted with `secure` refuses disableAuth and still rejects a deleted user", async (t) => {
+test("settings: a node restarted with the `secure` setting refuses to disable authentication and still rejects a deleted user", async (t) => {
   const cluster = await UsersCluster.start(t, 1);
   const shop = await cluster.addUser("shop", { prefixes: ["a/"] });
   await cluster.change({ kind: "deleteUser", user: "shop" });

@@ -94,7 +94,7 @@ test("cluster key: the key is reloaded after a symlink swap, which is how Kubern
   assert.equal(material.facts.signerId, rotated.signer.id);
 });
 
-test("cluster key: reload loads a new key at once, but ignores a missing file or another cluster's key", async (t) => {
+test("cluster key: an explicit reload applies a new key at once, but ignores a missing file or another cluster's key", async (t) => {
   const files = new WatchedFiles(t, { [KEY]: OLD });
   const material = await files.open();
   fs.rmSync(files.path(KEY));

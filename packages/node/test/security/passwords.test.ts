@@ -51,7 +51,7 @@ function setUp() {
   return { time, store, change, check, codeOf };
 }
 
-test("Rule 8: a login fails if the password changes during verification", async () => {
+test("a login fails if the password changes during verification (security rule 8)", async () => {
   const { change, codeOf } = setUp();
   const login = codeOf("right");
   change({ kind: "setPassword", user: "ann", password: cheapHash("other") });
@@ -61,7 +61,7 @@ test("Rule 8: a login fails if the password changes during verification", async 
   assert.equal(await second, "unauthenticated");
 });
 
-test("Rule 8: a login survives unrelated access changes, but ends when the password is reset", async () => {
+test("a login survives unrelated access changes, but ends when the password is reset (security rule 8)", async () => {
   const { store, change, check } = setUp();
   const login = check("right");
   change({ kind: "grantRole", user: "ann", role: "monitor" });
@@ -72,7 +72,7 @@ test("Rule 8: a login survives unrelated access changes, but ends when the passw
   assert.equal(store.access.rightsOf(principal), null);
 });
 
-test("Rule 10: a hash is salted argon2id, and carries its parameters", async () => {
+test("passwords are hashed with salted argon2id, and each hash includes its parameters (security rule 10)", async () => {
   const [one, two] = [await hashPassword("pässword"), await hashPassword("pässword")];
   assert.match(one, /^\$argon2id\$v=19\$m=19456,t=2,p=1\$/u);
   assert.notEqual(one, two);
@@ -82,7 +82,7 @@ test("Rule 10: a hash is salted argon2id, and carries its parameters", async () 
   assert.equal(await verifyPassword("a", "a"), false);
 });
 
-test("Rule 11: a login as an unknown user computes a full hash and fails like a wrong password", async () => {
+test("a login as an unknown user computes a full hash and fails like a wrong password (security rule 11)", async () => {
   const { check } = setUp();
   // A hash ends in a later turn of the event loop. A shortcut would end before the microtasks do.
   let isDone = false;
@@ -93,7 +93,7 @@ test("Rule 11: a login as an unknown user computes a full hash and fails like a 
   assert.deepEqual(await check("wrong", "10.0.0.1:1", "nobody"), await check("wrong"));
 });
 
-test("Rule 11: repeated login failures rate-limit only the source address, before any hashing", async () => {
+test("after repeated failed logins, only the offending address is rate-limited, and its passwords are not hashed (security rule 11)", async () => {
   const { time, codeOf } = setUp();
   const codes = await Promise.all(
     times(FAILURES_BURST + 5, (at) => codeOf("wrong", `10.0.0.1:${at}`)),
@@ -111,7 +111,7 @@ test("Rule 11: repeated login failures rate-limit only the source address, befor
   );
 });
 
-test("Rule 11: a password's length is bounded", async () => {
+test("a password's length is bounded (security rule 11)", async () => {
   const { codeOf } = setUp();
   assert.equal(await codeOf("é".repeat(PASSWORD_MAX_BYTES / 2)), "unauthenticated");
   assert.equal(await codeOf("é".repeat(PASSWORD_MAX_BYTES / 2 + 1)), "tooLarge");
@@ -127,7 +127,7 @@ test("passwords: on a Node.js without argon2, the login error names the required
   assert.match(JSON.stringify(await login), /"invalid".*passwords need Node\.js 24\.7/u);
 });
 
-test("Rule 11: the bounded password hash queue runs one job at a time and serves other addresses during a flood", () => {
+test("passwords are hashed one at a time, and a flood of logins from one address does not starve other addresses (security rule 11)", () => {
   const queue = new HashQueue({ soon: (fn) => fn() });
   const [started, rejected]: [string[], string[]] = [[], []];
   const running: (() => void)[] = [];
@@ -149,7 +149,7 @@ test("Rule 11: the bounded password hash queue runs one job at a time and serves
   );
 });
 
-test("Rule 11: login rate limits treat all addresses of an IPv6 /64 as one source", () => {
+test("login rate limits treat all addresses of an IPv6 /64 as one source (security rule 11)", () => {
   assert.equal(sourceKey("[2001:db8::1]:1"), sourceKey("[2001:db8:0:0:ffff::2]:2"));
   assert.notEqual(sourceKey("[2001:db8::1]:1"), sourceKey("[2001:db8:0:1::1]:1"));
   assert.equal(sourceKey("[::ffff:10.0.0.1]:1"), sourceKey("10.0.0.1:2"));

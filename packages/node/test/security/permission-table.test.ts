@@ -24,7 +24,7 @@ function sampleOf(type: keyof typeof ALLOWED, { first }: UsersCluster): Request 
   return { type, ...SAMPLES[type], ...joiner } as Request;
 }
 
-test("Rule 1: every request is refused, unless the caller's role or certificate allows it", async (t) => {
+test("every request is refused, unless the caller's role or certificate allows it (security rule 1)", async (t) => {
   const cluster = await UsersCluster.start(t, 1, { hasKey: true });
   const { leaseId } = SAMPLES.LeaseGrant;
   await cluster.asAdmin({ type: "LeaseGrant", leaseId, session: null, ttlMs: 3_600_000 });
@@ -47,7 +47,7 @@ test("Rule 1: every request is refused, unless the caller's role or certificate 
   }
 });
 
-test("Rule 1: a refused request has no effect, and does not reach the log", async (t) => {
+test("a refused request has no effect, and does not reach the log (security rule 1)", async (t) => {
   const cluster = await UsersCluster.start(t, 1, { allowFaults: true });
   const user = await cluster.connect(await cluster.addUser("plain"));
   const anonymous = await cluster.connect(ANONYMOUS);
@@ -71,7 +71,7 @@ test("Rule 1: a refused request has no effect, and does not reach the log", asyn
   );
 });
 
-test("Rule 1: an ordinary user sees a reduced Status, and only their own account in ReadAccess", async (t) => {
+test("a non-admin user can see only part of the node's status, and no user account but their own (security rule 1)", async (t) => {
   const cluster = await UsersCluster.start(t, 1);
   const shop = await cluster.connect(await cluster.addUser("shop", { prefixes: ["shop/"] }));
   const backup = await cluster.connect(await cluster.addUser("copy", { roles: ["backup"] }));
@@ -95,7 +95,7 @@ test("Rule 1: an ordinary user sees a reduced Status, and only their own account
   );
 });
 
-test("leases: each keep-alive is authorized for its sender, and a refusal reveals none of the lease's keys", async (t) => {
+test("leases: every keep-alive is checked against its sender's permissions, and a refusal reveals none of the lease's keys", async (t) => {
   const cluster = await UsersCluster.start(t, 1);
   const shop = await cluster.connect(await cluster.addUser("shop", { prefixes: ["shop/"] }));
   const mail = await cluster.connect(await cluster.addUser("mail", { prefixes: ["mail/"] }));
@@ -127,7 +127,7 @@ test("leases: each keep-alive is authorized for its sender, and a refusal reveal
   assert.equal(await finalReplyCode(mail, withoutKeys), "LeaseTimeToLiveReply");
 });
 
-test("Rule 1: while a restarted node replays its log, it accepts the admin but no user or anonymous caller", () => {
+test("while a restarted node replays its log, it accepts the admin but no user or anonymous caller (security rule 1)", () => {
   const { recovered } = testNode().directory;
   const { policy } = testNode({
     // It has not applied `enableAuth` again yet.

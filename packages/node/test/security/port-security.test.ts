@@ -162,7 +162,7 @@ test("TrustCheck: appending an unrelated trusted certificate does not make a cha
   assert.equal(new TrustCheck({ ca: [N1.ca] }).accepts([der(N1.cert)], TODAY_MS), true);
 });
 
-test("DurableFlags: a restart enforces the stored flags while older entries are applied again", () => {
+test("DurableFlags: replaying old log entries after a restart does not roll back the persisted TLS and authentication settings", () => {
   const rows = new Map<string, PeerStart>();
   const storage = {
     peerIdentity: (id: string) => rows.get(id) ?? null,

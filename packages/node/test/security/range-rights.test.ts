@@ -7,7 +7,7 @@ import { isInRange } from "../../src/kv/mvcc/key-range.ts";
 import { bytes } from "../kv/store-under-test.ts";
 import { grant, rangeOf, SecuredStore } from "./secured-store.ts";
 
-test("Rule 3: a permission on one key does not allow a wider range or watch that starts at that key", () => {
+test("a permission on one key does not allow a wider range or watch that starts at that key (security rule 3)", () => {
   const store = new SecuredStore();
   const ann = store.addUser("ann", ["read", "a"]);
   assert.ok(store.allows(ann, { kind: "get", key: bytes("a") }));
@@ -19,7 +19,7 @@ test("Rule 3: a permission on one key does not allow a wider range or watch that
   }
 });
 
-test("Rule 3: the permissions of all roles are combined, and a partly permitted range is refused", () => {
+test("the permissions of all roles are combined, and a partly permitted range is refused (security rule 3)", () => {
   const store = new SecuredStore();
   const ann = store.addUser("ann", ["read", "a..c"], ["read", "e.."], ["write", "d..e"]);
   store.change({ kind: "addRole", role: "more" }, grant("more", "readwrite", "c..d"));
@@ -32,7 +32,7 @@ test("Rule 3: the permissions of all roles are combined, and a partly permitted 
   assert.deepEqual(allowed(), ["a..c", "a..d", "e..", "z.."]);
 });
 
-test("Rule 3: a random range is permitted exactly when every key in the range is permitted", () => {
+test("a random range is permitted exactly when every key in the range is permitted (security rule 3)", () => {
   const keysUpTo = (length: number): number[][] =>
     length === 0
       ? [[]]

@@ -137,7 +137,7 @@ test("restore: certificates issued after the backup work on the native and etcd 
 
 for (const isCompacted of [false, true]) {
   const source = isCompacted ? "snapshot" : "log";
-  test(`recovery: a certificate missing from the survivor's ${source} is accepted, but a revoked certificate is not`, async (t) => {
+  test(`quorum-loss recovery: a certificate not recorded in the surviving node's ${source} still works, but a revoked one does not`, async (t) => {
     const { folder, credentials, settings } = secureFolder(t);
     const ports = await freePorts(3);
     const members = Object.fromEntries(ports.map((port, at) => [`n${at}`, `127.0.0.1:${port}`]));
@@ -175,7 +175,7 @@ for (const isCompacted of [false, true]) {
   });
 }
 
-test("recovery: the time of the latest snapshot ignores a partly received snapshot", async (t) => {
+test("quorum-loss recovery: partly received snapshots are ignored when determining the time of a node's latest snapshot", async (t) => {
   const directory = temporaryFolder(t);
   mkdirSync(join(directory, "snapshots"));
   for (const [at, name] of ["1-1.snap", "2-1.snap.0a.part"].entries()) {
@@ -200,7 +200,7 @@ function callerOf(store: { access: AccessState }, facts: Pick<Identity, "serial"
   return certificateCaller(connection, { ...identity, ...facts }, store);
 }
 
-test("restore: an unrecorded 0.2 certificate is accepted only if clearly issued between backup and restore", () => {
+test("restore: a release 0.2 certificate that is not in the backup works only if clearly issued between backup and restore", () => {
   const access = stateAfter(new AccessState(), addUser("shop")).restored(PERIOD);
   const isValid = (issuedAtMs: number): boolean => {
     const facts = { serial: "4".padEnd(32, "a"), validFromMs: issuedAtMs - BACKDATED_MS };
@@ -210,7 +210,7 @@ test("restore: an unrecorded 0.2 certificate is accepted only if clearly issued 
   assert.deepEqual(times.map(isValid), [false, true, false]);
 });
 
-test("restore: a connection opened before users are restored becomes authorized, until its user is deleted", () => {
+test("restore: a connection opened before the restore gains its user's permissions, and loses them when the user is deleted", () => {
   const store = { access: new AccessState() };
   const caller = callerOf(store, { serial: timedSerial(PERIOD.fromMs, "a".repeat(20)) });
   assert.equal(store.access.rightsOf(caller.principal), null);
@@ -220,7 +220,7 @@ test("restore: a connection opened before users are restored becomes authorized,
   assert.equal(stateAfter(store.access, again).rightsOf(caller.principal), null);
 });
 
-test("restore: a new leader accepts no unrecorded certificate until it has applied the earlier log", () => {
+test("restore: a new leader accepts certificates issued after the backup only once it has applied an entry of its own term", () => {
   const access = stateAfter(new AccessState(), addUser("shop")).restored(PERIOD);
   const store = { access, refuseAction: () => null };
   const caller = callerOf(store, { serial: timedSerial(PERIOD.fromMs, "a".repeat(20)) });
@@ -235,7 +235,7 @@ test("restore: a new leader accepts no unrecorded certificate until it has appli
   assert.deepEqual(codes, ["notReady", undefined]);
 });
 
-test("restore: once unrecorded certificates are revoked, the leader refuses them even through a lagging follower", async (t) => {
+test("restore: revoking the certificates issued after the backup also blocks writes forwarded by a lagging follower", async (t) => {
   const cluster = await UsersCluster.start(t, 3, { hasKey: true, allowFaults: true });
   const certificate = recordOfPeriod({ fromMs: 0, untilMs: 2 ** 47 });
   await cluster.change(...addUser("shop"), { kind: "addCertificate", user: "shop", certificate });
@@ -249,7 +249,7 @@ test("restore: once unrecorded certificates are revoked, the leader refuses them
   assert.equal(await finalReplyCode(client, putOf("key")), "unauthenticated");
 });
 
-test("restore: no certificate record is added for a user who is at the certificate limit", () => {
+test("restore: the certificate list of a user who already has the maximum number of certificates is left unchanged", () => {
   const certificates = Array.from(
     { length: LIMITS.userCertificates.value },
     (_, at): AccessChange => {

@@ -131,7 +131,7 @@ function twinOfMiddle(days: readonly [number, number], issuer = root): Promise<C
 
 const MIDDLE_REVOKED = [await revocationList(root, [middle]), await revocationList(middle, [])];
 
-test("trust: an expired or future CA certificate does not substitute for the same CA's revoked certificate", async () => {
+test("trust: a revoked CA stays untrusted even if it has a second certificate that is expired or not yet valid", async () => {
   const leaf = await leafOf(middle, "07");
   for (const twin of [await twinOfMiddle([-9, -2]), await twinOfMiddle([2, 9])]) {
     assert.equal(accepts([leaf], [root, twin, middle], []), true);

@@ -58,7 +58,7 @@ async function changeThenPut(admin: RawClient, change: AccessChange, key: string
   assert.deepEqual(replies.map(replyCode), ["ChangeAccessReply", "PutReply"]);
 }
 
-test("Rule 5: revoking a permission cancels the watches that need it, before any later event is sent", async (t) => {
+test("revoking a permission cancels the watches that need it, before any later event is sent (security rule 5)", async (t) => {
   const cluster = await UsersCluster.start(t, 1, { hasKey: true });
   const admin = await cluster.connect(ADMIN);
   const witness = await watch(admin, "a/");
@@ -104,7 +104,7 @@ test("Rule 5: revoking a permission cancels the watches that need it, before any
   }
 });
 
-test("Rule 5: a watch that is catching up gets no event from after the revocation", async (t) => {
+test("a watch that is catching up receives no events written after its permission was revoked (security rule 5)", async (t) => {
   const cluster = await UsersCluster.start(t, 1);
   const admin = await cluster.connect(ADMIN);
   const client = await cluster.connect(await cluster.addUser("slow", { prefixes: ["a/"] }));
@@ -127,7 +127,7 @@ test("Rule 5: a watch that is catching up gets no event from after the revocatio
   assert.ok(!keys.includes("a/later"));
 });
 
-test("Rule 5: enabling authentication ends anonymous streams, and their connection is refused from then on", async (t) => {
+test("enabling authentication ends an anonymous client's streams and refuses its further requests (security rule 5)", async (t) => {
   const cluster = await UsersCluster.start(t, 1, {}, ["requireTls"]);
   const admin = await cluster.connect(ADMIN);
   const user = await cluster.connect(await cluster.addUser("shop", { prefixes: ["a/"] }));
@@ -147,7 +147,7 @@ test("Rule 5: enabling authentication ends anonymous streams, and their connecti
   assert.equal(await finalReplyCode(anonymous, getOf("a/later")), "GetReply");
 });
 
-test("Rule 6: a stream keeps the user who opened it, despite later logins on the same connection", async (t) => {
+test("a stream keeps running as the user who opened it, even if another user logs in on the same connection (security rule 6)", async (t) => {
   const cluster = await UsersCluster.start(t, 1);
   const admin = await cluster.connect(ADMIN);
   await cluster.addUser("ann", { prefixes: ["a/"], password: "first" });
@@ -172,7 +172,7 @@ test("Rule 6: a stream keeps the user who opened it, despite later logins on the
   assert.deepEqual(keysOf(client, ofAnn), ["a/1"]);
 });
 
-test("Rule 5: a partitioned node serves old data under old permissions, until a snapshot brings the revocation", async (t) => {
+test("a partitioned node still honors a revoked permission for stale data, until it catches up from a snapshot (security rule 5)", async (t) => {
   const settings = { allowFaults: true, snapshotLogBytes: 16_384, trailingEntries: 1 };
   const cluster = await UsersCluster.start(t, 3, settings);
   const shop = await cluster.addUser("shop", { prefixes: ["a/", "b/"] });

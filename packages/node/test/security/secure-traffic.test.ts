@@ -90,7 +90,7 @@ test("external CA: a new revocation list closes connections with revoked certifi
   assert.equal((await kept.ask({ type: "Status" })).type, "StatusReply");
 });
 
-test("embedding: a member's client works while only that member has the cluster key", async (t) => {
+test("embedding: an embedded node's client can write while that node is the only member with TLS configured", async (t) => {
   const folder = temporaryFolder(t);
   const ports = await freePorts(3);
   const members = Object.fromEntries(ports.map((port, at) => [`n${at + 1}`, `127.0.0.1:${port}`]));

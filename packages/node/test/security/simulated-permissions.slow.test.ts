@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { simulate } from "../../../sim/src/campaign/simulation.ts";
 import { PERMISSION_MARKS } from "../../src/model/checkers/coverage.ts";
 
-test("Rule 7: under faults, writes, reads and watches get exactly what the log permits", async () => {
+test("in simulations with faults, every write, read and watch obeys the permissions committed in the log (security rule 7)", async () => {
   let missing: readonly (typeof PERMISSION_MARKS)[number][] = PERMISSION_MARKS;
   for (let seed = 1; seed <= 3 || (seed <= 20 && missing.length > 0); seed++) {
     const { failure, coverage } = await simulate(seed, { overrides: { permissions: true } });

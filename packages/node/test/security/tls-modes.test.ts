@@ -88,7 +88,7 @@ test("TLS modes: a restarted node enforces TLS and authentication at once, and f
   assert.deepEqual([securityOf(third).mode, securityOf(third).isAuthEnabled], ["required", false]);
 });
 
-test("TLS modes: `secure` commits required TLS and authentication, which persist after the setting is removed", async (t) => {
+test("TLS modes: the `secure` setting makes TLS and authentication mandatory, and they stay so after the setting is removed", async (t) => {
   const [plain] = await localConfigs(t, 1);
   const first = await startOne(t, await withCertificate(plain, true));
   await assert.rejects(RawClient.connect(first.listenAddress), TLS_REQUIRED);
@@ -115,7 +115,7 @@ test("TLS modes: a TLS-only node and a plaintext node refuse each other, and bot
   for (const server of servers) assert.equal(server.status().peers[0]?.lastContactMs, null);
 });
 
-test("peers: an impostor's hello leaves no record, so the real member is admitted afterwards", async (t) => {
+test("peers: an impostor's handshake is not recorded, so the real member can still connect afterwards", async (t) => {
   const [one, two] = await localConfigs(t, 2);
   const n1 = await startOne(t, await withCertificate(one, true));
   const hello = clientHello({
@@ -141,7 +141,7 @@ test("peers: an impostor's hello leaves no record, so the real member is admitte
   await leaderOf(servers);
 });
 
-test("key rotation: connections survive a new CA, and close when their own CA is retired", async (t) => {
+test("key rotation: connections stay open when a new CA is added, and close when the CA of their certificate is retired", async (t) => {
   const [config] = await localConfigs(t, 1);
   const server = await startOne(t, withKey(config));
   const old = await connectWith(server, adminOf(KEY));

@@ -66,20 +66,20 @@ function commandsWith(step: Operation): KvCommand[] {
 }
 
 for (const [name, step] of Object.entries(DENIED)) {
-  test(`Rule 2: ${name} is refused in any branch at any depth, before any effect`, () => {
+  test(`Rule 2: ${name} is refused in any branch of a nested transaction, and nothing is applied`, () => {
     for (const command of commandsWith(step)) {
       assert.equal(store.verdict(ann, command), "permissionDenied");
     }
   });
 }
 
-test("Rule 2: permitted steps are applied in any branch at any depth", () => {
+test("permitted operations are applied in any branch of a transaction, however deeply nested (security rule 2)", () => {
   for (const command of ALLOWED.flatMap(commandsWith)) {
     assert.equal(store.verdict(ann, command), "txnAnswer");
   }
 });
 
-test("Rule 2: a single put or delete needs WRITE, and READ for its condition", () => {
+test("a put or delete needs WRITE permission, and also READ permission if it is conditional (security rule 2)", () => {
   const verdicts = ["r", "w", "both"].map((key) =>
     [put(key), { kind: "delete" as const, key: bytes(key) }].flatMap((command) => [
       store.verdict(ann, command),
@@ -94,7 +94,7 @@ test("Rule 2: a single put or delete needs WRITE, and READ for its condition", (
   ]);
 });
 
-test("Rule 2: a retry cannot read other keys through the rebuilt reply of a transaction", () => {
+test("a user cannot read forbidden keys by disguising a different transaction as a retry (security rule 2)", () => {
   const session = store.openSession(ann);
   assert.equal(store.apply(ann, txn(readStep("r")), session).kind, "txnAnswer");
   const forged = store.apply(ann, txn(readStep("secret")), session);

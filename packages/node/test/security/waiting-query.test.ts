@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { until } from "@quorate/testkit/eventually";
 import { UsersCluster, finalReplyCode } from "./users-cluster.ts";
 
-test("a waiting query gets its answer only if its user still has the role", async (t) => {
+test("a long-polling query is refused if its user loses the required role while it waits", async (t) => {
   const cluster = await UsersCluster.start(t, 1);
   const empty = new Uint8Array();
   let answer: Uint8Array | null = null;

@@ -45,7 +45,7 @@ function leaderWith(address: string, answers: (address: string, nowMs: number) =
   return { keeper, state, proposed, runForAMinute };
 }
 
-test("addresses: the leader replaces a member's address only after lasting failure, not brief outages or pauses", async () => {
+test("addresses: the leader updates a member's address only if the old one keeps failing, not after a brief outage or pause", async () => {
   let isForwarded = true;
   const { proposed, runForAMinute } = leaderWith("proxy:1", (address, nowMs) => {
     const isPaused = nowMs > 5000 && nowMs < 30_000;
@@ -58,7 +58,7 @@ test("addresses: the leader replaces a member's address only after lasting failu
   assert.deepEqual(proposed, [MOVE]);
 });
 
-test("addresses: an address configured ahead of a member's move is kept until the member restarts", async () => {
+test("addresses: if a member's new address is configured before it moves, the leader does not revert it until the member restarts", async () => {
   const { keeper, state, proposed, runForAMinute } = leaderWith(
     "future:1",
     (address) => address !== "future:1",

@@ -114,7 +114,7 @@ test("lock: a lock is not blocked by other keys under its prefix or by locks wit
   await assert.rejects(first.lock("jobs", { timeoutMs: 100 }), { code: "timeout" });
 });
 
-test("lock: the holder's signal aborts when the lock key is deleted, is overwritten or loses its lease", async (t) => {
+test("lock: the holder's AbortSignal fires when the lock key is deleted, is overwritten or loses its lease", async (t) => {
   const [holder, other] = await startClients(t, 2);
   assert.ok(holder !== undefined && other !== undefined);
   const causes = [

@@ -123,7 +123,7 @@ test("forwarding: every leader-only request gets the same reply type from a foll
   assert.deepEqual(await outcomes("follower"), await outcomes("leader"));
 });
 
-test("forwarding: the leader's epochs reach the client before the first forwarded reply", async (t) => {
+test("forwarding: the client receives the ids that identify the cluster's history before its first forwarded reply", async (t) => {
   const { follower } = await startCluster(t);
   const received: WireMessage["type"][] = [];
   const connection = await dial({
@@ -177,7 +177,7 @@ test("forwarding: a client behind a load balancer keeps writing and holds its lo
   assert.equal(lock.signal.aborted, false);
 });
 
-test("forwarding: a read is retried at the same endpoint when the load balancer's node stops", async (t) => {
+test("forwarding: a client retries a read through the load balancer when the node behind it stops", async (t) => {
   const { leader, follower, other } = await startCluster(t);
   const choices = [follower];
   const client = await balancedClient(t, () => choices.shift() ?? other);

@@ -116,7 +116,7 @@ test("handOver: a leader that gets no replies gives up the transfer after one el
   assert.ok(tookMs <= TRY_MS + 3 * TICK_MS, `${tookMs} ms`);
 });
 
-test("handOver: the leader gives up after the maximum number of attempts and stays leader", async () => {
+test("handOver: the leader gives up transferring leadership after the maximum number of attempts, and stays leader", async () => {
   const pair = new LeaderAndFollower();
   const leaving = startHandOver(pair);
   await pair.runUntil(() => leaving.isOver);
@@ -124,7 +124,7 @@ test("handOver: the leader gives up after the maximum number of attempts and sta
   assert.equal(pair.bench.driver.view().role, "leader");
 });
 
-test("handOver: the leader waits for a transfer in progress to end before starting its own", async () => {
+test("handOver: the leader waits for an ongoing leadership transfer to end before it starts another", async () => {
   const pair = new LeaderAndFollower();
   pair.bench.driver.transferLeadership("n2", () => {});
   const leaving = startHandOver(pair);

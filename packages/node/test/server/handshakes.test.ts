@@ -53,7 +53,7 @@ function createNode({ store, inboundOf, recheck, readIndex, ...options }: NodeSe
   return node;
 }
 
-test("handshakes: a server of another lineage is refused, and the real member with the same name stays connected", async () => {
+test("handshakes: a server with another cluster's data is refused, and the real member with the same name stays connected", async () => {
   const validators: ((hello: Hello) => HelloRefused | null)[] = [];
   const founders = ["n1", "n2"].map((id) => ({ id, incarnation: `${id}-data` }));
   const origin = { id: "o", founders };
@@ -72,7 +72,7 @@ test("handshakes: a server of another lineage is refused, and the real member wi
   assert.equal(validate(helloOfN2("n2-data", "o")), null);
 });
 
-test("handshakes: a node with an empty log adopts the lineage of the first leader that sends AppendEntries", () => {
+test("handshakes: a node with an empty log adopts the cluster identity of the first leader that sends it AppendEntries", () => {
   const validators: ((hello: Hello) => HelloRefused | null)[] = [];
   let lastLogIndex = 0;
   let origin = "ours";
@@ -147,7 +147,7 @@ function continuedAt(revision: number, more: Partial<Hello> = {}): Partial<Hello
   return { bootId: "copy", standing: STANDING, epochs, revision, ...more };
 }
 
-test("handshakes: a peer with a forked lineage is refused, but no permanent exclusion is recorded", async () => {
+test("handshakes: a peer whose cluster history has diverged is refused, but not banned permanently", async () => {
   const { rows, restart, replyTo } = nodeThatKnowsN2();
   assert.equal(await replyTo(continuedAt(9)), "wrongIncarnation", "reverted, but nothing was lost");
   const before = new Map(rows);
@@ -162,7 +162,7 @@ test("handshakes: a peer with a forked lineage is refused, but no permanent excl
   assert.equal(participation.exclusion, null);
 });
 
-test("handshakes: after a fork, a node stops only if the other side has a leader and its own side has no quorum", async () => {
+test("handshakes: a node whose history has diverged from a peer's stops only if it has no quorum and the peer has a leader", async () => {
   const stopsAt = async (hello: Partial<Hello>, options: NodeSetup = {}) => {
     const clock = new SimClock();
     const { forks, replyTo } = nodeThatKnowsN2({ clock, ...options });
@@ -178,7 +178,7 @@ test("handshakes: after a fork, a node stops only if the other side has a leader
   assert.equal(await stopsAt({ hasLeader: true }, { readIndex }), "");
 });
 
-test("handshakes: a node that catches up past a fork point disconnects a peer on the other branch", async () => {
+test("handshakes: a node disconnects a peer when catching up reveals that their histories have diverged", async () => {
   const clock = new SimClock();
   const store = { epochs: [FIRST_EPOCH], revision: 8 };
   const closed: unknown[] = [];
@@ -200,7 +200,7 @@ test("handshakes: a node that catches up past a fork point disconnects a peer on
   assert.deepEqual(forks, [], "only a new hello shows whether n2 still has a leader");
 });
 
-test("handshakes: a cloned node on an earlier release stays refused after it restarts", async () => {
+test("handshakes: a clone of a member that runs an older release is still refused after the clone restarts", async () => {
   const { rows, replyTo } = nodeThatKnowsN2();
   for (const bootNumber of [3, 4, 5]) {
     assert.equal(await replyTo({ bootNumber, bootId: `copy-${bootNumber}` }), "wrongIncarnation");
@@ -210,7 +210,7 @@ test("handshakes: a cloned node on an earlier release stays refused after it res
   assert.equal(await replyTo({ bootNumber: 5, bootId: "downgraded" }), "admitted");
 });
 
-test("handshakes: a node on an earlier release is readmitted after a restart although its clone was refused", async () => {
+test("handshakes: a member that runs an older release can reconnect after a restart, even though its clone was refused", async () => {
   const remoteHello = { ...helloOfN2("n2-data", "o"), bootId: "original" };
   const inbound = [{ remoteHello, confirmAlive: () => Promise.resolve(true) }];
   const { replyTo } = nodeThatKnowsN2({ inboundOf: () => inbound });
@@ -219,7 +219,7 @@ test("handshakes: a node on an earlier release is readmitted after a restart alt
   assert.equal(await replyTo({ bootNumber: 4, bootId: "next" }), "admitted");
 });
 
-test("handshakes: a maximum-size hello keeps the newest epochs that fit, and forks are still detected", async () => {
+test("handshakes: a diverged history is still detected when the oldest history ids are dropped to fit the message size limit", async () => {
   const long = (start: string): string => start.padEnd(64, "x");
   const [nodeId, peerId, clusterId, host] = [long("n1"), long("n2"), long("c"), "h".repeat(253)];
   const big = 2 ** 40;

@@ -100,7 +100,7 @@ const add = (id: string, address: string): MembersChange => ({
 });
 
 // Rules: 38
-test("a server that is added while down and then starts with another cluster's data is refused", async (t) => {
+test("a server that was added while offline is refused if it starts with another cluster's data", async (t) => {
   const place = new ServerFolder(t);
   const one = await place.alone("n1", "blue");
   const two = await place.alone("n2", "red");
@@ -156,7 +156,7 @@ test("adding a server that has another cluster's data fails and leaves the confi
 });
 
 // Rules: 38
-test("when a wrong address mixes the nodes of two new clusters, the resulting majorities never share entries", async (t) => {
+test("two new clusters whose nodes are cross-connected by a wrong address never exchange log entries", async (t) => {
   const place = new ServerFolder(t);
   const ports = await freePorts(6);
   const names = ["n1", "n2", "n3"];

@@ -176,7 +176,7 @@ test("members: an invalid membership change is refused with the reason", async (
 });
 
 // Rules: S26
-test("members: a removed node retires and refuses reads, and its id cannot be reused", async (t) => {
+test("members: a removed node stops participating and refuses reads, and its id cannot be reused", async (t) => {
   const cluster = await startCluster(t);
   const removed = followerOf(cluster);
   const { nodeId: id, address } = removed.status();
@@ -272,7 +272,7 @@ test("identity: a node that was restored from an older copy of its directory is 
   }
 });
 
-test("members: a stopped node's address changes only with force, and the node rejoins at the new address", async (t) => {
+test("members: changing a stopped node's address requires the force option, and the node then rejoins at the new address", async (t) => {
   const cluster = await startCluster(t);
   const mover = followerOf(cluster);
   const before = configOf(cluster, mover);
@@ -354,7 +354,7 @@ test("members: a member cannot be given another member's address, even with forc
 });
 
 // Rules: 64
-test("members: a forced wrong address can be corrected while one of three members is down", async (t) => {
+test("members: a wrong address set with the force option can be corrected while one of three members is down", async (t) => {
   const cluster = await startCluster(t);
   const [down, wrong] = cluster.servers.filter((server) => server !== cluster.leader);
   assert.ok(down !== undefined && wrong !== undefined);
@@ -380,7 +380,7 @@ test("members: a forced wrong address can be corrected while one of three member
   assert.equal(addressOf(await leaderOf(servers), id), right);
 });
 
-test("members: the leader reports a follower whose replies are lost as lagging, until they arrive", async (t) => {
+test("members: the leader reports a follower as lagging for as long as that follower's replies are lost", async (t) => {
   const configs = (await localConfigs(t, 3)).map((config) => ({ ...config, allowFaults: true }));
   const servers = await Promise.all(configs.map((config) => startOne(t, config)));
   const { nodeId: id, address } = followerOf({

@@ -27,7 +27,7 @@ function mintedWith(answers: Readonly<Record<NodeId, Answer>>, view = LEADER): O
 }
 
 // Rules: 38
-test("cluster origin: the leader creates the origin id only once all voters and learners support it", () => {
+test("cluster identity: the leader generates a unique id for the cluster only once all voters and learners support such ids", () => {
   assert.deepEqual(mintedWith({}), []);
   assert.deepEqual(mintedWith({ n2: SUPPORTS_ORIGIN }), []);
   assert.deepEqual(
@@ -43,7 +43,7 @@ test("cluster origin: the leader creates the origin id only once all voters and 
   );
 });
 
-test("cluster origin: the leader reuses an origin id that a member kept while the others were downgraded", () => {
+test("cluster identity: the leader reuses the cluster's unique id if one member kept it while the others were downgraded", () => {
   const [origin] = mintedWith({
     n2: SUPPORTS_ORIGIN,
     n3: { ...SUPPORTS_ORIGIN, origin: "of old" },
@@ -51,7 +51,7 @@ test("cluster origin: the leader reuses an origin id that a member kept while th
   assert.equal(origin?.id, "of old");
 });
 
-test("cluster origin: only a leader creates an origin id, and only if the cluster has none", () => {
+test("cluster identity: only a leader generates the cluster's unique id, and only if the cluster has none yet", () => {
   const answers = { n2: SUPPORTS_ORIGIN, n3: SUPPORTS_ORIGIN };
   assert.deepEqual(mintedWith(answers, { ...LEADER, role: "follower" }), []);
   const configuration = { ...VOTERS, origin: { id: "o", founders: [] } };

@@ -75,7 +75,7 @@ async function withForeignSnapshot(config: NodeConfig, content: Uint8Array): Pro
   await storage.close();
 }
 
-test("server: a snapshot of another format version or state machine fails startup and names a remedy", async (t) => {
+test("server: startup fails with a suggested fix if the snapshot is from another format version or state machine", async (t) => {
   const preamble = (magic: number, version: number): Buffer => {
     const bytes = Buffer.alloc(PREAMBLE_BYTES);
     bytes.writeUInt32BE(magic, 0);

@@ -172,7 +172,7 @@ test("server: a follower refuses a write and names the leader and its address", 
 });
 
 // Rules: S33
-test("server: without a leader, a stale read succeeds and a linearizable read fails with noLeader", async (t) => {
+test("server: without a leader, a stale read succeeds and a linearizable read fails with a 'noLeader' error", async (t) => {
   const [config] = await localConfigs(t, 3);
   const alone = await startOne(t, config);
   const client = await RawClient.connect(alone.listenAddress);
@@ -416,7 +416,7 @@ test("server: writes in flight when the leader stops are reported with the corre
   for (let tries = 1; !(await stopLeaderUnderWrites(t)); tries += 1) assert.ok(tries < 5);
 });
 
-test("server: a read reply delayed by backpressure carries the value of the version that it reports", async (t) => {
+test("server: a read reply delayed by backpressure has a matching value and version, even if the key is overwritten meanwhile", async (t) => {
   const [server] = await startServers(t, 1);
   const writer = await RawClient.connect(server.listenAddress);
   const put = async (fill: number): Promise<void> => {
@@ -452,7 +452,7 @@ test("server: configuration fields inherited from a prototype take effect", asyn
   assert.deepEqual([storeMaxBytes, faultsAllowed], [1_000_000, true]);
 });
 
-test("server: an auto-joining node without a name keeps a security setting inherited from a prototype", async (t) => {
+test("server: security settings inherited from the config object's prototype also apply to an unnamed node that auto-joins", async (t) => {
   const [parsed] = await localConfigs(t, 1);
   const source = { kind: "clusterKey", path: `${parsed.dataDirectory}.missing`, names: [] };
   const config = { ...parsed, nodeId: "", autoJoin: true, bootstrap: false };
@@ -496,7 +496,7 @@ test("server: cancelling queued reads frees capacity for later requests", async 
   client.close();
 });
 
-test("server: storage releases the log entries that it loaded at startup", async (t) => {
+test("server: storage does not keep the log entries that it loaded at startup in memory", async (t) => {
   const [config] = await localConfigs(t, 1);
   const first = await startOne(t, config);
   await leaderOf([first]);

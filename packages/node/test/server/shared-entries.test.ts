@@ -23,7 +23,7 @@ function untilEntriesAreShared(client: RawClient): Promise<void> {
   return until("puts to share an entry", async () => new Set(await indexesOf(client)).size === 1);
 }
 
-test("writes are batched into one log entry only for clients with the shared-entries capability", async (t) => {
+test("writes are batched into one log entry only for clients that declare support for batching", async (t) => {
   const [server] = await startServers(t, 1);
   const hello = clientHello({ capabilities: [SHARED_ENTRIES_CAPABILITY] });
   const sharing = await RawClient.connect(server.listenAddress, hello);

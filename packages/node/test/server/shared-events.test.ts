@@ -37,7 +37,7 @@ function messagesFor(client: RawClient, count: number): Promise<WatchEvents[]> {
   });
 }
 
-test("watches on one connection share an event message only if the client has that capability", async (t) => {
+test("an event for several watches on one connection is sent as a single message only if the client supports that", async (t) => {
   const [address, writer] = await startWithClient(t);
   const hello = clientHello({ capabilities: [SHARED_EVENTS_CAPABILITY] });
   const sharing = await RawClient.connect(address, hello);
@@ -72,7 +72,7 @@ async function nextRecord(watch: Watch): Promise<StoredRecord> {
   return record;
 }
 
-test("mutating a record from a shared watch event does not affect the records of other watches", async (t) => {
+test("when several watches receive the same event, mutating one watch's record does not affect the others", async (t) => {
   const [, client] = await startWithClient(t);
   const watches = [client.watch("k"), client.watch("k"), client.watch("k")] as const;
   await Promise.all(watches.map(({ opened }) => opened));
@@ -96,7 +96,7 @@ test("mutating a record from a shared watch event does not affect the records of
   assert.equal(JSON.stringify(frozen), JSON.stringify(listed));
 });
 
-test("each watch still gets its own value buffer after the program has accessed earlier values", async (t) => {
+test("watches on the same key each get their own copy of the value, for later events as well as the first", async (t) => {
   const [, client] = await startWithClient(t);
   const watches = [client.watch("k"), client.watch("k"), client.watch("k")] as const;
   await Promise.all(watches.map(({ opened }) => opened));
@@ -111,7 +111,7 @@ test("each watch still gets its own value buffer after the program has accessed 
   }
 });
 
-test("an unread or closed watch does not block other watches that share its event messages", async (t) => {
+test("an unread or closed watch does not block other watches that receive the same events", async (t) => {
   const [, client] = await startWithClient(t);
   const [ending, unread, read] = [client.watch("k"), client.watch("k"), client.watch("k")];
   const [first] = await Promise.all([ending.opened, unread.opened, read.opened]);

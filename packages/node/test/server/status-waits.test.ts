@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { leaderOf, startServers } from "./local-servers.ts";
 import { RawClient } from "./raw-client.ts";
 
-test("server: a Status request with leadWaitMs is delayed by a follower and answered at once by a leader", async (t) => {
+test("server: a Status request that waits for leadership (leadWaitMs) blocks on a follower and returns at once on a leader", async (t) => {
   const servers = await startServers(t, 3);
   const leader = await leaderOf(servers);
   const follower = servers.find((server) => server !== leader);

@@ -27,20 +27,20 @@ function guarded(entries: readonly LogEntry[] = []) {
   return { guard, calls, append };
 }
 
-test("upgrade guard: the data directory's format is raised before the upgrade entry is persisted", () => {
+test("format upgrade: the data directory's format version is raised before the log entry for the upgrade is persisted", () => {
   const { calls, append } = guarded();
   append({ ...OTHER, index: 4 });
   append(UPGRADE);
   assert.deepEqual(calls, ["persist", "peers need 7", "format of 7", "persist"]);
 });
 
-test("upgrade guard: a leader disconnects older peers before it sends the upgrade entry", () => {
+test("format upgrade: a leader disconnects peers that run older releases before it replicates the upgrade's log entry", () => {
   const { guard, calls } = guarded();
   guard.beforeSend({ type: "AppendEntries", entries: [UPGRADE] } as unknown as RaftMessage);
   assert.deepEqual(calls, ["peers need 7"]);
 });
 
-test("upgrade guard: older peers stay refused after a restart, until the upgrade entry is overwritten", () => {
+test("format upgrade: peers that run older releases are refused while the upgrade's entry is in the log, even after a restart", () => {
   const earlier = [1, 2, 3, 4].map((index) => ({ ...OTHER, index }));
   const { guard, append } = guarded([...earlier, UPGRADE]);
   append({ ...OTHER, index: 6 });

@@ -57,7 +57,7 @@ test("checkAddress: refuses an address that belongs to another node, even with f
   );
 });
 
-test("checkAddress: an unreachable address is accepted for a new node, but needs force for an existing member", () => {
+test("checkAddress: an unreachable address is accepted for a new node, but requires the force option for an existing member", () => {
   assert.equal(checkResult({}, NO_ANSWER), "quorumAtRisk");
   assert.match(
     checkResult({}, NO_ANSWER, true),
@@ -66,7 +66,7 @@ test("checkAddress: an unreachable address is accepted for a new node, but needs
   assert.match(checkResult({ isNewcomer: true }, NO_ANSWER), /^fine: wait for n2 to be started/u);
 });
 
-test("checkAddress: in a cluster without an origin id, a new node must report an empty log or be forced in", () => {
+test("checkAddress: if the cluster has no unique id yet, a new node is accepted only with an empty log or the force option", () => {
   assert.equal(checkResult({ isNewcomer: true }, NO_ANSWER, false, false), "quorumAtRisk");
   assert.match(checkResult({ isNewcomer: true }, NO_ANSWER, true, false), /^fine: wait for n2/u);
   const empty = { ...N2, isEmpty: true };

@@ -53,19 +53,19 @@ test("ReadEntries returns the applied entries after a position, and no unapplied
   assert.deepEqual(applied, { index: 20, term: 3, revision: 90, epochNumber: 6, epochId: 66 });
 });
 
-test("ReadEntries ends a reply with the entry that reaches its size limit", () => {
+test("ReadEntries stops adding entries to a reply once the reply reaches its size limit", () => {
   assert.deepEqual(read({}, Buffer.alloc(1_500_000)).indexes, [13, 14, 15]);
   assert.deepEqual(read({}, Buffer.alloc(1_000_000)).indexes, [13, 14, 15, 16, 17]);
 });
 
-test("ReadEntries reports a compacted position, even if its epoch is no longer known", () => {
+test("ReadEntries reports a compacted log position as compacted, not as diverged, even if its history id is unknown", () => {
   for (const after of [{ index: 9 }, { index: 9, epochNumber: 4, epochId: 44 }]) {
     const { isCompacted, isForked, indexes } = read(after);
     assert.deepEqual([isCompacted, isForked, indexes], [true, false, []]);
   }
 });
 
-test("ReadEntries reports a fork for a diverged position, even if the log has the same index and term", () => {
+test("ReadEntries detects that the caller's history has diverged, even if the log has the same index and term", () => {
   for (const after of [
     { index: 21, term: 3 },
     { term: 3 },
@@ -80,14 +80,14 @@ test("ReadEntries reports a fork for a diverged position, even if the log has th
   }
 });
 
-test("ReadEntries skips the read barrier only for a valid position with more than one reply's worth of entries", () => {
+test("ReadEntries skips the read barrier only if the caller's log position is valid and its backlog exceeds one reply", () => {
   assert.equal(read({}, Buffer.alloc(1_500_000)).hasBacklog, true);
   for (const after of [null, { index: 17, term: 3 }, { index: 9 }, { revision: 95 }]) {
     assert.equal(read(after, Buffer.alloc(1_500_000)).hasBacklog, false, JSON.stringify(after));
   }
 });
 
-test("ReadEntries returns guarded writes as steps, and counts their growth against its size limit", () => {
+test("ReadEntries expands compactly encoded transactions, and counts their expanded size against the reply size limit", () => {
   const [key, value] = [Buffer.alloc(256), Buffer.alloc(0)];
   const transaction =
     expandGuardedWrite({ flags: 323, operand: 0, lease: null, key, value }) ?? assert.fail();

@@ -98,7 +98,7 @@ class Node {
   }
 }
 
-test("two backups and the node's own snapshot each keep the state at which they began", () => {
+test("two concurrent backups and a Raft snapshot each capture the state as of their own start", () => {
   const node = new Node();
   const { store } = node;
   const sessions = Array.from({ length: 3 }, () => {
@@ -125,7 +125,7 @@ test("two backups and the node's own snapshot each keep the state at which they 
   assert.ok(node.frees());
 });
 
-test("a backup that is not read for a minute is dropped, and the store frees its history", () => {
+test("a backup stream that is not read for a minute is aborted, and the old revisions kept for it are freed", () => {
   const node = new Node();
   const handle = node.open();
   node.time.advance(59_000);
@@ -137,7 +137,7 @@ test("a backup that is not read for a minute is dropped, and the store frees its
   assert.throws(() => node.read(handle), { message: /not read for 60 s/u });
 });
 
-test("a slowly read backup is aborted when the history that it retains reaches the limit", () => {
+test("a slowly read backup is aborted when the old revisions kept for it reach their size limit", () => {
   const node = new Node({ historyBytes: 2048 * KIB });
   const handle = node.open();
   node.churn(60);
@@ -147,7 +147,7 @@ test("a slowly read backup is aborted when the history that it retains reaches t
   assert.ok(node.frees());
 });
 
-test("history retained by a stalled backup counts against the memory budget and is limited by it", () => {
+test("old revisions kept for a stalled backup count towards the node's memory limit, and exceeding it aborts the backup", () => {
   const node = new Node();
   const handle = node.open();
   const openedBytes = node.budget.usedBytes;
@@ -158,7 +158,7 @@ test("history retained by a stalled backup counts against the memory budget and 
   assert.ok(node.frees());
 });
 
-test("a backup is aborted to free memory for a lighter user, and is refused while the memory budget is full", async () => {
+test("at the node's memory limit, a running backup is aborted in favor of other users, and new backups are refused", async () => {
   const node = new Node();
   const handle = node.open();
   node.churn(300);
@@ -172,7 +172,7 @@ test("a backup is aborted to free memory for a lighter user, and is refused whil
   assert.ok(node.frees());
 });
 
-test("history that a backup retains beyond the quota neither aborts the backup nor delays writes", () => {
+test("old revisions kept for a running backup may exceed the storage quota without aborting the backup or delaying writes", () => {
   const limits = { ...STORE_LIMITS, maxBytes: 2048 * KIB };
   const node = new Node(limits);
   const quota = new StoreQuota(node.store.machine, limits, node.backups);
@@ -205,7 +205,7 @@ test("a backup fails when a snapshot replaces the store", () => {
   assert.throws(() => node.read(handle), { code: "behind" });
 });
 
-test("only a complete, confirmed backup with a read barrier counts as the last backup", () => {
+test("the last-backup time is updated only by a linearizable backup that the client has fully read and confirmed as saved", () => {
   const node = new Node();
   const save = (isStale: boolean, isRead: boolean, isSaved: boolean): number | null => {
     const handle = node.open(isStale);
@@ -221,7 +221,7 @@ test("only a complete, confirmed backup with a read barrier counts as the last b
   assert.equal(save(false, true, true), 201_000);
 });
 
-test("a backup whose content could not be restored fails before its trailer is sent", () => {
+test("streaming a backup fails before the end if its content would not be restorable", () => {
   const node = new Node();
   const { machine } = node.store;
   // A planted bug: the writer leaves out one block.

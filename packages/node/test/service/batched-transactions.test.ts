@@ -125,7 +125,7 @@ test("batched transactions: each sees the writes before it, and has its own revi
   assert.equal(together.store.stateHash(), alone.store.stateHash());
 });
 
-test("batched transactions: a retry gets the first reply, in the same entry or a later one", () => {
+test("batched transactions: a retry gets the original reply, whether it is in the same log entry or a later one", () => {
   const leader = new Leader();
   const [one, other] = [txn(create("a"), serial(1)), txn(create("a"), serial(2))];
   const first = leader.write([one, other, plainPut("a"), one, other]);
@@ -170,14 +170,14 @@ test("batched transactions: a transaction too large for a log entry is refused w
   assert.deepEqual(replies.map(summaryOf), ["true at 1", "tooLarge notApplied", "true at 2"]);
 });
 
-test("batched transactions: a batch is split so that no entry has more reads than one large transaction", () => {
+test("batched transactions: a batch is split across log entries to limit the number of reads per entry", () => {
   const leader = new Leader();
   const reads = txn(unconditional(...Array.from({ length: 100 }, () => rangeAt("a", 0))));
   leader.write([reads, reads, reads, reads, reads]);
   assert.deepEqual(leader.sizes, [2, 2, 1]);
 });
 
-test("batched transactions: their writes are visible to describeEntry and describeMissingWrite", () => {
+test("batched transactions: their writes appear in log entry descriptions and are found by the check for unapplied writes", () => {
   const leader = new Leader();
   leader.write([plainPut("a"), txn(create("b"))]);
   const data = leader.entries[0] ?? new Uint8Array(0);

@@ -77,7 +77,7 @@ test("ClusterClock: a new leader continues from the newest command's timestamp, 
 });
 
 // Rules: 49
-test("ClusterClock: after the log's tail is overwritten, elapsed time counts from the new entries' arrival", () => {
+test("ClusterClock: after the log's tail is overwritten, elapsed time is measured from when the new entries arrived", () => {
   for (const lastLogIndex of [9, 10]) {
     const member = new Member();
     member.time.pass(900);
@@ -89,14 +89,14 @@ test("ClusterClock: after the log's tail is overwritten, elapsed time counts fro
 });
 
 // Rules: 49
-test("ClusterClock: a leader's timestamps lag the store's time by at most the maximum grace period", () => {
+test("ClusterClock: a leader's new timestamps are never behind the last applied time by more than the maximum lease grace period", () => {
   const member = new Member();
   member.lead();
   member.store.clusterTimeMs = 90_000;
   assert.equal(member.clock.stamp(2), 80_000);
 });
 
-test("ClusterClock: the lease grace period is twice the length of the outage, and at most 10 s", () => {
+test("ClusterClock: after an outage, leases get a grace period of twice the outage's length, up to 10 s", () => {
   for (const [downMs, stampMs] of [
     [700, 50_700],
     [1000, 48_000],
@@ -111,7 +111,7 @@ test("ClusterClock: the lease grace period is twice the length of the outage, an
   }
 });
 
-test("ClusterClock: a second outage restarts the grace period, and does not add to it", () => {
+test("ClusterClock: a second outage restarts the leases' grace period instead of adding to it", () => {
   const member = new Member();
   member.lead();
   for (let count = 0; count < 5; count++) {
@@ -123,7 +123,7 @@ test("ClusterClock: a second outage restarts the grace period, and does not add 
   }
 });
 
-test("ClusterClock: without leases, an outage is not counted and has no grace period", () => {
+test("ClusterClock: if no leases exist, the clock resumes after an outage where it stopped, with no grace period", () => {
   const member = new Member();
   member.store.leaseCount = 0;
   member.step({ leaderId: null });
@@ -131,7 +131,7 @@ test("ClusterClock: without leases, an outage is not counted and has no grace pe
   assert.equal(member.lead(), 50_000);
 });
 
-test("ClusterClock: an outage begins with the leader's last message, not with the election", () => {
+test("ClusterClock: an outage is measured from the old leader's last message, not from the election", () => {
   const member = new Member();
   member.time.pass(400);
   member.heartbeat();
@@ -141,7 +141,7 @@ test("ClusterClock: an outage begins with the leader's last message, not with th
   assert.equal(member.lead(), 50_000 - 2 * 1500);
 });
 
-test("ClusterClock: a leader change or restart does not refill the budget for lease grace periods", () => {
+test("ClusterClock: a leader change or restart does not reset the limit on how much extra time leases get after outages", () => {
   for (const [isRestarted, failovers, stampMs] of [
     [false, 2, 48_000],
     [false, 3, 50_750],
@@ -155,7 +155,7 @@ test("ClusterClock: a leader change or restart does not refill the budget for le
   }
 });
 
-test("ClusterClock: once the grace period budget is used up, each leader stall advances cluster time by 750 ms", () => {
+test("ClusterClock: once leases have had their maximum grace time, each further leader stall advances the clock by 750 ms", () => {
   const member = new Member();
   member.lead();
   const stamps = Array.from({ length: 5 }, () => {

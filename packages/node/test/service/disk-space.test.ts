@@ -64,7 +64,7 @@ test("DiskSpace: reserved space is released only after another program has stopp
   assert.equal(seen.isReserveHeld, false);
 });
 
-test("DiskSpace: a burst of writes between two measurements is limited by the last measured free space", () => {
+test("DiskSpace: writes accepted between two free-space checks cannot exceed the last measured free space", () => {
   const { space } = spaceOf(30);
   const admitted = Array.from({ length: 64 }, () => space.admit(MIB)).filter(Boolean);
   assert.equal(admitted.length, 11);
@@ -85,7 +85,7 @@ test("DiskSpace: an incoming snapshot that does not fit is refused and marks dis
   assert.deepEqual([space.tryReceive(20 * MIB), space.isShort], [true, false]);
 });
 
-test("DiskSpace: a node low on disk space offers half of its free space for log entries", () => {
+test("DiskSpace: a node low on disk space advertises half of its free space as available for new log entries", () => {
   const { leader, space, disk } = spaceOf(10);
   const entries = [{ index: 1, term: 1, kind: "command", data: new Uint8Array(MIB - 32) }] as const;
   for (const windowMib of [5, 4, 3, 2, 1, 0, 0]) {
@@ -96,7 +96,7 @@ test("DiskSpace: a node low on disk space offers half of its free space for log 
   }
 });
 
-test("DiskSpace: a separate log file system needs the safety margin, but no space for a snapshot", () => {
+test("DiskSpace: a file system that holds only the Raft log needs a margin of free space, but no room for a snapshot", () => {
   assert.equal(spaceOf(500, { logFreeBytes: 15 * MIB }).space.isShort, true);
   assert.equal(spaceOf(500, { logFreeBytes: 16 * MIB }).space.isShort, false);
 });

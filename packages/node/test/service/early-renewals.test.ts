@@ -71,7 +71,7 @@ class Leader {
   }
 }
 
-test("early lease renewal: a keep-alive behind an apply backlog gets a single reply, as soon as it commits", () => {
+test("lease keep-alive: the reply is sent once, at commit, without waiting for a backlog of entries to be applied", () => {
   const leader = new Leader();
   leader.append(TICK);
   leader.renew(["1", "2"]);
@@ -80,7 +80,7 @@ test("early lease renewal: a keep-alive behind an apply backlog gets a single re
   assert.deepEqual(leader.applyAll(), []);
 });
 
-test("early lease renewal: the reply waits for apply if an earlier entry revokes or expires the lease", () => {
+test("lease keep-alive: the reply is delayed until the entry is applied if an earlier entry revokes or expires the lease", () => {
   const leader = new Leader();
   leader.append({ kind: "leaseRevoke", leaseId: "1" });
   leader.renew(["1", "2"]);
@@ -91,7 +91,7 @@ test("early lease renewal: the reply waits for apply if an earlier entry revokes
   assert.deepEqual([leader.commit(), leader.applyAll()], [[], ["2: 0"]]);
 });
 
-test("early lease renewal: no reply is sent at commit if another leader's entry has replaced the keep-alive", () => {
+test("lease keep-alive: no reply is sent at commit time if another leader has overwritten the keep-alive's log entry", () => {
   const leader = new Leader();
   leader.append(TICK);
   leader.renew(["1"]);
@@ -100,7 +100,7 @@ test("early lease renewal: no reply is sent at commit if another leader's entry 
   assert.deepEqual(leader.commit(), []);
 });
 
-test("early lease renewal: the reply waits for apply if earlier entries may remove the sender's permission", () => {
+test("lease keep-alive: the reply is delayed until the entry is applied if earlier entries may revoke the sender's permission", () => {
   const leader = new Leader();
   const change = (...changes: AccessChange[]): void =>
     leader.append({ kind: "changeAccess", changes });
@@ -129,7 +129,7 @@ test("early lease renewal: the reply waits for apply if earlier entries may remo
   assert.deepEqual([leader.commit(), leader.applyAll()], [[], ["3: unauthenticated"]]);
 });
 
-test("early lease renewal: in random backlogs, replies sent at commit equal the replies after apply", () => {
+test("lease keep-alive: for random logs, a reply sent early, at commit time, matches the result of applying the entry", () => {
   const run = (seed: number, isEarly: boolean): { all: string[][]; early: number } => {
     const [random, leader] = [new SeededRandom(`${seed}`), new Leader()];
     const [all, anyLease] = [[] as string[][], (): LeaseId => String(1 + random.below(3))];

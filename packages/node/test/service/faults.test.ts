@@ -81,7 +81,7 @@ test("SetFaults: a request with an invalid rule or TTL is refused as a whole", a
   assert.equal(reply.type === "SetFaultsReply" && reply.ttlMs, 0);
 });
 
-test("ExpireTimer: needs --allow-faults, starts a campaign, and is refused by a leader", async (t) => {
+test("ExpireTimer: the request makes a follower start an election, requires --allow-faults, and is refused by a leader", async (t) => {
   for (const allowFaults of [false, true]) {
     const [config] = await localConfigs(t, 1);
     assert.ok(config !== undefined);

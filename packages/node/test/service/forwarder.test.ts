@@ -86,7 +86,7 @@ test("forwarder: a write waits for a slow leader until another node becomes lead
   assert.deepEqual(results, ["leadershipLost unknown"]);
 });
 
-test("forwarder: a write that could not be sent is reported as notApplied", async () => {
+test("forwarder: a write that could not be sent to the leader is reported as not applied", async () => {
   const { network, cluster, results, forward } = await setUp();
   cluster.address = "n1:7002";
   forward(put());
@@ -130,7 +130,7 @@ test("forwarder: keep-alives overtake large writes, and a connection's memory is
   assert.equal(budget.usedBytes, 0);
 });
 
-test("forwarder: when the memory budget is full, a write is refused and no connection is evicted", async () => {
+test("forwarder: at the node's memory limit, a write is refused and no connection is closed to make room", async () => {
   const { network, budget, received, results, forward } = await setUp();
   const account = budget.open({ kind: "user", name: "host 127.0.0.1" }, assert.fail);
   account.charge("connections", budget.users.capacityBytes - 1024);

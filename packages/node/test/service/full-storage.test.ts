@@ -83,7 +83,7 @@ test("RequestRouter: a leader with a full disk refuses writes and answers reads 
   assert.equal(read?.type, "GetReply");
 });
 
-test("RequestRouter: a leader with a stalled disk replies overloaded, and a follower with a full disk redirects", () => {
+test("RequestRouter: a leader with a stalled disk returns an 'overloaded' error, and a follower with a full disk redirects clients", () => {
   const [stalled] = answersOf("leader", "stalled")(PUT);
   assert.ok(stalled?.type === "ErrorReply");
   assert.deepEqual([stalled.code, stalled.outcome], ["overloaded", "notApplied"]);
@@ -96,7 +96,7 @@ for (const [later, code] of [
   ["full", "storageFull"],
   ["stalled", "overloaded"],
 ] as const) {
-  test(`RequestRouter: requests that wait for a batch are refused if the disk is ${later} by then`, () => {
+  test(`RequestRouter: writes queued for the next batch are refused if the disk becomes ${later} in the meantime`, () => {
     let state: StorageState = "ok";
     const clock = new SimClock();
     const driver = {
@@ -174,7 +174,7 @@ test("RequestRouter: a snapshot does not delay writes at a follower or writes wh
   assert.deepEqual(passed, ["leaves 100000"]);
 });
 
-test("RequestRouter: a write delayed by a snapshot gets a reply after two seconds", () => {
+test("RequestRouter: a snapshot in progress delays a write by no more than two seconds", () => {
   const { clock, passed, put } = duringSnapshot("leader");
   put("a", 100_000, 1);
   clock.pass(1900);

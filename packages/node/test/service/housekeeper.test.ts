@@ -19,12 +19,12 @@ import { followEvents, testNode } from "../server/test-node.ts";
 import { viewOf } from "../sim/checkers/view-of.ts";
 import { bytes, Leader, LIMITS } from "./housekeeping-leader.ts";
 
-test("Housekeeper: upgrades the store to the level all members support, but only once the cluster has an origin id", () => {
+test("Housekeeper: upgrades the store to the newest format that all members support, but only once the cluster has a unique id", () => {
   assert.equal(new Leader().store.level, 2);
   assert.equal(new Leader(viewOf({ role: "leader", origin: null })).store.level, 1);
 });
 
-test("Housekeeper: the first epoch begins before a write that arrives right after the upgrade", () => {
+test("Housekeeper: after a format upgrade, the id that identifies the store's history is assigned before the next write", () => {
   const leader = new Leader();
   leader.do({ kind: "upgrade", level: 3 });
   leader.proposer.propose(
@@ -35,7 +35,7 @@ test("Housekeeper: the first epoch begins before a write that arrives right afte
   assert.deepEqual([leader.store.epochs.at(-1)?.revision, leader.store.revision], [0, 1]);
 });
 
-test("Housekeeper: upgrades the store level by level, and snapshots keep the level and the epoch", () => {
+test("Housekeeper: upgrades the store one format version at a time, and each upgrade survives a reload from a snapshot", () => {
   const leader = new Leader();
   for (const level of [3, 4, 5, 6, 7] as const) {
     leader.supportedLevel = level;
@@ -45,7 +45,7 @@ test("Housekeeper: upgrades the store level by level, and snapshots keep the lev
   }
 });
 
-test("Housekeeper: with upgrades on hold, a new leader applies its log before it treats the store as new", () => {
+test("Housekeeper: while format upgrades are paused, a new leader upgrades an empty store only after applying its whole log", () => {
   const leader = new Leader();
   leader.hold.heldLevel = leader.supportedLevel = 7;
   leader.step("leader", 0, 2);
@@ -98,7 +98,7 @@ function leaderForEtcd(anyServesEtcd: boolean): Leader {
   return leader;
 }
 
-test("Housekeeper: records whether any member serves etcd's API, and keeps the last value while that is unknown", () => {
+test("Housekeeper: records whether any member serves etcd's API, and leaves the record unchanged while it cannot tell", () => {
   assert.equal(leaderForEtcd(true).store.revision, 1, "without waiting for a check");
   const leader = leaderForEtcd(false);
   const after = (anyServesEtcd: boolean | null): [number, boolean] => {
@@ -116,7 +116,7 @@ test("Housekeeper: records whether any member serves etcd's API, and keeps the l
   ]);
 });
 
-test("Housekeeper: with etcd's API, five minutes of history are kept beyond the size limit, up to the quota", () => {
+test("Housekeeper: if etcd's API is enabled, the last five minutes of history may exceed the history size limit, but not the quota", () => {
   const leader = leaderForEtcd(true);
   const { store, clock } = leader;
   const keptSeconds = (): number => 2 * (store.revision - Math.max(1, store.compactRevision));
@@ -193,7 +193,7 @@ test("Housekeeper: history size and snapshot size stay bounded when snapshots ru
   assert.ok(Math.max(...sizes) < 2 * LIMITS.historyBytes, `snapshots of ${sizes.join(", ")} bytes`);
 });
 
-test("Housekeeper: an idle follower frees compacted history once a snapshot releases it", () => {
+test("Housekeeper: an idle follower frees the memory of compacted revisions once no snapshot uses them", () => {
   const member = new Leader();
   member.step("follower");
   member.overwrite(1000);
@@ -205,7 +205,7 @@ test("Housekeeper: an idle follower frees compacted history once a snapshot rele
   assert.equal(member.store.historyBytes, 100, "only what the newest change has replaced");
 });
 
-test("Housekeeper: a new leader compacts history to the limit while a snapshot still holds the memory", () => {
+test("Housekeeper: a new leader compacts history just to its size limit, even while a snapshot keeps old revisions in memory", () => {
   const leader = new Leader();
   leader.overwrite(90);
   leader.step("follower");
@@ -416,7 +416,7 @@ test("StoreQuota: deleting a few keys of a full store makes room at once", () =>
   assert.equal(isFull(leader), false);
 });
 
-test("Housekeeper: a slow application hash is compared once more after the last write, then no entries follow", () => {
+test("Housekeeper: a slow-to-compute state hash is checked once after the last write, and the idle leader then appends nothing", () => {
   const empty = new Uint8Array(0);
   let hashes = 0;
   const application = {

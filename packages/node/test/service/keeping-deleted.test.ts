@@ -20,7 +20,7 @@ function codeOf(transaction: Transaction): string | null {
   return validateWrite({ type: "Txn", requestId: 1, session: null, transaction })?.code ?? null;
 }
 
-test("a put cannot keep the value or lease of a key that its transaction has deleted", () => {
+test("a put with ignoreValue or ignoreLease is refused if the same transaction deletes the key first", () => {
   for (const steps of [
     [removeFrom("a"), keepValue],
     [removeFrom("m"), removeFrom("x"), keepLease],
@@ -31,7 +31,7 @@ test("a put cannot keep the value or lease of a key that its transaction has del
   }
 });
 
-test("a put with ignoreValue is valid before a delete, outside the deleted range, or in the other branch", () => {
+test("a transaction may put a key with ignoreValue if its delete comes later, covers other keys or is in the other branch", () => {
   for (const steps of [
     [keepValue, removeFrom("a")],
     [removeFrom("n"), keepValue],
@@ -42,7 +42,7 @@ test("a put with ignoreValue is valid before a delete, outside the deleted range
   }
 });
 
-test("a 0.2 log entry that deletes a key and then puts it with ignoreValue replays with its original result", () => {
+test("a log entry from release 0.2 that deletes a key and then puts it with ignoreValue replays with its original result", () => {
   const store = storeAt(6);
   store.put("m", "old");
   const result = store.apply({

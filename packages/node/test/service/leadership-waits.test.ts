@@ -27,7 +27,7 @@ test("LeadershipWaits: a wait ends when the node becomes leader, or immediately 
   ]);
 });
 
-test("LeadershipWaits: on a former leader, a wait ends at its timeout, which is capped at a maximum", () => {
+test("LeadershipWaits: on a former leader, a wait for leadership ends after the requested timeout, up to a maximum", () => {
   const { clock, waits, told, add } = waiting();
   waits.observe(true);
   waits.observe(false);

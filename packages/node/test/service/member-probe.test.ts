@@ -50,7 +50,7 @@ async function startTextServer(t: TestContext, text: string): Promise<string> {
   return `127.0.0.1:${address.port}`;
 }
 
-test("MemberProbe: returns the hello of the expected node", async (t) => {
+test("MemberProbe: returns the handshake message if the expected node replies", async (t) => {
   const found = await newProbe().ask("n2", await startHelloServer(t, N2));
   assert.deepEqual(found, { kind: "answered", hello: N2 });
 });
@@ -68,7 +68,7 @@ test("MemberProbe: reports when a different node, cluster or program replies at 
   assert.equal(web.hello, null);
 });
 
-test("MemberProbe: a closed port, a timeout and a full server each count as no answer", async (t) => {
+test("MemberProbe: a closed port, a timeout and a server at its connection limit each count as no answer", async (t) => {
   const [port] = await freePorts(1);
   const nobody = await newProbe().ask("n2", `127.0.0.1:${port}`);
   assert.ok(nobody.kind === "noAnswer");

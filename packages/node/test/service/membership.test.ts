@@ -113,7 +113,7 @@ test("member replace: the new member is promoted even if more entries commit aft
   assert.deepEqual(replaced, [null]);
 });
 
-test("member replace: is abandoned with a reason if the new member is removed just before its promotion", async () => {
+test("replacing a member is aborted, with a reason, if the new member is removed just before its promotion", async () => {
   const { state, turns, asked, replaced, ask, see } = setUp();
   await ask(REPLACE);
   asked[0]?.done(APPLIED);
@@ -124,7 +124,7 @@ test("member replace: is abandoned with a reason if the new member is removed ju
   assert.deepEqual(replaced, ["n4 is no longer a member"]);
 });
 
-test("member replace: is abandoned if the new member is removed before it has caught up", async () => {
+test("replacing a member is aborted if the new member is removed before it has caught up", async () => {
   const { turns, asked, replaced, ask, see } = setUp();
   await ask(REPLACE);
   asked[0]?.done(APPLIED);
@@ -146,7 +146,7 @@ test("member replace: completion is reported only once the final configuration i
   assert.deepEqual([turns.length, replaced], [0, [null]]);
 });
 
-test("member replace: a different replace request cancels the pending request, but a repeat does not", async () => {
+test("member replace: a pending replacement is cancelled by a different replace request, but not by an identical one", async () => {
   const { asked, replaced, ask } = setUp();
   for (const withId of ["n4", "n4", "n5"]) {
     await ask({ ...REPLACE, withId });
@@ -155,7 +155,7 @@ test("member replace: a different replace request cancels the pending request, b
   assert.deepEqual(replaced, ["n3 is being replaced with n5 instead"]);
 });
 
-test("member replace: is abandoned if leadership moves just before the new member's promotion", async () => {
+test("replacing a member is aborted if the leader changes just before the new member's promotion", async () => {
   const { state, turns, asked, replaced, ask, see } = setUp();
   await ask(REPLACE);
   asked[0]?.done(APPLIED);
@@ -167,7 +167,7 @@ test("member replace: is abandoned if leadership moves just before the new membe
   assert.deepEqual(replaced, ["leadership moved to n2"]);
 });
 
-test("member replace: is abandoned with a reason if leadership is lost while the new member catches up", async () => {
+test("replacing a member is aborted, with a reason, if leadership is lost while the new member catches up", async () => {
   const { asked, turns, replaced, ask, see } = setUp();
   await ask(REPLACE);
   asked[0]?.done(APPLIED);
@@ -220,7 +220,7 @@ test("adding a member does not risk the quorum, because it votes only after catc
   assert.deepEqual(asked[0]?.target.staging, ["n4"]);
 });
 
-test("adding an unreachable server to a cluster without an origin id requires force", async () => {
+test("adding an unreachable server requires the force option if the cluster has no unique id yet", async () => {
   const { state, asked, outcomes, ask } = setUp();
   const { origin, ...nameless } = MEMBERS;
   assert.ok(origin !== undefined);
@@ -234,7 +234,7 @@ test("adding an unreachable server to a cluster without an origin id requires fo
   assert.equal(asked.length, 1);
 });
 
-test("a loopback address is refused without force when other members are on other machines", async () => {
+test("giving a member a loopback address requires the force option if other members are on other machines", async () => {
   const { asked, outcomes, ask } = setUp();
   for (const address of ["127.0.0.1:7001", "localhost:7001", "[::1]:7001"]) {
     await ask({ kind: "updateAddress", id: "n1", address });
@@ -246,7 +246,7 @@ test("a loopback address is refused without force when other members are on othe
   assert.equal(asked.length, 1);
 });
 
-test("an address update fails with notLeader if leadership is lost while the address is probed", async () => {
+test("an address update fails with a 'notLeader' error if leadership is lost while the address is probed", async () => {
   const { state, membership, asked, outcomes, ask } = setUp();
   const answered = ask({ kind: "updateAddress", id: "n2", address: "n2.other:7001" });
   state.view = { ...state.view, role: "follower", leaderId: "n3" };
@@ -257,7 +257,7 @@ test("an address update fails with notLeader if leadership is lost while the add
   assert.deepEqual([outcome.code, outcome.leaderId], ["notLeader", "n3"]);
 });
 
-test("member remove: is refused if the remaining quorum would depend on a lagging voter", async () => {
+test("removing a member is refused if the remaining quorum would depend on a lagging voter", async () => {
   const { lagging, asked, outcomes, ask } = setUp();
   lagging.add("n3");
   await ask({ kind: "remove", id: "n2" });

@@ -65,7 +65,7 @@ function follower(slow = false) {
   };
 }
 
-test("a follower that gets heartbeats but no entries fails reads that would wait, until an entry arrives", () => {
+test("a lagging follower that receives only heartbeats rejects reads that need newer data, until replication resumes", () => {
   const { commit, sendEntry, sendHeartbeats, read, results } = follower();
   sendHeartbeats(200);
   commit(1);
@@ -84,7 +84,7 @@ test("a follower that gets heartbeats but no entries fails reads that would wait
   assert.deepEqual(results, ["GetReply"]);
 });
 
-test("a follower that is idle, leaderless or always a little behind is never stuck", () => {
+test("a follower that is idle, leaderless or always slightly behind is never reported as stuck", () => {
   const { clock, commit, sendEntry, sendHeartbeats, progress } = follower();
   progress.addListener(() => assert.fail("it became stuck"));
   sendHeartbeats(5000);
@@ -98,7 +98,7 @@ test("a follower that is idle, leaderless or always a little behind is never stu
   assert.equal(progress.isStuck, false);
 });
 
-test("in slow mode, a follower takes ten times as long to be reported as stuck", () => {
+test("when Raft's timers are slowed down, a follower takes ten times as long to be reported as stuck", () => {
   const { commit, sendHeartbeats, progress } = follower(true);
   commit(1);
   sendHeartbeats(29_000);
@@ -115,7 +115,7 @@ test("a follower whose data files were deleted is reported as stuck, even withou
   assert.equal(progress.isStuck, true);
 });
 
-test("a follower that applies a backlog slowly is stuck until it has caught up", () => {
+test("a follower that applies a backlog slowly is reported as stuck until it has caught up", () => {
   const { commit, sendEntry, sendHeartbeats, progress } = follower();
   commit(4);
   const states = [1, 2, 3, 4].map(() => {

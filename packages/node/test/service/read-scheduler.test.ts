@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { READ_SLICE_MS, ReadScheduler } from "../../src/api/native/read-scheduler.ts";
 
-test("ReadScheduler: flooding clients get two time slices per iteration, and do not starve a light client", () => {
+test("ReadScheduler: clients that flood the node get limited time per event loop iteration, and do not starve other clients", () => {
   let nowMs = 0;
   let soon: (() => void)[] = [];
   const reads = new ReadScheduler({

@@ -113,7 +113,7 @@ test("writes: a write retried in a session takes effect once and gets the origin
 });
 
 // Rules: 51
-test("writes: a session expires only when its TTL has passed by the timestamps in the log (§6.3)", () => {
+test("writes: a client session's expiry is determined only by the timestamps in the log (§6.3)", () => {
   const node = new Node();
   const { sessionId, ttlMs } = node.openSession();
   const write = (serial: number): string | undefined =>
@@ -146,7 +146,7 @@ test("writes: a failed condition reports the key's current revision, and changes
   assert.equal(codeOf(node.put(null, 1)), "PutReply");
 });
 
-test("writes: a session write is refused if its serial number is 0 or below its own ackedBelow", () => {
+test("writes: a write in a session is refused if its sequence number is 0 or one that it declares already acknowledged", () => {
   const node = new Node();
   assert.equal(codeOf(node.put({ sessionId: 1, serial: 0, ackedBelow: 0 })), "invalid");
   assert.equal(codeOf(node.put({ sessionId: 1, serial: 1, ackedBelow: 2 })), "invalid");
@@ -206,7 +206,7 @@ const HEARTBEAT: AppendEntries = appendEntries({
   round: 1,
 });
 
-test("reads: a node with unapplied entries and no leader contact replies `behind` instead of reporting a key missing", () => {
+test("reads: a node with unapplied entries and no leader contact returns a 'behind' error instead of 'key not found'", () => {
   const node = new Node();
   node.commitIndex = 7;
   node.ageMs = 300;
@@ -217,7 +217,7 @@ test("reads: a node with unapplied entries and no leader contact replies `behind
   assert.equal(codeOf(node.get()[0]), "GetReply");
 });
 
-test("describeMissingWrite: reports a write only if it is to the same key and not yet applied", () => {
+test("describeMissingWrite: finds a write in the log only if it affects the key being read and is not yet applied", () => {
   const put = (name: number): Uint8Array =>
     encodeCommand({ kind: "put", key: Uint8Array.of(name), value: KEY });
   const log: LogEntry[] = [
@@ -242,7 +242,7 @@ test("describeMissingWrite: reports a write only if it is to the same key and no
   assert.equal(describeMissingWrite(KEY, true, whole), null, "what it has it tells");
 });
 
-test("ReadFreshness: after a process stall, heartbeats do not prove freshness until a ReadIndex succeeds", () => {
+test("ReadFreshness: after a process stall, a node does not trust heartbeats to bound its staleness until a ReadIndex succeeds", () => {
   const clock = new SimClock();
   const asked: ((isConfirmed: boolean) => void)[] = [];
   const freshness = createFreshness(clock, (done) => asked.push(done));
@@ -266,7 +266,7 @@ test("ReadFreshness: after a process stall, heartbeats do not prove freshness un
   assert.ok(freshness.ageMs(follower, 5) <= 300 + 70, "as fresh as when it asked");
 });
 
-test("ReadFreshness: after a partition, delayed heartbeats do not prove freshness until a ReadIndex succeeds", () => {
+test("ReadFreshness: after a partition, a node does not trust delayed heartbeats to bound its staleness until a ReadIndex succeeds", () => {
   const clock = new SimClock();
   const asked: ((isConfirmed: boolean) => void)[] = [];
   const freshness = createFreshness(clock, (done) => asked.push(done));
@@ -284,7 +284,7 @@ test("ReadFreshness: after a partition, delayed heartbeats do not prove freshnes
   assert.equal(freshness.ageMs(follower, 5), 300);
 });
 
-test("ReadFreshness: a new leader starts a ReadIndex round to learn the age of its state", () => {
+test("ReadFreshness: a new leader starts a ReadIndex round to find out how stale its state may be", () => {
   const asked: ((isConfirmed: boolean) => void)[] = [];
   const freshness = createFreshness(new SimClock(), (done) => asked.push(done));
   const leader = viewOf({ role: "leader", currentTerm: 2 });
@@ -295,7 +295,7 @@ test("ReadFreshness: a new leader starts a ReadIndex round to learn the age of i
   assert.equal(freshness.ageMs({ ...leader, confirmedRound: 1 }, 5), 300);
 });
 
-test("ReadFreshness: the age of a leader's state includes the time that the leader was paused", () => {
+test("ReadFreshness: a leader's estimate of its staleness includes the time that it was paused", () => {
   const clock = new SimClock();
   const freshness = createFreshness(clock);
   const leader = viewOf({ role: "leader", currentTerm: 2, confirmedRound: 1 });
@@ -305,7 +305,7 @@ test("ReadFreshness: the age of a leader's state includes the time that the lead
   assert.equal(freshness.ageMs(leader, 5), 5300);
 });
 
-test("ReadFreshness: once a heartbeat's leaderCommit is applied, the state's age counts from that heartbeat", () => {
+test("ReadFreshness: a follower measures its staleness from the last heartbeat whose leaderCommit it has applied", () => {
   const clock = new SimClock();
   const freshness = createFreshness(clock);
   const follower = viewOf({ currentTerm: 2, leaderId: "n2" });

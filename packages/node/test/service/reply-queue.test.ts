@@ -178,7 +178,7 @@ test("ReplyQueue: queued replies are dropped when the connection closes", () => 
   assert.equal(node.answered.length, 1);
 });
 
-test("ReplyQueue: when the memory budget is full, replies wait and stalled readers are disconnected", () => {
+test("ReplyQueue: at the node's memory limit, replies are delayed and clients that have stopped reading are disconnected", () => {
   const node = new Node();
   const clients = Array.from({ length: 30 }, (_, at) => new Client(node, `c${at}`));
   for (const client of clients) {

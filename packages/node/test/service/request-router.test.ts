@@ -26,7 +26,7 @@ function replyTo(outcome: ProposalOutcome<KvResult>): ClientReply | undefined {
 }
 
 // Rules: 27
-test("RequestRouter: a write that may still be applied is reported as unknown, never as notApplied", () => {
+test("RequestRouter: a write that may still be applied is reported with the outcome 'unknown', never 'notApplied'", () => {
   for (const code of ["leadershipLost", "stopping"] as const) {
     const reply = replyTo({ kind: "unknown", code, leaderId: null });
     assert.ok(reply?.type === "ErrorReply");
@@ -34,7 +34,7 @@ test("RequestRouter: a write that may still be applied is reported as unknown, n
   }
 });
 
-test("RequestRouter: a dropped proposal is reported as notApplied, with the leader's address", () => {
+test("RequestRouter: a dropped proposal is reported as not applied, with the leader's address", () => {
   const reply = replyTo({ kind: "notApplied", code: "proposalDropped", leaderId: "n2" });
   assert.ok(reply?.type === "ErrorReply");
   assert.deepEqual([reply.code, reply.outcome], ["proposalDropped", "notApplied"]);

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { CLIENT_REQUESTS, type ClientRequest } from "@quorate/wire";
 import { traitsOf } from "../../src/service/request-traits.ts";
 
-test("each request's traits agree with its definition in the protocol", () => {
+test("the server's classification of each request type (read-only, leader-only, key permissions) matches the protocol definition", () => {
   for (const [type, { permission, effect, answeredBy }] of Object.entries(CLIENT_REQUESTS)) {
     const { action, isReadOnly, usesLeadersStore } = traitsOf(type as ClientRequest["type"]);
     assert.equal(action !== null, permission === "keys", type);

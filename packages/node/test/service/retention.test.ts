@@ -44,7 +44,7 @@ function massDelete(leader: Leader): number {
   return before;
 }
 
-test("retention: deleted values filling 60 % of the quota are kept for history-ms, then compacted", () => {
+test("retention: deleted values that fill 60 % of the quota are kept for the retention period, and then compacted", () => {
   const leader = upgraded(LIMITS);
   const before = massDelete(leader);
   for (let second = 0; second < 620; second += 5) {
@@ -56,7 +56,7 @@ test("retention: deleted values filling 60 % of the quota are kept for history-m
   assert.ok(leader.store.historyBytes < 1000);
 });
 
-test("retention: near the quota, new keys displace history at once, and the leader reports the shortened history", () => {
+test("retention: near the quota, history is compacted early to make room for new keys, and the leader reports this", () => {
   const leader = upgraded(LIMITS);
   const before = massDelete(leader);
   const snapshot = leader.store.snapshot();
@@ -109,7 +109,7 @@ for (const [name, limits, count, keyBytes, valueBytes] of [
   });
 }
 
-test("retention: after a restart, history is kept for a delete too large to examine in one pass", () => {
+test("retention: the history of a very large delete is not compacted early after a restart", () => {
   const leader = upgraded({ ...LIMITS, maxBytes: 8 * MIB });
   leader.step("follower");
   for (let txn = 0; txn < 1400; txn++) {
@@ -124,7 +124,7 @@ test("retention: after a restart, history is kept for a delete too large to exam
   assert.ok(leader.store.compactRevision > 1400, "puts still take its room");
 });
 
-test("retention: a full store keeps a small history", () => {
+test("retention: a small amount of history is not compacted even when the store has reached its quota", () => {
   const leader = upgraded(LIMITS);
   leader.put("config", "good");
   leader.put("config", "bad");
@@ -133,7 +133,7 @@ test("retention: a full store keeps a small history", () => {
   assert.deepEqual([leader.store.compactRevision, refusalOf(leader, LIMITS)], [-1, "storageFull"]);
 });
 
-test("retention: after the delete of a store far above its quota, puts reclaim the memory", () => {
+test("retention: after all keys of a store far over its quota are deleted, new puts cause the deleted values to be compacted", () => {
   const leader = upgraded(LIMITS);
   write(leader, "a", 12, MIB - 1000);
   deletePrefix(leader, "a");
@@ -168,7 +168,7 @@ for (const [name, limits, servesEtcd, mib, cause] of [
   });
 }
 
-test("retention: one overwrite of every key can be undone, whatever the size of the new values", () => {
+test("retention: after every key is overwritten once, the previous values stay in history, whatever the size of the new values", () => {
   for (const valueBytes of [0, 4000, 5500]) {
     const leader = upgraded(LIMITS);
     for (let round = 0; round < 3; round++) write(leader, "a", 100, 4000);
@@ -183,7 +183,7 @@ test("retention: one overwrite of every key can be undone, whatever the size of 
   }
 });
 
-test("retention: writes are refused as overloaded only until compacted history has been freed", () => {
+test("retention: writes fail with an 'overloaded' error only until the memory of compacted history has been freed", () => {
   const leader = upgraded(LIMITS);
   const snapshot = leader.store.snapshot();
   for (let round = 0; round < 10; round++) write(leader, "a", 10, 100_000);
@@ -194,7 +194,7 @@ test("retention: writes are refused as overloaded only until compacted history h
   assert.equal(refusalOf(leader, LIMITS), null);
 });
 
-test("retention: beyond history-ms, history-revisions keeps at most a quarter of the quota", () => {
+test("retention: revisions older than the retention period use at most a quarter of the quota, despite the history-revisions setting", () => {
   const leader = upgraded({ ...LIMITS, historyRevisions: 10_000 });
   write(leader, "a", 80, 10_000);
   write(leader, "a", 80, 0);
@@ -329,7 +329,7 @@ function runGenerated(seed: number): Set<string | null> {
   return causes;
 }
 
-test("retention: random workloads keep all history that fits, and stay within the limits", () => {
+test("retention: under random workloads, the store keeps as much history as its limits allow, and no more", () => {
   const causes = new Set<string | null>();
   for (let seed = 1; seed <= sampled(12); seed++) {
     try {

@@ -54,17 +54,17 @@ class Leader extends StoreUnderTest {
   }
 }
 
-test("the default quota allows the store's maximum of leases and of stored replies", () => {
+test("the default storage quota is large enough for the maximum number of leases and of cached replies", () => {
   const { leases, extraReplies } = allowancesOf(STORE_LIMITS);
   assert.ok(leases >= LIMITS.leases.value);
   assert.ok(extraReplies >= LIMITS.sessions.value * WINDOW);
 });
 
-test("the error for a full lease contains the word 'lease', which released clients match on", () => {
+test("the error for a lease that can hold no more keys contains the word 'lease', which older clients rely on", () => {
   assert.match(LEASE_IS_FULL.message ?? "", /\blease/u);
 });
 
-test("a lease grant beyond the limit is refused until a lease ends, but a retried grant succeeds", () => {
+test("at the maximum number of leases, new grants are refused until a lease ends, but a retry of an earlier grant succeeds", () => {
   const leader = new Leader();
   const session = { sessionId: leader.open(), serial: 1, ackedBelow: 1 };
   assert.equal(leader.grant("1", session), null);

@@ -32,7 +32,7 @@ function leaderOf(states: Record<string, StorageState>, transferMs = 300) {
   return { clock, targets, handOver };
 }
 
-test("UnfitLeaderHandOver: a leader with a full disk tries to transfer to each healthy voter until it is stopped", () => {
+test("UnfitLeaderHandOver: a leader with a full disk keeps trying to transfer leadership, to each healthy voter in turn", () => {
   const { clock, targets, handOver } = leaderOf({ n1: "full" });
   clock.pass(3500);
   handOver.stop();

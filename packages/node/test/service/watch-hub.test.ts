@@ -87,7 +87,7 @@ test("WatchHub: a compaction immediately after a change does not drop the change
   assert.deepEqual(revisionsOf(watch.read()), [8]);
 });
 
-test("WatchHub: a slow watcher is told that unread changes are compacted, and sees no gap", () => {
+test("WatchHub: a slow watcher is told that its unread changes were compacted, instead of silently missing them", () => {
   const watch = new WatchUnderTest();
   watch.watch();
   watch.put("k");
@@ -296,7 +296,7 @@ for (const startRevision of [0, 1]) {
   });
 }
 
-test("WatchHub: a size-limited message is not shared with a watcher that has more events pending", () => {
+test("WatchHub: an event message cut short by the size limit is not reused for a watcher that needs further revisions", () => {
   const watch = new WatchUnderTest();
   const whole = opened(watch, { key: bytes("a"), rangeEnd: bytes("") });
   const torn = opened(watch);
@@ -332,7 +332,7 @@ test("WatchHub: changes to a widely watched key are batched, and do not delay wa
   assert.equal(revisionsOf(watch.read()).length, 200, "a node that stops holds nothing back");
 });
 
-test("WatchHub: a large revision is dispatched over several iterations, and each watcher gets it once", () => {
+test("WatchHub: a large revision is dispatched over several event loop iterations, and each watcher gets it once", () => {
   const store = new StoreUnderTest();
   const key = (at: number): Uint8Array => keyAt("k", at, 4096);
   store.apply({ kind: "upgrade", level: 3 });

@@ -86,7 +86,7 @@ class Leader {
   }
 }
 
-test("WorkWindow: costly writes are admitted round-robin by user, and cheap writes on other connections overtake them", () => {
+test("write throttling: expensive writes are admitted round-robin by user, and cheap writes on other connections overtake them", () => {
   const leader = new Leader().load();
   for (const name of ["a1", "a2"]) leader.send(name, "10.0.0.1:1", pastReads(30));
   leader.send("a3, cheap", "10.0.0.1:1", PUT);
@@ -107,7 +107,7 @@ test("WorkWindow: costly writes are admitted round-robin by user, and cheap writ
   assert.ok([...leader.replies.values()].every(({ type }) => type === "TxnReply"));
 });
 
-test("WorkWindow: only a few of one user's moderately costly writes are in the log at a time", () => {
+test("write throttling: each user may have only a few moderately expensive writes in flight at a time", () => {
   const leader = new Leader().load();
   for (let at = 0; at < 40; at++) leader.send(`${at}`, `10.0.0.1:${at}`, pastReads(1));
   const rounds = times(12, () => leader.commit().length);
@@ -115,7 +115,7 @@ test("WorkWindow: only a few of one user's moderately costly writes are in the l
   assert.equal(leader.replies.size, 40);
 });
 
-test("WorkWindow: a disconnected client's queued writes are dropped and do not delay other users", () => {
+test("write throttling: a disconnected client's queued writes are dropped and do not delay other users", () => {
   const leader = new Leader().load();
   const context = contextOf();
   leader.send("a1", "10.0.0.1:1", pastReads(30));
@@ -131,7 +131,7 @@ test("WorkWindow: a disconnected client's queued writes are dropped and do not d
   );
 });
 
-test("WorkWindow: a transaction over the work limit is refused before it enters the log, and later writes proceed", () => {
+test("write throttling: a transaction that is too expensive is refused before it enters the log, and later writes proceed", () => {
   const leader = new Leader().load();
   leader.send("excessive", "10.0.0.1:1", pastReads(600));
   leader.send("next", "10.0.0.1:1", PUT);
@@ -141,7 +141,7 @@ test("WorkWindow: a transaction over the work limit is refused before it enters 
   assert.deepEqual(leader.commit(), ["next"]);
 });
 
-test("WorkWindow: a refused session write stays refused when a duplicate arrives later", () => {
+test("write throttling: if a write in a session is refused as too expensive, a later duplicate is refused too", () => {
   const leader = new Leader().load();
   const transaction = { ...PUT, failure: pastReads(600).success };
   leader.send("first", "10.0.0.1:1", transaction, SESSION);
@@ -154,7 +154,7 @@ test("WorkWindow: a refused session write stays refused when a duplicate arrives
   assert.equal(leader.node.store.get(keyAt("p", 0)), null);
 });
 
-test("WorkWindow: a retry is never reported as notApplied if the original is applied or already in the log", () => {
+test("write throttling: a retry is never reported as not applied if the original write is applied or already in the log", () => {
   const leader = new Leader();
   const reads = (revision: number): Transaction =>
     nested([...PUT.success, ...times(600, () => read(ALL, { revision }))]);
@@ -173,7 +173,7 @@ test("WorkWindow: a retry is never reported as notApplied if the original is app
   );
 });
 
-test("WorkWindow: a range delete with one compare is exempt from the work limit, but further scans are not", () => {
+test("write throttling: a large range delete is exempt from the transaction cost limit with one compare, but not with many", () => {
   const { store } = new Leader().load().node;
   const limitedWork = (compares: number): number => {
     const estimate = store.workEstimate();
@@ -188,7 +188,7 @@ test("WorkWindow: a range delete with one compare is exempt from the work limit,
 
 const LONG = unconditional(...times(200, (at) => put(keyAt("l", at))));
 
-test("max-txn-ops: the leader's raised limit takes effect once every member is upgraded", () => {
+test("max-txn-ops: a higher limit configured on the leader takes effect once every member is upgraded", () => {
   const verdictAt = (leader: Leader, transaction = LONG): string | undefined => {
     leader.send("long", "10.0.0.1:1", transaction);
     leader.commit();
@@ -237,7 +237,7 @@ test("max-txn-ops: leaders with different settings agree on whether a write in a
   assert.notEqual(strict.node.store.get(keyAt("l", 0)), null);
 });
 
-test("work estimate: common transactions stay far below the limit, whatever else the store holds", () => {
+test("the estimated cost of common transactions stays far below the cost limit, whatever else the store holds", () => {
   const leader = new Leader().load();
   leader.load(
     times(40, (at) => put(keyAt("v", at), new Uint8Array(MIB))),
@@ -260,7 +260,7 @@ test("work estimate: common transactions stay far below the limit, whatever else
   assert.ok(workOf(nested(sorts)) > LIMITS.transactionWork.value);
 });
 
-test("WorkWindow: application commands are throttled only if earlier commands were costly", () => {
+test("write throttling: commands for a custom state machine are throttled only if earlier commands were expensive", () => {
   const admittedAfter = (replyBytes: number): number => {
     const { node } = new Leader();
     times(20, () => node.store.applicationCost.measureCommand(() => new Uint8Array(replyBytes)));

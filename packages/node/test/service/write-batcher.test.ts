@@ -94,7 +94,7 @@ test("WriteBatcher: a batch is limited in size, and a large value gets its own l
   assert.deepEqual(leader.sizes, [2, 1, 1, 1]);
 });
 
-test("WriteBatcher: a value that fills an entry does not wait for the next batch", () => {
+test("WriteBatcher: a write large enough to fill a log entry is proposed at once, without waiting for a batch", () => {
   const leader = new Leader();
   leader.add(put("a"), put("b", 65_536));
   assert.deepEqual(leader.sizes, [1, 1]);

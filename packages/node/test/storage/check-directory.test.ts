@@ -48,7 +48,7 @@ test("bootstrapDirectory: an unreadable directory is reported as a permission er
   withoutRights(directory, () => assert.throws(attempt, refusal("io", /EACCES/u, /is not lost/u)));
 });
 
-test("a data directory path that contains a file or a symlink loop is refused with that reason", async (t) => {
+test("a data directory path that leads through a regular file or a symlink loop is refused, and the error says why", async (t) => {
   const folder = temporaryFolder(t);
   fs.writeFileSync(join(folder, "file"), "mine");
   fs.symlinkSync("circle", join(folder, "circle"));

@@ -62,7 +62,7 @@ class Member {
   }
 }
 
-test("checkpoints: members with identical writes checkpoint at different, randomized points", (t) => {
+test("checkpoints: members that receive identical writes run their SQLite checkpoints at different, randomized times", (t) => {
   const [one = [], other = []] = ["n1", "n2"].map((name) => {
     const member = new Member(t, name);
     const writes = Array.from({ length: 100 }, (_, at) => at + 1).filter(() => member.append());
@@ -76,7 +76,7 @@ test("checkpoints: members with identical writes checkpoint at different, random
   assert.ok(together.length <= 1, `both at ${together.join()}`);
 });
 
-test("checkpoints: a short gap between writes does not trigger the idle checkpoint", (t) => {
+test("checkpoints: a short pause between writes does not count as idle time, so it triggers no SQLite checkpoint", (t) => {
   const member = new Member(t, "n1");
   const before = member.fileBytes;
   for (let write = 0; write < 8; write += 1) {

@@ -63,7 +63,7 @@ async function hiddenIndex(t: TestContext, directory: string): Promise<number> {
   return copy.recovered.snapshot.lastIncludedIndex;
 }
 
-test("volume mounted over the data directory: a new snapshot is not written to the volume", async (t) => {
+test("if a volume is mounted over the open data directory, new snapshots are not written to that volume", async (t) => {
   const { directory, storage, volume, lost } = await member(t);
   const assertUnchanged = cover(directory, volume);
   await Promise.race([lost, makeSnapshot(storage, pointAt(2))]);
@@ -72,7 +72,7 @@ test("volume mounted over the data directory: a new snapshot is not written to t
   assert.equal(await hiddenIndex(t, directory), 1);
 });
 
-test("volume mounted over the data directory: switching snapshots deletes no file on the volume", async (t) => {
+test("if a volume is mounted over the open data directory, switching to a new snapshot deletes no file on that volume", async (t) => {
   const { directory, storage, volume, lost } = await member(t);
   await makeSnapshot(storage, pointAt(2));
   const assertUnchanged = cover(directory, volume);
@@ -87,7 +87,7 @@ test("volume mounted over the data directory: switching snapshots deletes no fil
   assert.ok((await hiddenIndex(t, directory)) >= (isSwitched ? 2 : 1));
 });
 
-test("volume mounted over the data directory: neither sealing for recovery nor shutdown changes the volume", async (t) => {
+test("if a volume is mounted over the open data directory, neither starting a recovery nor shutting down modifies that volume", async (t) => {
   const { directory, storage, volume, expectFailure } = await member(t);
   const assertUnchanged = cover(directory, volume);
   assert.throws(() => sealStoreOf(directory, storage.guard).seal({} as never), DIAGNOSIS);
@@ -109,7 +109,7 @@ test("a data directory that is moved while open is not re-created", async (t) =>
   assert.equal(fs.existsSync(directory), false);
 });
 
-test("volume mounted over the data directory: a node waiting for a restore leaves the volume unchanged", async (t) => {
+test("if a volume is mounted over the data directory, a node waiting for a restore leaves that volume unchanged", async (t) => {
   const [directory, volume] = [join(temporaryFolder(t), "data"), temporaryFolder(t)];
   const blank = (await BlankDirectory.open(bootstrapOptions(directory))) ?? assert.fail();
   const state = { origin: "a", stateHash: "b", index: 1, term: 1 };
@@ -123,7 +123,7 @@ test("volume mounted over the data directory: a node waiting for a restore leave
   assertUnchanged();
 });
 
-test("volume mounted over the data directory: storage fails once, and a write in flight is not acknowledged", async (t) => {
+test("if a volume is mounted over the open data directory, storage reports one failure and does not acknowledge a pending write", async (t) => {
   const directory = bootstrapped(t);
   const started = new Promise<Worker>((done) => process.once("worker", done));
   const events: string[] = [];

@@ -72,7 +72,7 @@ async function assertRepaired(
 }
 
 // Rules: 58
-test("openStorage: truncates the log before a corrupt entry, and records the log's former end as voteFloor", async (t) => {
+test("openStorage: truncates the log at a corrupt entry, and remembers the former last index and term to restrict voting", async (t) => {
   const directory = await withLog(t);
   flipEntry(directory, 7);
   await assertRepaired(
@@ -83,7 +83,7 @@ test("openStorage: truncates the log before a corrupt entry, and records the log
   );
 });
 
-test("openStorage: uses currentTerm for voteFloor if the last entry itself is corrupt", async (t) => {
+test("openStorage: if the last log entry is corrupt, later voting decisions assume that it was from currentTerm", async (t) => {
   const directory = await withLog(t);
   flipEntry(directory, 8);
   await assertRepaired(directory, [3, 7], { index: 8, term: 4 }, /entry 8 does not match/u);
@@ -127,7 +127,7 @@ test("openStorage: repairs corrupt entries both before and after the snapshot in
   await assertRepaired(directory, [5, 6], { index: 8, term: 2 }, /entry 7 does not match/u);
 });
 
-test("openStorage: truncates the log at an entry whose term decreases, and sets voteFloor", async (t) => {
+test("openStorage: truncates the log at an entry whose term decreases, and restricts the node's votes accordingly", async (t) => {
   const directory = await withLog(t);
   change(
     directory,

@@ -66,7 +66,7 @@ test("bootstrapDirectory: creates a node's data directory with the initial membe
   await storage.close();
 });
 
-test("bootstrapDirectory: gives each directory a unique incarnation id (Diss. §3.8)", (t) => {
+test("bootstrapDirectory: gives each data directory a unique id (Diss. §3.8)", (t) => {
   const folder = temporaryFolder(t);
   const incarnations = ["a", "b"].map(
     (name) => bootstrapDirectory(bootstrapOptions(join(folder, name))).incarnation,
@@ -278,7 +278,7 @@ test("openStorage: refuses a directory locked by a suspended process, and opens 
   await storage.close();
 });
 
-test("openStorage: locks a directory whose path is too long for a socket", async (t) => {
+test("openStorage: can lock a directory even if its path is too long for the Unix socket that serves as the lock", async (t) => {
   const directory = join(temporaryFolder(t), "d".repeat(120), "data");
   bootstrapDirectory(bootstrapOptions(directory));
   const storage = await open(directory);
@@ -288,7 +288,7 @@ test("openStorage: locks a directory whose path is too long for a socket", async
   await storage.close();
 });
 
-test("openStorage: the lock socket still reports its holder after receiving garbage", async (t) => {
+test("openStorage: the socket that locks the data directory still reports the lock's holder after receiving garbage", async (t) => {
   const directory = bootstrapped(t);
   const storage = await open(directory);
   const socket = connect({ path: join(directory, "lock") });
@@ -314,7 +314,7 @@ test("bootstrapDirectory: accepts an empty configuration for a server that waits
 });
 
 // Rules: 60
-test("openStorage: durably increments the boot number before returning (rule 36)", async (t) => {
+test("openStorage: durably increments the node's restart counter before returning (rule 36)", async (t) => {
   const directory = bootstrapped(t);
   for (let bootNumber = 1; bootNumber <= 3; bootNumber += 1) {
     const storage = await open(directory);
@@ -435,7 +435,7 @@ test("openStorage: does not modify a format 1 directory that it refuses", async 
   await assert.rejects(open(directory), storageError("damaged", /snapshot has 0 rows/u));
 });
 
-test("SqliteStorage: the directory's format version rises with the store level, and never decreases", async (t) => {
+test("SqliteStorage: the data directory's format version rises when the key-value store is upgraded, and never decreases", async (t) => {
   const directory = bootstrapped(t);
   const storage = await open(directory);
   assert.equal(storage.identity.formatVersion, 2);
@@ -460,7 +460,7 @@ test("SqliteStorage: the directory's format version rises with the store level, 
   await marked.close();
 });
 
-test("readLock: a holder whose reply is malformed still holds the lock", async (t) => {
+test("readLock: a data directory counts as locked even if the process holding the lock sends a malformed reply", async (t) => {
   for (const reply of ["", '{"pid":', "null", "7", '{"pid":7}']) {
     const directory = temporaryFolder(t);
     await using server = createServer((socket) => socket.end(reply));

@@ -42,7 +42,7 @@ async function deleteAndRecover(cluster: DaemonCluster): Promise<void> {
   await cluster.converged();
 }
 
-test("full disk: if history filled the disk, the compaction suggested by the error frees it", async (t) => {
+test("full disk: if old revisions filled the disk, running the compaction that the error message suggests frees space", async (t) => {
   const { cluster } = (await smallCluster(t, [64])) ?? {};
   if (cluster === undefined) return;
   await cluster.client.compact(await fill(cluster, 4));
@@ -65,7 +65,7 @@ for (const sizes of [
   });
 }
 
-test("full disk: one full follower does not block writes, and catches up after keys are deleted", async (t) => {
+test("full disk: one follower with a full disk does not block writes, and catches up after keys are deleted", async (t) => {
   const { cluster } = (await smallCluster(t, [256, 256, 48])) ?? {};
   if (cluster === undefined) return;
   await write(cluster, 50);

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { eventually } from "@quorate/testkit/eventually";
 import { smallCluster, useUpInodes } from "./small-disk.ts";
 
-test("quorated: a leader transfers leadership if the disk is too full for its snapshot but not for its log", async (t) => {
+test("quorated: a leader transfers leadership if its disk has space for log entries but not for a snapshot", async (t) => {
   const disk = await smallCluster(t, [64, 64, 64], "--snapshot-log-bytes=16384");
   if (disk === null) return;
   const { cluster } = disk;

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { QUORATED } from "@quorate/testkit/quorated";
 import { smallDisk, useUpInodes } from "./small-disk.ts";
 
-test("quorated: a start on a full disk exits with code 75, so that systemd restarts it", (t) => {
+test("quorated: the daemon exits with code 75 if the disk is full at startup, so that systemd restarts it", (t) => {
   const disk = smallDisk(t);
   if (disk === null) return;
   useUpInodes(disk.ballast);

@@ -120,7 +120,7 @@ test("openStorage: deletes a partial snapshot that fills the disk, and then star
   await reopened.close();
 });
 
-test("a lack of inodes counts as a full disk, although SQLite does not report it", async (t) => {
+test("running out of inodes is reported as a full disk, although SQLite does not report it as one", async (t) => {
   const disk = smallDisk(t);
   if (disk === null) return;
   const { directory, ballast } = disk;

@@ -18,7 +18,7 @@ function persistOf(records: Uint8Array | null): StorageWrite {
 }
 
 // Rules: 54
-test("LogDatabase: a commit that fails for a reason other than a full disk throws (rule 54)", (t) => {
+test("LogDatabase: a commit throws if it fails for any reason other than a full disk (rule 54)", (t) => {
   const options = {
     databasePath: join(bootstrapped(t), DATABASE_FILE),
     expect: {},

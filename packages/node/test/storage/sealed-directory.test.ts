@@ -6,7 +6,7 @@ import type { Seal } from "../../src/storage/directory/seal.ts";
 import { SealedDirectory, sealStoreOf } from "../../src/storage/index.ts";
 import { bootstrapped, open } from "./data-place.ts";
 
-test("SealedDirectory: moves no file if there is no recovery seal or the node is still running", async (t) => {
+test("quorum-loss recovery: no file is moved if the data directory is not marked for recovery or the node is still running", async (t) => {
   const directory = bootstrapped(t);
   const storage = await open(directory);
   assert.equal(await SealedDirectory.open(directory), null);
@@ -16,7 +16,7 @@ test("SealedDirectory: moves no file if there is no recovery seal or the node is
   await storage.close();
 });
 
-test("SealedDirectory: an unreadable seal file is an I/O error, and a malformed seal file is reported as damaged", async (t) => {
+test("quorum-loss recovery: an unreadable marker file is reported as an I/O error, and a malformed one as corruption", async (t) => {
   const directory = bootstrapped(t);
   const path = join(directory, "recovery", "sealed.json");
   fs.mkdirSync(path, { recursive: true });

@@ -40,7 +40,7 @@ async function createFile(t: TestContext) {
   };
 }
 
-test("old snapshot: it is truncated in steps only after another process has closed it", async (t) => {
+test("an obsolete snapshot file is gradually truncated only once no other process has it open", async (t) => {
   const { path, shrink, steps } = await createFile(t);
   const reader = spawn("sh", ["-c", 'exec 3<"$0"; echo; read line', path]);
   t.after(() => reader.kill());
@@ -51,7 +51,7 @@ test("old snapshot: it is truncated in steps only after another process has clos
   assert.deepEqual(await shrink(), steps);
 });
 
-test("old snapshot: it is not truncated while a backup has a hard link to it", async (t) => {
+test("an obsolete snapshot file is not truncated while a backup has a hard link to it", async (t) => {
   const { path, shrink, steps } = await createFile(t);
   await link(path, `${path}.backup`);
   assert.deepEqual(await shrink(), []);
@@ -59,7 +59,7 @@ test("old snapshot: it is not truncated while a backup has a hard link to it", a
   assert.deepEqual(await shrink(), steps);
 });
 
-test("old snapshot: it is not freed gradually on a disk without space for two more", async (t) => {
+test("an obsolete snapshot file is not truncated gradually if the disk lacks space for two more snapshots", async (t) => {
   const { handle, shrink, diskBytes } = await createFile(t);
   await handle.truncate(diskBytes);
   assert.deepEqual(await shrink(), []);
@@ -67,7 +67,7 @@ test("old snapshot: it is not freed gradually on a disk without space for two mo
 
 for (const isInterrupted of [false, true]) {
   const when = isInterrupted ? "at once when" : "gradually unless";
-  test(`old snapshot: it is freed ${when} the next snapshot begins`, async (t) => {
+  test(`an obsolete snapshot file's space is freed ${when} the next snapshot begins`, async (t) => {
     const { folder, path, handle, steps } = await createFile(t);
     const disk = new SnapshotDisk(folder, (error) => assert.fail(error));
     t.after(() => disk.close());

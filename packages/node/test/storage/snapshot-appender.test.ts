@@ -142,7 +142,7 @@ test(
   },
 );
 
-test("snapshot appender: a full disk discards the snapshot", { skip }, async (t) => {
+test("snapshot appender: the snapshot is discarded if the disk fills up", { skip }, async (t) => {
   const scene = new AppenderFixture(t).watch(t);
   scene.outcomes = ["ENOSPC"];
   const isOutOfSpace = Promise.withResolvers<boolean>();

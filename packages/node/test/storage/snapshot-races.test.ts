@@ -41,7 +41,7 @@ function openStore(t: TestContext, onFailure: (error: Error) => void = assert.if
   return { disk, store, files, switchTo, receive };
 }
 
-test("snapshot files: a snapshot that finishes after a newer snapshot is discarded", async (t) => {
+test("snapshot files: a snapshot is discarded if a newer snapshot finishes first", async (t) => {
   const { store, files, switchTo, receive } = openStore(t);
   const receiver = await receive();
   await switchTo(8);
@@ -150,7 +150,7 @@ test("snapshot files: a dangling symlink named like a partial snapshot is remove
   assert.deepEqual(files(), []);
 });
 
-test("snapshot files: a disk error while space is reserved fails the storage", async (t) => {
+test("snapshot files: an I/O error while reserving disk space is reported as a storage failure", async (t) => {
   const failed = Promise.withResolvers<Error>();
   const { disk, store } = openStore(t, failed.resolve);
   t.mock.method(await fileHandles(), "write", () => Promise.reject(systemError("EIO")));

@@ -65,7 +65,7 @@ test("SqliteStorage: currentTerm, votedFor and the log are readable with any SQL
   assert.equal(database.pragma("integrity_check", { simple: true }), "ok");
 });
 
-test("SqliteStorage: keeps the write-ahead log within its prefilled size", async (t) => {
+test("SqliteStorage: keeps the write-ahead log within its preallocated size", async (t) => {
   const directory = bootstrapped(t);
   const storage = await open(directory);
   const walPath = join(directory, "raft.db-wal");
@@ -353,7 +353,7 @@ test("SqliteStorage: ignores and deletes compacted entries that a crash left beh
   assert.equal(after.prepare("SELECT min(idx) FROM log").pluck().get(), 1986);
 });
 
-test("SqliteStorage: refuses a snapshot switch that would lose entries, before storing it", async (t) => {
+test("SqliteStorage: refuses to switch to a snapshot if log entries would be lost, and stores nothing", async (t) => {
   const directory = bootstrapped(t);
   const storage = await open(directory);
   const hardState: HardState = { currentTerm: 3, votedFor: "n1", commitIndex: 3 };

@@ -11,7 +11,7 @@ test("fromSystemError: wraps any thrown value, but rethrows an InvariantError", 
   assert.throws(() => fromSystemError("data", "reading", bug), bug);
 });
 
-test("fromSystemError: EACCES gets a remedy even if the folder's owner cannot be determined", (t) => {
+test("fromSystemError: an EACCES error includes a suggested fix even if the folder's owner cannot be determined", (t) => {
   const denied = systemError("EACCES");
   mockBuiltin(t, fs, "statSync", () => {
     throw denied;

@@ -61,7 +61,7 @@ test("StorageLoop: a checkpoint waits for disk space", (t) => {
   assert.ok(fs.statSync(databasePath).size > 1024 * 1024);
 });
 
-test("StorageLoop: no checkpoint writes into a database that was overwritten", (t) => {
+test("StorageLoop: no SQLite checkpoint is written to a database file that has been overwritten", (t) => {
   const { databasePath, clock, reports, write } = openLoop(t);
   write();
   fs.writeFileSync(databasePath, "another file");
@@ -70,7 +70,7 @@ test("StorageLoop: no checkpoint writes into a database that was overwritten", (
   assert.equal(fs.readFileSync(databasePath, "utf8"), "another file");
 });
 
-test("StorageLoop: a write that fails after its file was deleted reports the loss", (t) => {
+test("StorageLoop: if a write fails after its file was deleted, the error reports the missing file", (t) => {
   const { databasePath, reports, write, failSyncs } = openLoop(t);
   fs.rmSync(databasePath);
   failSyncs();

@@ -8,7 +8,7 @@ import { until } from "@quorate/testkit/eventually";
 import type { VolumeSpace } from "../../src/storage/index.ts";
 import { bootstrapped, open } from "./data-place.ts";
 
-test("volume: with snapshots on a second file system, both file systems are measured and have reserved space", async (t) => {
+test("volume: if snapshots are on a second file system, free space is measured and reserved on both file systems", async (t) => {
   const directory = bootstrapped(t);
   const other = ["/tmp", "/dev/shm"].find(
     (path) => fs.existsSync(path) && fs.statSync(path).dev !== fs.statSync(directory).dev,

@@ -257,7 +257,7 @@ test("LogDatabase: opening with the wrong node id does not destroy the evidence 
   assert.equal(place.outcome(), "damaged");
 });
 
-test("LogDatabase: a refused open leaks no file descriptor", (t) => {
+test("LogDatabase: no file descriptor is leaked when opening the database is refused", (t) => {
   if (!fs.existsSync(DESCRIPTORS)) {
     t.skip("the system does not tell which files are open");
     return;
@@ -462,7 +462,7 @@ test("WalFile: a WAL truncated inside a commit frame that spans sectors loses on
   assert.equal(place.outcome(), `term ${term - 1}`);
 });
 
-test("WalFile: on a WAL without a header, markOf returns null and eraseAfter changes nothing", (t) => {
+test("WalFile: on a WAL without a header, checksumAfter returns null and eraseAfter changes nothing", (t) => {
   const { walPath } = new TestDatabase(t);
   for (const bytes of [Buffer.alloc(0), Buffer.alloc(SECTOR_BYTES)]) {
     fs.writeFileSync(walPath, bytes);

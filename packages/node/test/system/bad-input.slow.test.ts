@@ -76,7 +76,7 @@ function seededBytes(seed: number, count: number): Uint8Array {
 }
 
 test(
-  "bad input: a frame of 4 GiB closes the connection and allocates nothing",
+  "bad input: a node closes a connection that announces a 4 GiB frame, without allocating memory for it",
   { timeout: 60_000 },
   async (t) => {
     const target = await startTarget(t);
@@ -94,7 +94,7 @@ test(
 );
 
 test(
-  "bad input: random bytes, before and after a hello, close the connection",
+  "bad input: a node closes a connection that sends random bytes, before or after the handshake",
   { timeout: 60_000 },
   async (t) => {
     const target = await startTarget(t);

@@ -65,7 +65,7 @@ class SoleWriter {
   }
 }
 
-test(`${KILLS} SIGKILLs during compactions and snapshots lose or duplicate no write (etcd #13766, #14685, #17780)`, async (t) => {
+test(`no write is lost or duplicated by ${KILLS} SIGKILLs during compactions and snapshots (etcd #13766, #14685, #17780)`, async (t) => {
   // A single node, so that no peer can repair its mistakes.
   const cluster = await Daemons.start(t, {
     flags: ["--snapshot-log-bytes=4096", "--trailing-entries=1"],

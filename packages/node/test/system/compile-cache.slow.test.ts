@@ -37,7 +37,7 @@ test("compile cache: a program's second start hits the cache, which only its own
   }
 });
 
-test("compile cache: works through a symlink, as under systemd, and on a container's volume", (t) => {
+test("the compile cache works in a symlinked folder (as under systemd) and on a container's volume", (t) => {
   const [volume, link] = [temporaryFolder(t), join(temporaryFolder(t), "link")];
   fs.chmodSync(volume, 0o1777);
   fs.symlinkSync(volume, link);
@@ -67,7 +67,7 @@ test("compile cache: nothing is created without a home directory, or when the ca
   assert.deepEqual(fs.readdirSync(home), []);
 });
 
-test("compile cache: is not used if other users can write to its folder or a parent folder", (t) => {
+test("the compile cache is not used if other users can write to its folder or a parent folder", (t) => {
   const home = temporaryFolder(t);
   start(home);
   for (const name of [CACHE, ".cache", "."]) {
@@ -113,7 +113,7 @@ test("compile cache: files from earlier versions are deleted once they exceed a 
   }
 });
 
-test("compile cache: is not created on a full disk, and is still read on a read-only disk", (t) => {
+test("the compile cache is not created on a full disk, and is still read on a read-only disk", (t) => {
   const disk = smallDisk(t, 160);
   if (disk === null) return;
   const home = dirname(disk.ballast);

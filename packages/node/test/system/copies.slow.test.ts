@@ -62,7 +62,7 @@ test("disk rollback: a node whose disk was reverted is refused, and stays refuse
 });
 
 // Rules: 17
-test("disk rollback: a member with committed entries that the cluster lost exits with a diagnosis and keeps its data", async (t) => {
+test("disk rollback: if the cluster has lost committed entries, a member that still has them exits with an error and keeps its data", async (t) => {
   const cluster = await Daemons.start(t, { size: 3 });
   await cluster.converged();
   const [keeper, victim, absent] = [cluster.node("n1"), cluster.node("n2"), cluster.node("n3")];

@@ -20,7 +20,7 @@ const FAILING_CLUSTER = `
   const cluster = await startCluster({ size: 1, application });
   const attempt = () => cluster.client.apply("", { timeoutMs: 300 }).then(() => "ok", () => "failed");`;
 
-test("embedding: a host that handles uncaught exceptions learns of a failure, and the member stays down", async () => {
+test("embedding: a node failure reaches the host program's uncaughtException handler, and the node stays down", async () => {
   const printed = await runHost(`
     process.on("uncaughtException", (error) => console.log(error.name, error.cause.message));
     ${FAILING_CLUSTER}

@@ -33,7 +33,7 @@ function command(first: number, count: number): Uint8Array {
 }
 
 test(
-  "a 500 MB application state is snapshotted and sent to a new member without an election or doubled memory",
+  "a 500 MB state machine snapshot is sent to a new member without causing an election or doubling memory use",
   { skip, timeout: 600_000 },
   async (t) => {
     const folder = temporaryFolder(t);

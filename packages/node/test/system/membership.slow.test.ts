@@ -76,7 +76,7 @@ function settledWith(
 const WRITES_BETWEEN = scaled(15, 50);
 
 // Rules: S22, S25
-test("membership: growing from 3 to 5 nodes and back, removing the leader, loses no acknowledged write", async (t) => {
+test("membership: no acknowledged write is lost when a cluster grows from 3 to 5 nodes and shrinks again, removing its leader", async (t) => {
   const cluster = await Daemons.start(t, { size: 3 });
   const client = clientOf(t, cluster);
   const writer = new Writer(clientOf(t, cluster));

@@ -115,7 +115,7 @@ function readKept(folder: string): Run {
 }
 
 test(
-  "power cut: a cut after any disk write loses no acknowledged write (Raft §5.1)",
+  "power cut: no acknowledged write is lost, whichever disk write the power fails after (Raft §5.1)",
   { skip },
   async (t) => {
     const run = KEPT === undefined ? await scriptedRun(t, {}) : readKept(KEPT);
@@ -138,7 +138,7 @@ test(
 /** The next test shows that the one above can fail. It runs only with the long tests. */
 const isLong = process.env["QUORATE_LONG_TESTS"] === "1";
 test(
-  "power cut: with all syncs disabled, the check detects a lost acknowledged write",
+  "power cut: with fsync disabled, the test harness detects the loss of an acknowledged write",
   { skip: isLong ? skip : "in the long form only: npm run prove -- long" },
   async (t) => {
     const { directory, traces } = await scriptedRun(t, {

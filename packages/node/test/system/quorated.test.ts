@@ -24,7 +24,7 @@ function lastCode(log: string): unknown {
 }
 
 // Rules: 61
-test("quorated: SIGTERM hands leadership over, exits 0, and nothing acknowledged is lost", async (t) => {
+test("quorated: on SIGTERM, the leader transfers leadership and exits with code 0, losing no acknowledged write", async (t) => {
   const cluster = await Daemons.start(t, { size: 3 });
   await cluster.converged();
   const leader = await cluster.leader();
@@ -49,7 +49,7 @@ test("quorated: SIGTERM hands leadership over, exits 0, and nothing acknowledged
   }
 });
 
-test("quorated: a follower that finds the leader's process gone campaigns at once", async (t) => {
+test("quorated: a follower starts an election at once when it detects that the leader's process has exited", async (t) => {
   const cluster = await Daemons.start(t, { size: 3 });
   await cluster.converged();
   const leader = await cluster.leader();
@@ -69,7 +69,7 @@ test("quorated: a follower that finds the leader's process gone campaigns at onc
   assert.ok(found.length > 0, "nobody found the process gone");
 });
 
-test("quorated: a second signal during shutdown exits at once, and no data is lost", async (t) => {
+test("quorated: a second signal during shutdown makes the daemon exit at once, without losing data", async (t) => {
   const daemon = await (await Daemons.start(t)).leader();
   const client = await RawClient.connect(daemon.address);
   const put = await client.ask({ type: "Put", key: bytes("k"), value: bytes("v") });

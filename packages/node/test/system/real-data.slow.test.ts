@@ -37,7 +37,7 @@ function repositoryFiles(): Pair[] {
   return pairs;
 }
 
-test("real data: file hashes imported while the leader is killed end up on every node", async (t) => {
+test("real data: every acknowledged write of a bulk import reaches all nodes, although the leader is killed halfway", async (t) => {
   const pairs = repositoryFiles();
   assert.ok(pairs.length === PAIRS_MAX, `only ${pairs.length} files to import`);
   const cluster = await Daemons.start(t, { size: 3 });

@@ -89,7 +89,7 @@ async function surviveUpgrade(t: TestContext, programs: ReleasedPrograms): Promi
 for (const release of RELEASES) {
   testWith(
     release,
-    "old nodes serve the current client, and their data survives a crash and an upgrade",
+    "nodes of an older release serve the current client, and their data survives a crash and an upgrade",
     surviveUpgrade,
   );
 }

@@ -11,7 +11,7 @@ for (const release of ["787ceaa", "179b542"] as const) {
   const skip = typeof programs === "string" ? programs : false;
 
   test(
-    `large values are exchanged between current nodes and clients and those of release ${release}`,
+    `current nodes and clients can exchange large values with those of release ${release}`,
     { skip },
     async (t) => {
       assert.ok(typeof programs !== "string");

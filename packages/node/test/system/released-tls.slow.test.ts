@@ -9,7 +9,7 @@ import { localConfigs, startOne } from "../server/local-servers.ts";
 for (const release of RELEASES) {
   testWith(
     release,
-    "a current node with a certificate falls back to plaintext to replicate with an old node",
+    "a node with a TLS certificate falls back to plaintext to replicate with a node of an older release",
     async (t, programs) => {
       let old: Daemon | null = null;
       // The hooks of a test run in their order: its folder goes after the process in it.

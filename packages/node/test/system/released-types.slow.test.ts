@@ -9,11 +9,15 @@ import { compileReleasedProgram } from "../released/released-types.ts";
 const SCRATCH = fileURLToPath(new URL("../../../../.quorate", import.meta.url));
 
 for (const release of RELEASES) {
-  testWith(release, "a program that uses every exported name still compiles", (t, { quorated }) => {
-    mkdirSync(SCRATCH, { recursive: true });
-    const scratch = mkdtempSync(join(SCRATCH, "types-"));
-    t.after(() => rmSync(scratch, { recursive: true, force: true }));
-    const packages = dirname(dirname(dirname(quorated)));
-    assert.equal(compileReleasedProgram(packages, scratch), "");
-  });
+  testWith(
+    release,
+    "a program that uses every export of an earlier release still compiles against the current version",
+    (t, { quorated }) => {
+      mkdirSync(SCRATCH, { recursive: true });
+      const scratch = mkdtempSync(join(SCRATCH, "types-"));
+      t.after(() => rmSync(scratch, { recursive: true, force: true }));
+      const packages = dirname(dirname(dirname(quorated)));
+      assert.equal(compileReleasedProgram(packages, scratch), "");
+    },
+  );
 }

@@ -110,7 +110,7 @@ function problemWith(
   return verdict.kind === "violation" ? verdict.problem : verdict.kind;
 }
 
-test("history: a real cluster's history across a leader kill is linearizable, and tampered copies are rejected", async (t) => {
+test("the linearizability checker accepts a real cluster's history across a leader kill, and rejects tampered versions of it", async (t) => {
   const cluster = await Daemons.start(t, { size: 3 });
   const leader = await cluster.leader();
   // It knows only the leader when it opens its watch, which therefore has to move.

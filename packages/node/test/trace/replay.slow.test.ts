@@ -51,7 +51,7 @@ async function tracesOf(seed: number): Promise<SavedTrace[]> {
   return traces;
 }
 
-test("a trace replays to the same outputs from any checkpoint, under the simulator's faults", async () => {
+test("replaying a node's recorded trace from any checkpoint reproduces its outputs, in simulations with faults", async () => {
   const kinds = new Set<unknown>();
   for (let seed = 1; seed <= scaled(4, 60); seed += 1) {
     for (const bytes of (await tracesOf(seed)).flatMap((trace) => [
@@ -77,7 +77,7 @@ test("a trace replays to the same outputs from any checkpoint, under the simulat
   }
 });
 
-test("a trace is bounded in size, restarts a reader that fell behind, and fails replay if an output is altered", async () => {
+test("a node's recorded trace is bounded in size, and replaying it detects an altered output", async () => {
   const trace = (await tracesOf(1))
     .toSorted((a, b) => b.saved.length - a.saved.length)
     .find((one) => linesOf(one.whole()).some(({ rows }) => rows.some(([kind]) => kind === "send")));
@@ -98,7 +98,7 @@ test("a trace is bounded in size, restarts a reader that fell behind, and fails 
   assert.match(verdictOf(changed).differs ?? "", /recorded .*"n9"/u);
 });
 
-test("a trace that starts with too long a log is refused to new readers, but existing readers continue", () => {
+test("a node's trace is not sent to new readers if it begins with too many log entries, but existing readers can continue", () => {
   const options = { nodeId: "n1", bootId: "b", wallMs: () => 0, sentEntriesMax: 2 };
   const traceOf = (entries: number): NodeTrace => {
     const trace = new NodeTrace(options);
@@ -115,7 +115,7 @@ test("a trace that starts with too long a log is refused to new readers, but exi
   assert.equal(long.whyNotSent("b", long.page(null, 0).position), null);
 });
 
-test("the lab's simulated failures occur only when the relevant Raft rule is disabled", () => {
+test("each simulated teaching scenario goes wrong only when the Raft rule that it demonstrates is disabled", () => {
   const both = (name: string, scene: number) =>
     [true, false].map((hasRule) => simulateStory(name, hasRule)[scene] ?? []);
   const leaders = (name: string) =>

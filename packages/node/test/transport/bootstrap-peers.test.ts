@@ -14,7 +14,7 @@ function longNamedPeers(from: number, count: number): Founder[] {
   });
 }
 
-test("BootstrapPeers: the peer list fits in a hello, however many peers are known", () => {
+test("BootstrapPeers: the peer list fits in a handshake message, however many peers are known", () => {
   const self = { id: `self${LONGEST}`.slice(0, 64), incarnation: "i".repeat(64) };
   const acquaintances = new BootstrapPeers(self, () => undefined);
   for (let from = 100; from < 400; from += 10) {
@@ -44,7 +44,7 @@ test("BootstrapPeers: the peer list fits in a hello, however many peers are know
   assert.ok(acquaintances.all.some(({ id }) => id === self.id));
 });
 
-test("BootstrapPeers: the refusal of a member wiped during bootstrap suggests wrong addresses or lost data", () => {
+test("BootstrapPeers: when a member wiped during bootstrap is refused, the error names wrong addresses or lost data as possible causes", () => {
   const acquaintances = new BootstrapPeers({ id: "n1", incarnation: "i1" }, () => undefined);
   const called = (from: string, ...known: Founder[]): string | undefined =>
     acquaintances.check(clientHello({ from, acquaintances: known }))?.remedy;

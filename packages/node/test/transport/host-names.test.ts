@@ -85,7 +85,7 @@ test("DNS: concurrent dials share one lookup, which may outlast the connect time
   assert.equal(scene.lookupCount, 1);
 });
 
-test("DNS: a hung lookup fails the dial, and is not started again", async () => {
+test("DNS: a connection attempt fails if its lookup hangs, and no duplicate lookup is started", async () => {
   const scene = new DnsNetwork();
   scene.lookupMs = 1e9;
   assert.match(await scene.dial(16_000), /^unresolved: .*no reply from a name server/u);
@@ -93,7 +93,7 @@ test("DNS: a hung lookup fails the dial, and is not started again", async () => 
   assert.equal(scene.lookupCount, 1);
 });
 
-test("DNS: dials follow a changed record, and use cached addresses while the name server is slow or down", async () => {
+test("DNS: new connections use an updated DNS record, or cached addresses while the name server is slow or down", async () => {
   const scene = new DnsNetwork();
   await scene.serve(A, "n1");
   await scene.serve(B, "n1");
@@ -123,7 +123,7 @@ test("DNS: addresses that are dead or lead to another node are skipped, and not 
   assert.deepEqual(scene.hellos, [B, C, C]);
 });
 
-test("DNS: a high-latency node with two addresses receives only one hello", async () => {
+test("DNS: a high-latency node with two addresses receives only one handshake", async () => {
   const scene = new DnsNetwork();
   scene.record = [A, B];
   scene.streams.faults = { ...scene.streams.faults, latencyMinUs: 150_000 };

@@ -63,7 +63,7 @@ function helloOf(changes: Partial<Hello>): Hello {
   });
 }
 
-test("admission: a peer is admitted across restarts, and its first identity is recorded (Diss. §3.8)", async () => {
+test("admission: a peer's identity is recorded at first contact, and the peer is admitted again after restarts (Diss. §3.8)", async () => {
   const memory = new AdmittingNode();
   assert.equal(await memory.codeOf({}), null);
   assert.equal(await memory.codeOf({}), null, "a second connection of the same start");
@@ -72,7 +72,7 @@ test("admission: a peer is admitted across restarts, and its first identity is r
 });
 
 // Rules: 36
-test("admission: a known node name with a different data directory is refused, with a remedy", async () => {
+test("admission: a peer with a known name but a different data directory is refused, and the error suggests a fix", async () => {
   const memory = new AdmittingNode();
   await memory.codeOf({});
   const hello = helloOf({ incarnation: "i7", bootNumber: 9 });
@@ -120,7 +120,7 @@ test("admission: a peer is not admitted until its identity is stored durably", a
   await Promise.all(answers);
 });
 
-test("admission: a peer of a release without boot numbers is readmitted after a restart", async () => {
+test("admission: a peer running an older release that has no restart counter is admitted again after a restart", async () => {
   const memory = new AdmittingNode();
   assert.equal(await memory.codeOf({ bootNumber: null, bootId: "a" }), null);
   assert.equal(await memory.codeOf({ bootNumber: null, bootId: "b" }), null);
@@ -156,7 +156,7 @@ test("admission: a node waiting to be added admits peers of its own cluster only
 });
 
 // Rules: 38
-test("admission: an empty node that has joined a cluster refuses other cluster origins, even after a restart", async () => {
+test("admission: once an empty node has joined a cluster, it refuses peers from other clusters, even after a restart", async () => {
   const memory = new AdmittingNode();
   const shows = (origin: string): Partial<Hello> => ({ origin, capabilities: [ORIGIN_CAPABILITY] });
   memory.members = { ...MEMBERS, configuration: configurationOf({ voters: [] }), isEmpty: true };
@@ -175,7 +175,7 @@ test("admission: an empty node that has joined a cluster refuses other cluster o
   assert.equal(await again.codeOf(shows("ours")), null);
 });
 
-test("admission: during bootstrap, a peer that knows a different node under a member's name is refused", async () => {
+test("admission: during bootstrap, a peer is refused if it disagrees about which node a member name belongs to", async () => {
   const memory = new AdmittingNode();
   let news = 0;
   memory.bootstrapPeers = new BootstrapPeers({ id: "n1", incarnation: "i1" }, () => {
@@ -198,7 +198,7 @@ test("admission: during bootstrap, a peer that knows a different node under a me
   assert.equal(news, 1, "nothing new");
 });
 
-test("admission: refusing a same-named node at another address does not suggest replacing the member", async () => {
+test("admission: if a node at another address uses a member's name, the error does not suggest replacing that member", async () => {
   const { admission } = new AdmittingNode();
   await admission.check(helloOf({}));
   const remedyAt = async (advertiseAddress: string) =>

@@ -50,7 +50,7 @@ function codeOf(own: OwnLog, hello: Hello, wasLetIn = false): string | null {
 }
 
 // Rules: 38
-test("lineage: a peer with the same cluster origin is admitted, and a peer with another origin is refused", () => {
+test("cluster identity: a peer is admitted if its cluster's unique id matches, and refused if it differs", () => {
   assert.equal(codeOf(WITH_ORIGIN, peer("n7", { origin: "ours" })), null);
   assert.equal(codeOf(WITH_ORIGIN, peer("n2", { origin: "theirs" })), "otherHistory");
   assert.equal(
@@ -59,12 +59,12 @@ test("lineage: a peer with the same cluster origin is admitted, and a peer with 
   );
 });
 
-test("lineage: a node with an empty log may join a cluster of any origin", () => {
+test("cluster identity: a node with an empty log may join any cluster", () => {
   assert.equal(codeOf(WITH_ORIGIN, peer("n4", { isEmpty: true })), null);
   assert.equal(codeOf({ ...ALONE, isEmpty: true }, peer("n7", { origin: "theirs" })), null);
 });
 
-test("lineage: a node that joined a cluster while empty refuses other origins, whatever its log holds", () => {
+test("cluster identity: once a new node has joined a cluster, it refuses peers from other clusters, even if its log is still empty", () => {
   const joined = { ...WITHOUT_ORIGIN, joined: "ours" };
   for (const own of [joined, { ...joined, isEmpty: true }]) {
     assert.equal(codeOf(own, peer("n7", { origin: "ours" })), null);
@@ -74,7 +74,7 @@ test("lineage: a node that joined a cluster while empty refuses other origins, w
 });
 
 // Rules: 38
-test("lineage: a peer without an origin id must be an initial member with its own data, or previously admitted", () => {
+test("cluster identity: a peer lacking the cluster's unique id must be a previously admitted member or an unwiped initial member", () => {
   assert.equal(codeOf(WITH_ORIGIN, peer("n2")), null);
   assert.equal(codeOf(WITH_ORIGIN, peer("n2", { incarnation: "apart" }), true), "otherHistory");
   assert.equal(codeOf(WITH_ORIGIN, peer("n4"), true), null);
@@ -82,7 +82,7 @@ test("lineage: a peer without an origin id must be an initial member with its ow
   assert.equal(codeOf(WITH_ORIGIN, peer("n7"), true), "otherHistory", "it is no member");
 });
 
-test("lineage: a release without origin support is refused with an error code that it understands", () => {
+test("cluster identity: a peer too old to support the identity check is refused with an error code that it understands", () => {
   const old = { capabilities: [] };
   const refusal = checkLineage(WITH_ORIGIN, peer("n2", old), true);
   assert.equal(refusal?.code, "protocolVersion");
@@ -90,7 +90,7 @@ test("lineage: a release without origin support is refused with an error code th
   assert.equal(codeOf(WITH_ORIGIN, peer("n7", old)), "wrongCluster");
 });
 
-test("lineage: a node without an origin id admits peers, but a sole voter refuses unknown peers with data", () => {
+test("cluster identity: until the cluster has a unique id, unknown peers with data are refused only by a single-voter cluster", () => {
   assert.equal(codeOf(WITHOUT_ORIGIN, peer("n2", { capabilities: [] })), null);
   assert.equal(
     codeOf(WITHOUT_ORIGIN, peer("n7")),
@@ -102,14 +102,14 @@ test("lineage: a node without an origin id admits peers, but a sole voter refuse
   assert.equal(codeOf(ALONE, peer("n7", { isEmpty: true })), null);
 });
 
-test("lineage: a node whose member list may be outdated admits unknown peers", () => {
+test("cluster identity: a node whose member list may be outdated admits unknown peers", () => {
   // Its log ends where n9 was the only member, and the current leader connects to it.
   const isCatchingUp = { ...ALONE, configuration: configurationOf({ voters: ["n9"] }) };
   assert.equal(codeOf(isCatchingUp, peer("n7")), null);
   assert.equal(codeOf({ ...ALONE, isWhole: false }, peer("n7")), null, "damage cut its log");
 });
 
-test("lineage: a new member must be empty or have data from this cluster", () => {
+test("cluster identity: a new member must be empty or have data from this cluster", () => {
   assert.equal(checkNewMember(WITH_ORIGIN, peer("n7", { isEmpty: true })), null);
   assert.equal(checkNewMember(WITH_ORIGIN, peer("n7", { origin: "ours" })), null);
   assert.equal(
@@ -130,7 +130,7 @@ test("lineage: a new member must be empty or have data from this cluster", () =>
   );
 });
 
-test("lineage: a member that does not support the store's level is refused", () => {
+test("admission: a member that does not support the store's format version is refused", () => {
   const codesAt = (level: number): (string | null)[] =>
     [[], [HISTORY_CAPABILITY], [HISTORY_CAPABILITY, BATCHES_CAPABILITY]].map((more) => {
       const hello = peer("n2", { origin: "ours", capabilities: [ORIGIN_CAPABILITY, ...more] });

@@ -220,7 +220,7 @@ test("TcpTransport: a newer connection of a peer replaces the older one", async 
   newer.close();
 });
 
-test("TcpTransport: a peer found to be of another lineage is disconnected both ways", async (t) => {
+test("TcpTransport: inbound and outbound connections to a peer are closed if it turns out to have another cluster's history", async (t) => {
   const { n1, n2 } = await connectedPair(t);
   const address = `127.0.0.1:${n1.listener?.port ?? 0}`;
   const stranger = await RawClient.connect(address, helloOf("n3", "n1"));
@@ -255,7 +255,7 @@ test("TcpTransport: a client request on a peer connection closes that connection
   assert.equal(n2.received.length, 0);
 });
 
-test("TcpTransport: a refused hello is reported once, with its code", async (t) => {
+test("TcpTransport: a refused handshake is reported once, with its error code", async (t) => {
   const [port2] = await freePorts(1);
   const n1 = new TestPeer("n1", [{ id: "n2", address: `127.0.0.1:${port2}` }]);
   const n2 = new TestPeer("n2", []);
@@ -288,7 +288,7 @@ test("TcpTransport: a moved peer is reached at its configured address or its adv
   caller.close();
 });
 
-test("TcpTransport: after a peer restarts at a new address, its older process is not connected to", async (t) => {
+test("TcpTransport: after a peer restarts at a new address, no connection is made to its old process at the old address", async (t) => {
   const [port1, port2, nobody] = await freePorts(3);
   const expected = `127.0.0.1:${port2}`;
   const [n1, earlier] = [

@@ -126,7 +126,7 @@ test("SimStreams: a reset interrupts a frame, and both sides get ECONNRESET", ()
   ]);
 });
 
-test("SimStreams: an orderly end arrives after the bytes, and closes both sides", () => {
+test("SimStreams: a graceful close is delivered after all sent bytes, and closes both sides", () => {
   const pair = new Pair();
   const stream = pair.dial();
   stream.write(TEXT);

@@ -47,7 +47,7 @@ test("seeded bug: a voter that grants every vote is caught (§5.2)", async () =>
 });
 
 // Rules: 59
-test("seeded bug: sending votes and acknowledgements before they are durable is caught (Figure 2)", async () => {
+test("seeded bug: a node that sends votes and acknowledgements before persisting them is caught (Figure 2)", async () => {
   class HastyCore extends RaftCore {
     override takeOutput(): Output {
       const output = super.takeOutput();
@@ -148,7 +148,7 @@ test("seeded bug: a leader that reads without asking a majority is caught (Diss.
   await assertCaughtAs({ createCore: (...given) => new HastyReader(...given) }, "Fresh Reads");
 });
 
-test("seeded bug: applying an altered copy of a committed entry is caught (§5.4.3)", async () => {
+test("seeded bug: a node that applies an altered copy of a committed entry is caught (§5.4.3)", async () => {
   class CorruptingCore extends RaftCore {
     override takeOutput(): Output {
       const output = super.takeOutput();
@@ -191,7 +191,7 @@ function coreWithCodec(
     new RaftCore(config, recovered, random, change(codec));
 }
 
-test("seeded bug: using the previous configuration instead of the latest is caught (§6)", async () => {
+test("seeded bug: a node that uses the previous configuration instead of the latest is caught (§6)", async () => {
   const createCore = coreWithCodec((codec) => {
     const seen: { readonly text: string; readonly configuration: Configuration }[] = [];
     return {
@@ -243,7 +243,7 @@ test("seeded bug: servers that start an election against a live leader are caugh
   assertInvariantIn(disruption, ["No Disruption"]);
 });
 
-test("seeded bug: a log that is compacted before the snapshot is durable is caught (§7)", async () => {
+test("seeded bug: a node that compacts its log before the snapshot is on disk is caught (§7)", async () => {
   class HastySnapshots extends SimSnapshotStore {
     readonly #later: (done: () => void) => void;
 
@@ -262,7 +262,7 @@ test("seeded bug: a log that is compacted before the snapshot is durable is caug
   );
 });
 
-test("seeded bug: keeping a log that conflicts with an installed snapshot is caught (§7)", async () => {
+test("seeded bug: the simulator catches a follower that keeps a log that conflicts with an installed snapshot (§7)", async () => {
   class KeepingStorage extends SimStorage {
     override persist(batch: PersistBatch, done: () => void): void {
       const { snapshot } = batch;
@@ -337,7 +337,7 @@ test("seeded bug: a store that applies retried writes twice is caught (Diss. §6
   await assertCaughtAs({ createStateMachine: () => new ChangedMachine() }, "Exactly Once");
 });
 
-test("seeded bug: losing sessions when a snapshot is restored is caught (Diss. §6.3)", async () => {
+test("seeded bug: the simulator catches a store that loses client sessions when it restores a snapshot (Diss. §6.3)", async () => {
   class ForgettingMachine extends ChangedMachine {
     protected override forgetsSessions(): boolean {
       return this.isRestored;
@@ -350,7 +350,7 @@ test("seeded bug: losing sessions when a snapshot is restored is caught (Diss. �
   );
 });
 
-test("seeded bug: a snapshot whose state differs from a replay up to its index is caught (§7)", async () => {
+test("seeded bug: the simulator catches a snapshot that differs from the result of replaying the log up to its index (§7)", async () => {
   class StrayMachine extends KvStateMachine {
     override restore(): StateRestorer {
       const restorer = super.restore();
@@ -368,7 +368,7 @@ test("seeded bug: a snapshot whose state differs from a replay up to its index i
   await assertCaughtAs({ createStateMachine: () => new StrayMachine() }, "Snapshot Equals Replay");
 });
 
-test("seeded bug: read leases timed by a clock that stops during pauses are caught (Diss. §6.4.1)", async () => {
+test("seeded bug: the simulator catches read leases that use a clock that stops while the process is paused (Diss. §6.4.1)", async () => {
   const createClock: NonNullable<NodeParts["createClock"]> = (process) => {
     let lastMs = 0;
     let lostMs = 0;
@@ -413,7 +413,7 @@ test("seeded bug: a read lease based on an unconfirmed heartbeat round is caught
   assertInvariantIn(failure, ["Fresh Reads"]);
 });
 
-test("seeded bug: a node with a damaged log that votes as if the log were intact is caught (§5.4.1)", async () => {
+test("seeded bug: the simulator catches a node that votes as if its damaged log were intact (§5.4.1)", async () => {
   const createCore: NonNullable<NodeParts["createCore"]> = (config, recovered, random, codec) =>
     new RaftCore(config, { ...recovered, voteFloor: null }, random, codec);
   const failure = await firstFailure(

@@ -50,7 +50,7 @@ test("seeded bug: a storage that swallows a failed sync is caught (Figure 2)", a
   assertInvariantIn(failure, ["Durability Before Promise", "Committed On Quorum", "No Exception"]);
 });
 
-test("seeded bug: installing a torn snapshot without verifying it is caught (§7)", async () => {
+test("seeded bug: a node that installs a partly written snapshot without verifying it is caught (§7)", async () => {
   const failure = await firstFailure(
     { createSnapshots: (options) => new SimSnapshotStore({ ...options, isSound: () => true }) },
     ({ faults, snapshots, streams, changeGapMeanUs }) =>

@@ -86,7 +86,7 @@ function answerAtAppend(t: TestContext): void {
   );
 }
 
-test("seeded bug: a node that serves an older revision than the client has seen is caught (Diss. §6.4)", async (t) => {
+test("seeded bug: the simulator catches a node that serves an older revision than the client has already seen (Diss. §6.4)", async (t) => {
   // oxlint-disable-next-line typescript/unbound-method -- called with its object below
   const { read } = ReadRequests.prototype;
   t.mock.method(
@@ -126,7 +126,7 @@ test("seeded bug: a node that admits every peer without checks is caught (rules 
   assertInvariantIn(await firstFailure({}, () => true, "streams"), ["Admission", "Wire Sanity"]);
 });
 
-test("seeded bug: never timing out half-open connections is caught (L1)", async (t) => {
+test("seeded bug: the simulator catches half-open connections that never time out (L1)", async (t) => {
   const links: { silenceMs: number } = PEER_LINK_DEFAULTS;
   const port: { silenceMs: number } = PORT_LIMITS.keepAlive;
   t.mock.property(links, "silenceMs", Infinity);
@@ -136,7 +136,7 @@ test("seeded bug: never timing out half-open connections is caught (L1)", async 
   assertInvariantIn(failure, ["Liveness", "No Disruption"]);
 });
 
-test("a simulation over byte streams uses no real clock, randomness or timers", async (t) => {
+test("a simulation with simulated TCP connections uses no real clock, randomness or timers", async (t) => {
   const leak = (): never => assert.fail("the machine's own, in a simulation");
   t.mock.method(Date, "now", leak);
   t.mock.method(performance, "now", leak);
@@ -150,7 +150,7 @@ test("a simulation over byte streams uses no real clock, randomness or timers", 
   }
 });
 
-test("a simulation over byte streams is deterministic, even while another simulation runs", async () => {
+test("a simulation with simulated TCP connections is deterministic, even while another simulation runs", async () => {
   const run = (seed: number): ReturnType<typeof simulate> =>
     simulate(seed, { overrides: { fabric: "streams" } });
   const [first, other, again] = await Promise.all([run(4), run(5), run(4)]);

@@ -86,7 +86,7 @@ function padded(bytes: Buffer, step: number): Buffer {
   return Buffer.concat([...parts, padder.finish()]);
 }
 
-test("a padded backup has the size that etcdctl demands, and the same content", () => {
+test("a backup padded to the size that etcdctl requires still decodes to the same content", () => {
   for (let length = 0; length <= 1100; length++) {
     // It ends in zeros, as the padding does.
     const stored = Buffer.alloc(length).fill(7, 0, length >> 1);
@@ -110,7 +110,7 @@ test("a padded backup with a changed byte is refused", () => {
   }
 });
 
-test("the backup decoder identifies foreign files and newer formats, and ignores unknown header fields", () => {
+test("the backup decoder detects non-backup files and newer formats, and ignores unknown header fields", () => {
   assert.throws(() => decode(Buffer.from('{"key":"a"}')), { code: "foreign" });
   assert.throws(() => decode(gzipSync(encode())), /gzip: decompress it/u);
   const ofEtcd = Buffer.concat([Buffer.alloc(16), Buffer.from("edda0ced", "hex")]);

@@ -22,12 +22,12 @@ test("configuration: decodes to what was encoded", () => {
   );
 });
 
-test("configuration: the old encoding without addresses, staging and retired ids decodes with empty lists", () => {
+test("configuration: when the old encoding is decoded, the lists that it lacks (such as addresses and removed ids) are empty", () => {
   const members = decodeConfiguration(packr.pack([["n1", "n2"], [], ["n3"]]));
   assert.deepEqual(members, configurationOf({ voters: ["n1", "n2"], learners: ["n3"] }));
 });
 
-test("configuration: confirmed members are encoded last, with or without an origin", () => {
+test("configuration: the 'confirmed' member list is encoded as the last field, whether or not the cluster's unique id is set", () => {
   const members = configurationOf({ voters: ["n1.0a1b2c"], confirmed: ["n1.0a1b2c"] });
   const bytes = packr.pack([["n1.0a1b2c"], [], [], [], [], [], null, ["n1.0a1b2c"]]);
   assert.deepEqual(decodeConfiguration(bytes), members);
@@ -62,7 +62,7 @@ test("configuration: fields of a newer version are ignored", () => {
   );
 });
 
-test("configuration: an origin must list each initial member once, sorted and with its incarnation id", () => {
+test("configuration: the list of initial members must be sorted, have no duplicates and include each member's data directory id", () => {
   const founder = { id: "n1", incarnation: "i1" };
   const members = {
     ...configurationOf({ voters: ["n1", "n2"] }),
@@ -110,7 +110,7 @@ test("configuration: an unsorted member list or a duplicate id is refused", () =
   assertRefused([["n2"], [], [], [], [], ["n1", "n1"]]);
 });
 
-test("configuration: a staging server must be a learner, and a retired server must not be a member", () => {
+test("configuration: a server awaiting promotion must be a learner, and a server listed as removed must not be a member", () => {
   assertRefused([["n1"], [], ["n2"], ["n3"]]);
   assertRefused([["n1"], [], [], ["n1"]]);
   assertRefused([["n1"], [], [], [], [], ["n1"]]);
@@ -118,7 +118,7 @@ test("configuration: a staging server must be a learner, and a retired server mu
   assertRefused([["n1"], [], ["n2"], [], [], ["n2"]]);
 });
 
-test("configuration: addresses are pairs of an id and a text, sorted by id", () => {
+test("configuration: addresses are encoded as (member id, string) pairs, sorted by id", () => {
   const place = "127.0.0.1:7001";
   for (const addresses of [
     7,

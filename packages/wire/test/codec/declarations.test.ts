@@ -17,7 +17,7 @@ import { CODECS } from "../../src/protocol/codec/index.ts";
 import * as t from "../../src/protocol/codec/schema.ts";
 import { messagesByType } from "../arbitraries.ts";
 
-test("declarations: every codec has its declared layout, even if it is written by hand", () => {
+test("message schemas: every codec, even a handwritten one, follows the field layout declared for its message", () => {
   for (const arbitrary of Object.values<fc.Arbitrary<WireMessage>>(messagesByType)) {
     for (const message of fc.sample(arbitrary, { numRuns: 10, seed: 1 })) {
       const codec = CODECS[message.type];
@@ -36,7 +36,7 @@ test("declarations: every codec has its declared layout, even if it is written b
   }
 });
 
-test("declarations: no two messages share a code or a type", () => {
+test("message schemas: no two messages share a numeric code or a type name", () => {
   const replies = Object.values(CLIENT_REQUESTS).flatMap((request) =>
     Object.values<t.Codec<unknown>>(request.replies),
   );
@@ -45,7 +45,7 @@ test("declarations: no two messages share a code or a type", () => {
   assert.equal(new Set(codecs.map(({ type }) => type)).size, codecs.length);
 });
 
-test("request levels: a node supports a request only if its hello has the required level and capability", () => {
+test("a node counts as supporting a request type only if its handshake advertises the required API version and capability", () => {
   const request = { ...CLIENT_REQUESTS.Measure, level: 2 };
   const isKnown = (requestLevel: number, capabilities = ["lab"]): boolean => {
     const frame = encodeFrame({ ...clientHello("n1", "b1", capabilities), requestLevel });
@@ -61,7 +61,7 @@ test("request levels: a node supports a request only if its hello has the requir
   assert.equal(isKnown(2, []), false);
 });
 
-test("hello: a field that 0.3.0 ignores may be nil", () => {
+test("handshake message: fields added after release 0.3.0 may be nil", () => {
   const { Hello } = CODECS;
   const hello = { ...clientHello("n1", "b1"), versionsMaxBytes: 1 };
   const released = unpackFields(encodeFrame(hello).subarray(FRAME_PREFIX_BYTES));
@@ -69,7 +69,7 @@ test("hello: a field that 0.3.0 ignores may be nil", () => {
   assert.deepEqual(Hello.fromFields([...released, ...nils]), Hello.fromFields(released));
 });
 
-test("request levels: every request added after 0.3.0 declares a level", () => {
+test("every request type added after release 0.3.0 declares the API version that it requires", () => {
   const released = Object.values(CLIENT_REQUESTS).filter(({ level = 0 }) => level === 0);
   assert.equal(released.length, 43, "a new request needs a level, or it is sent to older nodes");
 });

@@ -30,7 +30,7 @@ function forged(at: number, bytes: readonly number[], torn = false): Uint8Array 
   return record;
 }
 
-test("entries: decode to what was encoded, whatever the fields", () => {
+test("log entries with arbitrary field values survive an encode and decode round trip", () => {
   fc.assert(
     fc.property(fc.array(looseEntry, { maxLength: 8 }), (entries) => {
       assert.deepEqual(decodeEntries(encodeEntries(entries)), entries);
@@ -38,7 +38,7 @@ test("entries: decode to what was encoded, whatever the fields", () => {
   );
 });
 
-test("entries: writing entries one by one gives the same bytes as encoding them together", () => {
+test("log entry codec: writing entries one by one gives the same bytes as encoding them together", () => {
   fc.assert(
     fc.property(fc.array(looseEntry, { maxLength: 8 }), fc.nat(100), (entries, roomBytes) => {
       const writer = new EntryWriter(roomBytes);
@@ -56,13 +56,13 @@ test("entries: writing entries one by one gives the same bytes as encoding them 
   );
 });
 
-test("entries: checksums are skipped for records marked as already verified", () => {
+test("log entry codec: checksums are skipped for records marked as already verified", () => {
   const torn = forged(25, [0x5a], true);
   assert.throws(() => decodeEntries(torn), isDecodeError("badChecksum"));
   assert.equal(decodeEntries(torn, true)[0]?.data[0], 0x5a);
 });
 
-test("entries: a record has the documented layout", () => {
+test("log entry codec: a record has the documented layout", () => {
   const record = Buffer.from(encodeEntries([{ ...ENTRY, index: 2 ** 40 + 7 }]));
   assert.equal(record.readUInt32BE(0), 17 + 3);
   assert.equal(record.readUInt32BE(4), crc32(record.subarray(8)));
@@ -72,7 +72,7 @@ test("entries: a record has the documented layout", () => {
   assert.deepEqual([...record.subarray(25)], [1, 2, 3]);
 });
 
-test("entries: every change of one bit is refused", () => {
+test("log entry codec: a record with any single bit flipped is refused", () => {
   const record = encodeEntries([ENTRY]);
   for (let bit = 0; bit < record.length * 8; bit += 1) {
     const damaged = record.slice();
@@ -84,13 +84,13 @@ test("entries: every change of one bit is refused", () => {
   }
 });
 
-test("entries: corruption after the size field is reported as a bad checksum", () => {
+test("log entry codec: corruption after the size field is reported as a bad checksum", () => {
   for (const at of [4, 8, 15, 16, 24, 25, 27]) {
     assert.throws(() => decodeEntries(forged(at, [0x5a], true)), isDecodeError("badChecksum"));
   }
 });
 
-test("entries: a record truncated at any byte is refused", () => {
+test("log entry codec: a record truncated at any byte is refused", () => {
   const records = encodeEntries([ENTRY, ENTRY]);
   const whole = records.length / 2;
   for (let length = 0; length <= records.length; length += 1) {
@@ -100,7 +100,7 @@ test("entries: a record truncated at any byte is refused", () => {
   }
 });
 
-test("entries: an impossible record size is refused before the record is read", () => {
+test("log entry codec: an impossible record size is refused before the record is read", () => {
   const tooLarge = new Uint8Array(4);
   new DataView(tooLarge.buffer).setUint32(0, 17 + ENTRY_DATA_MAX_BYTES + 1);
   for (const size of [[0, 0, 0, 0], [0, 0, 0, 16], [0xff, 0xff, 0xff, 0xff], [...tooLarge]]) {
@@ -108,7 +108,7 @@ test("entries: an impossible record size is refused before the record is read", 
   }
 });
 
-test("entries: index and term outside 1 to 2^53 - 1 and unknown kinds are refused", () => {
+test("log entry codec: a record is refused if its kind is unknown, or its index or term is not between 1 and 2^53 - 1", () => {
   const zero = [0, 0, 0, 0, 0, 0, 0, 0];
   const twoTo53 = [0, 0x20, 0, 0, 0, 0, 0, 0];
   const largest = [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff];
@@ -121,13 +121,13 @@ test("entries: index and term outside 1 to 2^53 - 1 and unknown kinds are refuse
   }
 });
 
-test("entries: data are views of the bytes they were decoded from", () => {
+test("log entry codec: a decoded entry's data is a view of the input buffer, not a copy", () => {
   const bytes = encodeEntries([ENTRY]);
   const [entry] = decodeEntries(bytes);
   assert.equal(entry?.data.buffer, bytes.buffer);
 });
 
-test("entries: encoding refuses an invalid index or term, and oversized data", () => {
+test("log entry codec: encoding refuses an invalid index or term, and oversized data", () => {
   for (const value of [0, -1, 1.5, Number.NaN, 2 ** 53]) {
     assert.throws(() => encodeEntries([{ ...ENTRY, index: value }]), EncodeError);
     assert.throws(() => encodeEntries([{ ...ENTRY, term: value }]), EncodeError);
@@ -138,7 +138,7 @@ test("entries: encoding refuses an invalid index or term, and oversized data", (
   assert.throws(() => encodeEntries([tooLarge]), EncodeError);
 });
 
-test("entries: any bytes decode or are refused with a DecodeError", () => {
+test("log entry codec: arbitrary input either decodes or throws a DecodeError", () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 80 }), (bytes) => {
       try {

@@ -140,13 +140,13 @@ for (const [type, arbitrary] of Object.entries<fc.Arbitrary<WireMessage>>(messag
   });
 }
 
-test("integers: negative, fractional, over 2^53 - 1, NaN and other types are refused", () => {
+test("integer fields: the decoder refuses negative numbers, fractions, values over 2^53 - 1, NaN and non-numbers", () => {
   const bad = [-1, 0.5, 2 ** 53, 2 ** 60, 2n ** 60n, 2n ** 64n - 1n, -(2n ** 60n)];
   const notNumbers = [Number.NaN, Infinity, -Infinity, "1", null, true, [1], {}, Buffer.of(1)];
   for (const value of [...bad, ...notNumbers]) assertBadField([0x03, value], "Ping.nonce");
 });
 
-test("integers: every format of MessagePack that holds the value is accepted", () => {
+test("integer fields: every format of MessagePack that holds the value is accepted", () => {
   const formats: readonly (readonly number[])[] = [
     [0x05],
     [0xcc, 5],
@@ -166,7 +166,7 @@ test("integers: every format of MessagePack that holds the value is accepted", (
   }
 });
 
-test("integers: 2^53 - 1 is exact as uint 64 and as float 64", () => {
+test("integer fields: 2^53 - 1 decodes exactly from both uint 64 and float 64", () => {
   const uint64 = Uint8Array.of(0x92, 0x03, 0xcf, 0, 0x1f, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff);
   const float64 = Uint8Array.of(0x92, 0x03, 0xcb, 0x43, 0x3f, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff);
   for (const body of [uint64, float64]) {
@@ -174,7 +174,7 @@ test("integers: 2^53 - 1 is exact as uint 64 and as float 64", () => {
   }
 });
 
-test("integers: a negative zero becomes zero", () => {
+test("integer fields: a negative zero becomes zero", () => {
   const body = Uint8Array.of(0x92, 0x03, 0xcb, 0x80, 0, 0, 0, 0, 0, 0, 0);
   assert.deepEqual(decodeBody(body), { type: "Ping", nonce: 0 });
 });
@@ -188,7 +188,7 @@ test("message types: an unknown type code is refused", () => {
   }
 });
 
-test("identifiers: anything outside their alphabet or length is refused", () => {
+test("identifiers: an id with invalid characters or an invalid length is refused", () => {
   const bad = ["", "-n1", ".n1", "n 1", "n1\n", "né", "n/1", "x".repeat(65), "n1\u0000"];
   for (const id of bad) {
     assert.equal(isIdentifier(id), false);
@@ -274,7 +274,7 @@ test("AppendEntries: entries must follow prevLogIndex without gaps, and their te
   }
 });
 
-test("status: fields of a newer version are ignored, in its members and peers too", () => {
+test("status decoding: unknown fields from a newer version are ignored, including those in member and peer records", () => {
   fc.assert(
     fc.property(nodeStatus, (status) => {
       const newer = {
@@ -292,7 +292,7 @@ test("status: fields of a newer version are ignored, in its members and peers to
   );
 });
 
-test("status: each missing or wrong field is refused and named", () => {
+test("status decoding: a missing or invalid field causes an error that names the field", () => {
   fc.assert(
     fc.property(nodeStatus, (status) => {
       for (const name of Object.keys(status)) {
@@ -308,13 +308,13 @@ test("status: each missing or wrong field is refused and named", () => {
   );
 });
 
-test("status: a key __proto__ changes no prototype", () => {
+test("status decoding: a key named __proto__ causes no prototype pollution", () => {
   const evil: unknown = JSON.parse('{"__proto__": {"pid": 1}, "uptimeMs": 2}');
   const delta = decodeBody(packr.pack([0x41, 1, evil]));
   assert.deepEqual(delta, { type: "StreamDelta", requestId: 1, changed: { uptimeMs: 2 } });
 });
 
-test("events: details must have simple names and scalar values", () => {
+test("events: an event's detail fields must have simple names and scalar values", () => {
   const [event] = fc.sample(nodeEvent, { numRuns: 1, seed: 1 });
   const withDetails = (details: unknown): unknown[] => [0x42, 1, [{ ...event, details }]];
   assert.equal(decodeBody(packr.pack(withDetails({ peer: "n2", lost: 3 }))).type, "StreamEvents");
@@ -361,7 +361,7 @@ test("RangeReply: packed records are refused if they are incomplete or their len
   for (const fields of bad) assertBadField(fields, "RangeReply.packed");
 });
 
-test("an error's reason is read from its text only if the node is too old to send one", () => {
+test("an error's reason code is inferred from its message only if the node is too old to send a reason code", () => {
   const decode = (code: string, text: string, ...rest: unknown[]) => {
     const reply = decodeBody(packr.pack([0x3f, 1, code, "notApplied", text, null, null, ...rest]));
     assert.ok(reply.type === "ErrorReply");
@@ -385,7 +385,7 @@ test("an error's reason is read from its text only if the node is too old to sen
   assert.equal(decode("permissionDenied", "reworded", null, null, "bob").user, "bob");
 });
 
-test("JoinReply: needsOperator is inferred from the text only if the node is too old to send the field", () => {
+test("JoinReply: the needsOperator flag is inferred from the message text only if the node is too old to send the flag", () => {
   const older = [0x89, 1, "waiting", false, "If it is lost: quorate member promote n1"];
   assert.partialDeepStrictEqual(decodeBody(packr.pack(older)), { needsOperator: true });
   assert.partialDeepStrictEqual(decodeBody(packr.pack([...older, false])), {

@@ -35,14 +35,14 @@ function assertSameAsSteps(transaction: Transaction): void {
   assert.deepEqual(encodeFrame(decodeBody(body)), encodeFrame(request(transaction)));
 }
 
-test("guarded write: only a node of request level 3 gets the compact encoding", () => {
+test("conditional write: the compact encoding is sent only to nodes that support it", () => {
   const txn = request(expand());
   const body = Buffer.from(encodeFrameFor(txn, 3)).toString("hex", FRAME_PREFIX_BYTES);
   assert.equal(body, "945101c095cd014307a161c4016bc40176");
   assert.deepEqual(encodeFrameFor(txn, 2), encodeFrame(txn));
 });
 
-test("guarded write: every valid combination of flags survives a round trip", () => {
+test("conditional write: every valid combination of flags survives a round trip through the compact encoding", () => {
   let validCount = 0;
   for (let flags = 0; flags < 1024; flags++) {
     const write = { ...PUT, flags, operand: 0, lease: null, value: NO_BYTES };
@@ -56,7 +56,7 @@ test("guarded write: every valid combination of flags survives a round trip", ()
   assert.equal(validCount, 13 * 3 * 8);
 });
 
-test("guarded write: a change to any field of any step reaches the receiver", () => {
+test("conditional write: encoding preserves every field of every compare and operation in the transaction", () => {
   const words: Record<string, string> = {
     target: "create",
     result: "less",
@@ -80,7 +80,7 @@ test("guarded write: a change to any field of any step reaches the receiver", ()
   }
 });
 
-test("guarded write: the largest one has bounded steps, and a larger write is sent as steps", () => {
+test("conditional write: the compact encoding is used only up to a maximum key and value size, so its expanded size is bounded", () => {
   const [key, value] = [new Uint8Array(256), new Uint8Array(65_536)];
   const largest = expand({ key, value, operand: Number.MAX_SAFE_INTEGER, lease: "f".repeat(16) });
   assert.notEqual(toGuardedWrite(largest), null);
@@ -94,7 +94,7 @@ test("guarded write: the largest one has bounded steps, and a larger write is se
   }
 });
 
-test("guarded write: a malformed condition is sent as steps", () => {
+test("conditional write: a transaction with a malformed condition does not use the compact encoding", () => {
   for (const fault of [
     { operand: -1 },
     { operand: "1" },
@@ -109,7 +109,7 @@ test("guarded write: a malformed condition is sent as steps", () => {
   }
 });
 
-test("guarded write: the decoder rejects unknown flags, unused fields and excessive sizes", () => {
+test("conditional write: the decoder of the compact encoding rejects unknown flags, unused fields and excessive sizes", () => {
   for (const fault of [
     { flags: 2 ** 32 + 3 },
     { flags: 0 },

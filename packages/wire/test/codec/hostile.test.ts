@@ -36,13 +36,13 @@ function damaged(
   return Uint8Array.from(bytes);
 }
 
-test("decodeBody: any bytes decode or are refused with a DecodeError", () => {
+test("decodeBody: arbitrary input either decodes or throws a DecodeError", () => {
   fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), assertDecodesOrRefuses), {
     numRuns: 2000,
   });
 });
 
-test("decodeBody: any bytes that begin like a message decode or are refused", () => {
+test("decodeBody: arbitrary input that starts like a valid message is either decoded or cleanly refused", () => {
   const begun = fc
     .record({
       length: fc.integer({ min: 1, max: 12 }),
@@ -53,7 +53,7 @@ test("decodeBody: any bytes that begin like a message decode or are refused", ()
   fc.assert(fc.property(begun, assertDecodesOrRefuses), { numRuns: 3000 });
 });
 
-test("decodeBody: damaged messages decode or are refused", () => {
+test("decodeBody: a corrupted message is either decoded or cleanly refused", () => {
   const hostile = fc.tuple(wireMessage, fc.array(damage, { minLength: 1, maxLength: 4 }));
   fc.assert(
     fc.property(hostile, ([message, damages]) => {

@@ -33,7 +33,7 @@ test("encodeFrame: encoding more frames does not change a frame returned earlier
   );
 });
 
-test("encodeConfiguration: no later encoding changes bytes that the caller holds", () => {
+test("encodeConfiguration: later calls do not overwrite the bytes returned by an earlier call", () => {
   const held = encodeConfiguration(configurationOf({ voters: ["n1"] }));
   const expected = new Uint8Array(held);
   encodeConfiguration(configurationOf({ voters: ["n2"] }));
@@ -78,7 +78,7 @@ test("encodeFrame: accepts a body of exactly the size limit and refuses one byte
   );
 });
 
-test("encodeFrame: refuses a hello that exceeds the receiver's size limit", () => {
+test("encodeFrame: refuses a handshake message that exceeds the receiver's size limit", () => {
   const hello: WireMessage = {
     type: "Hello",
     protocolVersion: 1,
@@ -169,7 +169,7 @@ test("encodeFrameParts: large values are passed by reference, and small values a
   assert.throws(() => partsOf({ ...reply, ageMs: 0, found: tooLarge }), EncodeError);
 });
 
-test("encodeFrame: after a large message, a small frame keeps little memory alive", () => {
+test("encodeFrame: a small frame encoded after a large message does not retain a large buffer", () => {
   const value = new Uint8Array(1024 * 1024);
   const found = { value, createRevision: 1, modRevision: 1, version: 1, lease: null };
   const events = [{ type: "put", kv: { ...found, key: Uint8Array.of(1) }, prevKv: null }] as const;
@@ -191,7 +191,7 @@ test("encodeFrameParts: small frames are contiguous in memory and are not overwr
   }
 });
 
-test("encodeEventsOnce: frames share the encoded events, and their bytes are unchanged", () => {
+test("encodeEventsOnce: frames reuse one encoding of the same watch events, and are identical to frames encoded separately", () => {
   fc.assert(
     fc.property(messagesByType.WatchEvents, (generated) => {
       const message = { ...generated, events: [...generated.events] };

@@ -9,7 +9,7 @@ import { messagesByType } from "../arbitraries.ts";
 import { sampled } from "../../../testkit/src/scale.ts";
 
 for (const [type, arbitrary] of Object.entries<fc.Arbitrary<WireMessage>>(messagesByType)) {
-  test(`${type}: decodes to what was encoded, whatever the fields`, () => {
+  test(`${type}: a message with arbitrary field values survives an encode and decode round trip`, () => {
     fc.assert(
       fc.property(arbitrary, (message) => {
         const frame = encodeFrame(message);

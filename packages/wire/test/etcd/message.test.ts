@@ -4,7 +4,7 @@ import * as etcd from "../../src/etcd/index.ts";
 
 const bodyOf = (frame: Buffer): Buffer => frame.subarray(etcd.GRPC_PREFIX_BYTES);
 
-test("etcd messages: a frame has gRPC's prefix, and protobuf's bytes", () => {
+test("etcd messages: a frame consists of the gRPC length prefix followed by the protobuf encoding", () => {
   const frame = etcd.PutRequest.frame({ key: Buffer.from("a"), lease: "96", prevKv: true });
   assert.equal(frame.toString("hex"), "00000000080a01611896012001");
 });
@@ -23,7 +23,7 @@ test("etcd messages: ids keep all 64 bits, and other numbers are clamped", () =>
   assert.equal(largest.limit, Number.MAX_SAFE_INTEGER);
 });
 
-test("etcd messages: transactions nest, and decoded lists are not shared", () => {
+test("etcd messages: transactions can be nested, and decoded messages do not share arrays", () => {
   const put = { requestPut: { key: Buffer.from("k") } };
   const frame = etcd.TxnRequest.frame({ success: [{ requestTxn: { failure: [put] } }] });
   const nested = etcd.TxnRequest.decode(bodyOf(frame)).success[0]?.requestTxn;

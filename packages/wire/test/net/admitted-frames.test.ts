@@ -30,7 +30,7 @@ function fragmentsOf(frame: Uint8Array, random: SeededRandom): Uint8Array[] {
   ]);
 }
 
-test("AdmittedFrames: each request is read or skipped in order, for any chunking and any pauses", () => {
+test("AdmittedFrames: requests are delivered or discarded in arrival order, however the input is chunked or paused", () => {
   for (let seed = 0; seed < 100; seed++) {
     const random = new SeededRandom(`frames ${seed}`);
     const frames = Array.from({ length: 12 }, (_, at) =>
@@ -69,7 +69,7 @@ test("AdmittedFrames: each request is read or skipped in order, for any chunking
   }
 });
 
-test("AdmittedFrames: a skipped body is not buffered, even if it arrives in fragments", () => {
+test("AdmittedFrames: the body of a discarded request is not buffered, even if it arrives in fragments", () => {
   const random = new SeededRandom("skipped");
   const sink = { isOpen: () => true, onBody() {} };
   const reader = new AdmittedFrames(

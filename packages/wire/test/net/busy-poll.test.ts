@@ -66,7 +66,7 @@ test("BusyPoll: polling backs off while replies are slow, and resumes when they 
   assert.equal(talk(100, 0.05).polls, 100);
 });
 
-test("BusyPoll: a socket rarely polls if one reply in four is late", () => {
+test("BusyPoll: a socket rarely busy-polls if a quarter of the replies are slow", () => {
   const { talk } = conversation();
   let polls = 0;
   for (let left = 2500; left > 0; left -= 1) polls += talk(3, 0.05).polls + talk(1, 0.5).polls;

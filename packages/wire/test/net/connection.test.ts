@@ -47,7 +47,7 @@ test("Connection: carries messages both ways, in order, small and large mixed", 
   assert.deepEqual(await recorder.received(1), [{ type: "Status", requestId: 9 }]);
 });
 
-test("Connection: knows the other side's hello and address", async (t) => {
+test("Connection: exposes the remote side's handshake message and address", async (t) => {
   const server = await startHost(t, { accept: () => helloFrom("n7") });
   const { connection } = await connectTo(t, server.address);
   assert.equal(connection.remoteHello.from, "n7");
@@ -157,7 +157,7 @@ test("Connection: pauseReading holds back messages until resumeReading", async (
   assert.deepEqual(requestIds(await entry.recorder.received(3)), [1, 2, 3]);
 });
 
-test("Connection: reading resumes only after both resumeReading and a drained send queue", async (t) => {
+test("Connection: reading resumes only once resumeReading has been called and the send queue has drained", async (t) => {
   const server = await startHost(t, { queueMaxBytes: Infinity });
   const { connection, recorder } = await connectTo(t, server.address);
   const other = await connectTo(t, server.address);
@@ -246,7 +246,7 @@ test("Connection: a peer that sends requests but reads no replies is throttled, 
   assert.ok(peakBytes < 16_000_000, `${peakBytes} bytes waited`);
 });
 
-test("Connection: a second hello closes the connection with a protocol error", async (t) => {
+test("Connection: a second handshake message closes the connection with a protocol error", async (t) => {
   const server = await startHost(t);
   const { connection, recorder } = await connectTo(t, server.address);
   connection.send(helloFrom("again"));
@@ -270,7 +270,7 @@ test("NetworkStack: onViolation is called for a protocol error, but not for a no
   assert.deepEqual(heard, [closed]);
 });
 
-test("Connection: garbage after the hello closes the connection with a protocol error", async (t) => {
+test("Connection: garbage after the handshake closes the connection with a protocol error", async (t) => {
   const server = await startHost(t);
   const rubbish = [
     Uint8Array.of(0, 0, 0, 0),
@@ -361,7 +361,7 @@ test("Keep-alive: a stall of the local process does not time out the peer", asyn
   assert.equal(connection.isOpen, true);
 });
 
-test("Keep-alive: both sides ping again after a link that lost a Ping or Pong has healed", async (t) => {
+test("Keep-alive: after a link failure drops a Ping or Pong, both sides resume pinging once the link recovers", async (t) => {
   const keepAlive = { intervalMs: 10, silenceMs: 60_000 };
   const server = await startHost(t, { keepAlive });
   const { connection } = await connectTo(t, server.address, { keepAlive });
@@ -381,7 +381,7 @@ test("Keep-alive: both sides ping again after a link that lost a Ping or Pong ha
   }
 });
 
-test("Connection: messages that arrive with the hello are delivered in order after the dial resolves", async (t) => {
+test("Connection: messages that arrive together with the handshake are delivered in order once the connection is established", async (t) => {
   const { address } = await rawServer(t, (socket) => {
     socket.write(Buffer.concat([helloFrom("n1"), put(1), put(2)].map((m) => encodeFrame(m))));
     socket.once("data", () => socket.end());

@@ -49,7 +49,7 @@ test("FairQueue: random operations match a round-robin reference model", () => {
   fc.assert(property, RUNS);
 });
 
-test("FairQueue: when jobs are always requeued, each owner is served once per cycle", () => {
+test("FairQueue: when jobs are always requeued, each job owner gets one turn per round-robin cycle", () => {
   const property = fc.property(fc.array(anyJob, { minLength: 1 }), (jobs) => {
     const queue = unscheduled();
     for (const job of jobs) queue.add(job, job.owner);

@@ -95,7 +95,7 @@ test("dial: cancel aborts the attempt, and a second cancel does nothing", async 
   dialing.cancel();
 });
 
-test("listen: a refusal reaches the dialer with its code and remedy", async (t) => {
+test("listen: when a handshake is refused, the connecting side receives the error code and the suggested fix", async (t) => {
   const refusal: HelloRefused = {
     type: "HelloRefused",
     code: "wrongCluster",
@@ -127,7 +127,7 @@ test("listen: a different protocol version is refused without calling accept", a
   assert.equal(asked, 0);
 });
 
-test("listen: a first frame that is not a hello is refused with helloExpected", async (t) => {
+test("listen: a connection whose first frame is not a handshake is refused with a 'helloExpected' error", async (t) => {
   const server = await startHost(t);
   const firstFrames = [
     Buffer.from(encodeFrame({ type: "Status", requestId: 1 })),
@@ -174,7 +174,7 @@ test("listen: survives random bytes from many sockets", async (t) => {
   await connectTo(t, server.address);
 });
 
-test("listen: 1,000 silent sockets use little memory and are closed at the hello timeout", async (t) => {
+test("listen: 1,000 sockets that send nothing use little memory and are closed at the handshake timeout", async (t) => {
   const time = new ManualTime();
   const server = await startHost(t, {
     connectionsMax: 1100,
@@ -204,7 +204,7 @@ test("listen: 1,000 silent sockets use little memory and are closed at the hello
   assert.equal(server.listener.connections.size, 1);
 });
 
-test("listen: a connection beyond the limit gets tooManyConnections until another connection closes", async (t) => {
+test("listen: at the connection limit, new connections get a 'tooManyConnections' error until another connection closes", async (t) => {
   const server = await startHost(t, { connectionsMax: 2 });
   const first = await connectTo(t, server.address);
   await connectTo(t, server.address);
@@ -249,7 +249,7 @@ test("listen: a port that is in use causes a ListenError", async (t) => {
   });
 });
 
-test("listen: close ends connections and silent sockets, and frees the port", async (t) => {
+test("listen: closing the listener closes all connections, even those that have sent nothing, and frees the port", async (t) => {
   const server = await startHost(t);
   const { recorder } = await connectTo(t, server.address);
   const silent = await rawSocket(t, server.listener.port);

@@ -91,7 +91,7 @@ const BAD: readonly (readonly [string, TlsMaterial, CertificateFailure, RegExp])
 ];
 
 for (const [what, material, failure, text] of BAD) {
-  test(`TLS: a listener refuses ${what}, as a peer and as a client, before it sees the hello`, async (t) => {
+  test(`TLS: a listener refuses ${what} from both peers and clients, before reading any message`, async (t) => {
     const accept = t.mock.fn(() => helloFrom("n1"));
     const server = await secureHost(t, { allowsPlaintext: () => true }, { accept });
     for (const hello of [peerHello("n1"), helloFrom("n1")]) {
@@ -103,7 +103,7 @@ for (const [what, material, failure, text] of BAD) {
     assert.equal(accept.mock.callCount(), 0);
   });
 
-  test(`TLS: a dial refuses ${what}, sends no hello, and does not fall back`, async (t) => {
+  test(`TLS: the connecting side refuses ${what}, sends no message, and does not fall back to plaintext`, async (t) => {
     const accept = t.mock.fn(() => helloFrom("n1"));
     const allowsPlaintext = (): boolean => true;
     const server = await secureHost(t, { material: () => material, allowsPlaintext }, { accept });
@@ -141,7 +141,7 @@ test("TLS: both sides learn the identity in the other's certificate", async (t) 
   assert.deepEqual(kinds, ["user", "admin", null]);
 });
 
-test("TLS: a peer hello is accepted only with that member's own certificate", async (t) => {
+test("TLS: a peer that claims to be a member is accepted only with that member's own certificate", async (t) => {
   const server = await secureHost(t);
   for (const material of [
     await userMaterial("n2"),
@@ -163,7 +163,7 @@ test("TLS: a peer hello is accepted only with that member's own certificate", as
   }
 });
 
-test("TLS: a user, the admin and another member cannot pose as the node that is dialed", async (t) => {
+test("TLS: a server cannot impersonate a node by using a user's, the admin's or another member's certificate", async (t) => {
   const asServer = await crafted("n1", "quorate://c1/user/n1");
   for (const material of [await userMaterial("n1"), asServer, ADMIN, N2]) {
     const server = await secureHost(t, { material: () => material });
@@ -265,7 +265,7 @@ test("TLS: a fallback to plaintext is abandoned if the server has enabled TLS in
   assert.match(error.message, /has begun to speak TLS/u);
 });
 
-test("TLS: a closed port is `refused`, which is how followers detect a dead leader", async (t) => {
+test("TLS: connecting to a closed port fails with a 'refused' error, which is how followers detect a dead leader", async (t) => {
   const server = await secureHost(t);
   await server.listener.close();
   assert.equal((await failureOf(t, server.address, { security: setupOf(N2) })).kind, "refused");

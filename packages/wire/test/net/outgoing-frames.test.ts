@@ -24,7 +24,7 @@ test("OutgoingFrames: coalesces adjacent small frames in order, without copying 
   assert.deepEqual(outgoing.take(), []);
 });
 
-test("OutgoingFrames: take returns the added bytes in order, for any interleaving and size limit", () => {
+test("OutgoingFrames: take() returns the queued bytes in order, for any sequence of calls and any size limit", () => {
   const step = fc.record({
     frameBytes: fc.nat(5000),
     takenBytes: fc.integer({ min: 1, max: 4000 }),
@@ -50,7 +50,7 @@ test("OutgoingFrames: take returns the added bytes in order, for any interleavin
   );
 });
 
-test("OutgoingFrames: frames that are contiguous in memory become one view, and bytes in gaps are not sent", () => {
+test("OutgoingFrames: frames that are adjacent in memory are merged without copying, and bytes between other frames are not sent", () => {
   const block = Uint8Array.from({ length: 10 }, (_, at) => at);
   const outgoing = new OutgoingFrames();
   outgoing.add(block, 1, 3);

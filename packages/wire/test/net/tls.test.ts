@@ -19,7 +19,7 @@ function sharedKey(psk: Buffer) {
   };
 }
 
-test("TLS: carries hellos and messages", async (t) => {
+test("TLS: the protocol handshake and later messages are delivered over an encrypted connection", async (t) => {
   const key = sharedKey(randomBytes(32));
   const server = await startHost(t, { tls: key.server });
   const { connection } = await connectTo(t, server.address, { tls: key.client });

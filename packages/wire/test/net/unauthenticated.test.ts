@@ -44,7 +44,7 @@ async function occupy(
   return sockets;
 }
 
-test("unauthenticated: one deadline covers the first byte, TLS and the hello", async (t) => {
+test("unauthenticated sockets: a single timeout covers the first byte, the TLS handshake and the protocol handshake", async (t) => {
   const time = new ManualTime();
   const server = await secureHost(t, {}, { stack: time.stack, helloTimeoutMs: 5000 });
   await occupy(t, server, 1);
@@ -67,7 +67,7 @@ test("unauthenticated: one deadline covers the first byte, TLS and the hello", a
   );
 });
 
-test("unauthenticated: at the per-address limit, the oldest silent socket is closed so that a member can connect", async (t) => {
+test("unauthenticated sockets: at the per-address limit, the oldest silent socket is closed so that a member can connect", async (t) => {
   const limits = { totalMax: 100, perAddressMax: 4 };
   const server = await secureHost(t, { limits, isMemberHost }, { connectionsMax: 100 });
   const sockets = await occupy(t, server, 10);
@@ -80,7 +80,7 @@ test("unauthenticated: at the per-address limit, the oldest silent socket is clo
 });
 
 test(
-  "unauthenticated: non-member hosts share one socket limit, and their stalled handshakes do not delay a member",
+  "unauthenticated sockets: non-member hosts share one socket limit, and their stalled handshakes do not delay a member",
   MANY_ADDRESSES,
   async (t) => {
     const limits = { totalMax: 64, perAddressMax: 32 };
@@ -99,7 +99,7 @@ test(
   },
 );
 
-test("unauthenticated: a port that is full of clients and silent sockets admits a member", async (t) => {
+test("unauthenticated sockets: a member can connect even when clients and idle sockets have used up the connection limit", async (t) => {
   const server = await secureHost(t, {}, { connectionsMax: 2 });
   const client = { security: setupOf(NO_CERTIFICATE) };
   await connectTo(t, server.address, client);
@@ -113,7 +113,7 @@ test("unauthenticated: a port that is full of clients and silent sockets admits 
   await connectTo(t, server.address, AS_MEMBER);
 });
 
-test("unauthenticated: a client counts towards the socket limit and can be evicted only until it logs in", async (t) => {
+test("unauthenticated sockets: once a client logs in, it no longer counts towards the socket limit and cannot be evicted", async (t) => {
   const time = new ManualTime();
   const loggedIn = new Set<Connection>();
   const limits = { totalMax: 100, perAddressMax: 2 };
@@ -135,7 +135,7 @@ test("unauthenticated: a client counts towards the socket limit and can be evict
   assert.equal(user.connection.isOpen, true);
 });
 
-test("unauthenticated: a socket with a login in progress is evicted last, and only for another host", () => {
+test("unauthenticated sockets: a socket with a login in progress is evicted last, and only to make room for another host", () => {
   const time = new ManualTime();
   const sockets = new UnauthenticatedSockets({
     limits: { totalMax: 3, perAddressMax: 2 },
@@ -200,7 +200,7 @@ function manualQueue(): {
   };
 }
 
-test("TLS handshakes: two start per event loop iteration, members first, then round-robin by address", () => {
+test("TLS handshakes: two are started per event loop iteration, with members served first and others round-robin by address", () => {
   const queue = manualQueue();
   queue.add("a", 100);
   queue.add("b", 1);
@@ -215,7 +215,7 @@ test("TLS handshakes: two start per event loop iteration, members first, then ro
   );
 });
 
-test("TLS handshakes: at most 16 run per address and 48 for all non-members, so members can still connect", () => {
+test("TLS handshakes: concurrency is limited to 16 per address and 48 for all non-members together, so members can still connect", () => {
   const queue = manualQueue();
   const drain = (): string[] => Array.from({ length: 100 }, () => queue.turn()).flat();
   queue.add("a", 100);

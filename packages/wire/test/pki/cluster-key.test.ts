@@ -24,7 +24,7 @@ test("cluster key: a file reads back as it was written, before, during and after
   }
 });
 
-test("cluster key: a CA keeps its id through a rotation, and the old private key is gone", () => {
+test("cluster key: a rotation preserves the old CA's id, but removes its private key", () => {
   assert.match(first.signer.id, /^[\da-f]{8}$/u);
   assert.deepEqual(rotated.previous, first.signer);
   assert.notEqual(rotated.signer.id, first.signer.id);
@@ -35,11 +35,11 @@ test("cluster key: a CA keeps its id through a rotation, and the old private key
   assert.notEqual(rotated.key, first.key);
 });
 
-test("cluster key: a rotation must be finished before the next", async () => {
+test("cluster key: a key rotation must be finished before another can start", async () => {
   await assert.rejects(pki.rotateClusterKey(rotated), /already being rotated/u);
 });
 
-test("cluster key: line endings, a byte-order mark, indentation and order do not matter", () => {
+test("cluster key: parsing the key file ignores line endings, a byte-order mark, indentation and the order of PEM blocks", () => {
   const text = pki.serializeClusterKey(rotated);
   const reversed = pemBlocks(text, "")?.toReversed().join("") ?? "";
   for (const changed of [
@@ -80,7 +80,7 @@ test("cluster key: printing a parsed key does not show the private key", () => {
   assert.doesNotMatch(JSON.stringify(rotated) + inspect(rotated), /PRIVATE/u);
 });
 
-test("issuing: a node certificate has the requested identity, hosts and validity, and matches its record", async () => {
+test("certificates: an issued node certificate has the requested identity, hosts and validity period", async () => {
   const period = { validFromMs: TODAY_MS - 2 * DAY_MS, expiresAtMs: TODAY_MS - DAY_MS };
   const hosts = ["db.example", "10.0.0.1", "fe80::1", "::ffff:10.0.0.1"];
   const node = await pki.issueNodeCertificate(rotated, { name: "n1", hosts, ...period });
@@ -100,20 +100,20 @@ test("issuing: a node certificate has the requested identity, hosts and validity
   assert.equal(node.ca, rotated.signer.certificate);
 });
 
-test("issuing: a certificate does not outlive its CA", async () => {
+test("certificates: an issued certificate does not outlive its CA", async () => {
   const key = await pki.createClusterKey("prod", { expiresAtMs: TODAY_MS + DAY_MS });
   const { record } = await pki.issueUserCertificate(key, { name: "shop" });
   assert.equal(record.expiresAtMs, TODAY_MS + DAY_MS);
 });
 
-test("issuing: a name cannot smuggle in another identity", async () => {
+test("certificates: a crafted name cannot inject a second identity into an issued certificate", async () => {
   for (const name of ["", "../admin", "a, URI:quorate://prod/admin", "a\n"]) {
     await assert.rejects(pki.issueUserCertificate(first, { name }), RangeError);
   }
   await assert.rejects(pki.createClusterKey("prod/user"), RangeError);
 });
 
-test("secret file: has mode 0600, create never overwrites, and replace writes through a symlink", (t) => {
+test("secret files get mode 0600; creating one never overwrites a file, and replacing one follows a symlink", (t) => {
   const folder = fs.mkdtempSync(join(tmpdir(), "quorate-test-"));
   t.after(() => fs.rmSync(folder, { recursive: true }));
   const [file, link] = [join(folder, "file"), join(folder, "link")];

@@ -11,7 +11,7 @@ test("SeededRandom: the same seed gives the same numbers, and a different seed d
   assert.notDeepEqual(draws(new SeededRandom("a"), 50), draws(new SeededRandom("b"), 50));
 });
 
-test("SeededRandom: a fork does not depend on how many numbers its parent has drawn", () => {
+test("SeededRandom: a forked generator's output does not depend on how many numbers its parent has drawn", () => {
   const [thrown, fresh] = [new SeededRandom("a"), new SeededRandom("a")];
   draws(thrown, 7);
   assert.deepEqual(draws(thrown.fork("disk"), 50), draws(fresh.fork("disk"), 50));
@@ -33,7 +33,7 @@ test("SeededRandom: below() is uniform and stays in range, for bounds up to 2^48
   assert.equal(random.below(1), 0);
 });
 
-test("SeededRandom: chance, between, exponential, pick and shuffle have the expected ranges and means", () => {
+test("SeededRandom: chance(), between(), exponential(), pick() and shuffle() have the expected ranges and means", () => {
   const random = new SeededRandom("promises");
   let hits = 0;
   let sum = 0;

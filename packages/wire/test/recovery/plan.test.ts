@@ -67,16 +67,16 @@ test("recovery plan: with equal last terms the longer log is chosen, even if its
   assert.deepEqual(choice(node("n1", [1, 1, 1], 3), node("n2", [1, 1, 1, 1], 1)), ["n2", 0, 0]);
 });
 
-test("recovery plan: a later term wins over a longer log, and dropped entries that may be committed are reported", () => {
+test("recovery plan: a later last term is preferred to a longer log, and discarded entries that may be committed are reported", () => {
   assert.deepEqual(choice(node("n1", [1, 1, 1, 1], 1), node("n2", [1, 1, 2], 1)), ["n2", 2, 0]);
   assert.deepEqual(choice(node("n1", [1, 1, 1, 1], 1), node("n2", [1, 1, 2], 3)), ["n2", 0, 0]);
 });
 
-test("recovery plan: a later term loses if it lacks an entry that is known to be committed (Figure 8)", () => {
+test("recovery plan: a log with a later last term is not chosen if it lacks an entry known to be committed (Figure 8)", () => {
   assert.deepEqual(choice(node("n1", [1, 2], 2), node("n2", [1, 3], 1)), ["n1", 0, 1]);
 });
 
-test("recovery plan: entries that the best log has compacted do not count as dropped", () => {
+test("recovery plan: entries that were compacted out of the chosen log are not reported as lost", () => {
   const compacted = node("n2", [1, 1, 1, 1], 4, { logTail: [] });
   assert.deepEqual(choice(node("n1", [1, 1, 1], 1), compacted), ["n2", 0, 0]);
 });
@@ -93,7 +93,7 @@ test("recovery plan: recovery is refused while a quorum is reachable, counting b
   assert.equal(refusal(node("n1", [1, 1], 1, joint), n3, node("n4", [1], 1)), "quorum");
 });
 
-test("recovery plan: recovery is refused if a live member is not directly reachable or the nodes' origins differ", () => {
+test("recovery plan: recovery is refused if a live member is not directly reachable or the nodes belong to different clusters", () => {
   const n1 = node("n1", [1], 1);
   assert.equal(refusal({ ...n1, connected: ["n4"] }), "hidden");
   assert.equal(refusal({ ...n1, via: "balancer:1" }), "hidden");
@@ -111,7 +111,7 @@ test("recovery plan: removed nodes and nodes from before an earlier recovery do 
   assert.deepEqual([plan.lost, ignored], [VOTERS.slice(1), ["n2", "n3"]]);
 });
 
-test("recovery plan: the plan id depends on the survivors, their logs and disks, but not on sealing or commitIndex", () => {
+test("recovery plan: the plan id depends on the surviving nodes, their logs and disks, but not on recovery progress or commitIndex", () => {
   const idOf = (...nodes: ReachedNode[]): string => planned(...nodes).plan.id;
   const id = idOf(node("n1", [1, 1], 1));
   assert.equal(idOf({ ...node("n1", [1, 1], 2), phase: "sealed" }), id);
@@ -124,7 +124,7 @@ test("recovery plan: the plan id depends on the survivors, their logs and disks,
   assert.equal(new Set([id, ...others]).size, 5);
 });
 
-test("recovery plan: excluded nodes do not count towards a quorum, and must be stopped if other nodes survive", () => {
+test("recovery plan: nodes banned by their peers do not count towards a quorum, and must be stopped first if other nodes survive", () => {
   const copies = ["n2", "n3"].map((id) => ({ ...node(id, [1], 1), isExcluded: true as const }));
   const outcome = assess({ nodes: [node("n1", [1, 1], 2), ...copies], failures: new Map() });
   assert.ok(outcome instanceof RecoveryError);
@@ -138,7 +138,7 @@ test("recovery plan: a new plan is refused while an earlier recovery is unfinish
   assert.equal(refusal({ ...n1, plan }, { ...n2, plan, phase: "sealed" }), "unfinished");
 });
 
-test("recovery plan: a node that denies access aborts planning, but a stopping node may count as lost", () => {
+test("recovery plan: planning is aborted if a node denies access, but not if a node is shutting down", () => {
   const refused = new ConnectionError("helloRefused", "n1:1", { message: "bad certificate" });
   assert.throws(() => describeTransientFailure("n1:1", refused), { code: "denied" });
   const reply = {

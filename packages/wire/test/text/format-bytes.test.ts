@@ -10,7 +10,7 @@ test("formatBytes: binary sizes have two or three digits and a unit", () => {
   );
 });
 
-test("formatBytes: decimal sizes have a decimal place from a megabyte on", () => {
+test("formatBytes: sizes in decimal units are shown with one decimal place from 1 MB upwards", () => {
   assert.deepEqual(
     [12, 800_400, 1e6, 15e6, 2.5e9].map((size) => formatBytes(size, "decimal")),
     ["12 B", "800 kB", "1.0 MB", "15.0 MB", "2.5 GB"],

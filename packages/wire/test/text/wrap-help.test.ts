@@ -19,17 +19,17 @@ test("wrapped help fits 80 columns and keeps every word", () => {
   }
 });
 
-test("a wrapped command can still be pasted", () => {
+test("a command that is line-wrapped in help text can still be pasted into a shell", () => {
   const start = `  quorate up --from ${"a".repeat(48)} --to`;
   assert.equal(wrapHelp(`${start} "10m ago"`), `${start} \\\n    "10m ago"`);
 });
 
-test("a wrapped command is not broken inside single quotes", () => {
+test("a command in help text is never line-wrapped inside single quotes", () => {
   const start = `  quorate watch ${"a".repeat(45)} -- sh -c`;
   assert.equal(wrapHelp(`${start} 'cat > a.json'`), `${start} \\\n    'cat > a.json'`);
 });
 
-test("wrapHelp puts a description below an example, but beside an option", () => {
+test("wrapHelp puts an example's description on the next line, and an option's description on the same line", () => {
   const options = "Options:\n  -a   all\n\n";
   assert.equal(
     wrapHelp(`${options}Examples:\n  quorate ls   every key`),

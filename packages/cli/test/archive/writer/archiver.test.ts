@@ -126,7 +126,7 @@ test("archiver: a second archiver on the same archive is refused, even if both s
   await assertCatchesUp(world);
 });
 
-test("archiver: another host takes over after 15 s of silence, and the paused archiver exits on resuming", async () => {
+test("archiver: a second archiver takes over after the first is paused for 15 s, and the first exits when it resumes", async () => {
   const [world, old] = await startArchiver();
   old.pause(25_000);
   const next = world.start("b");
@@ -220,7 +220,7 @@ test("archiver: retention deletes only old backups, old segments and the archive
   assert.ok(world.names(/\.snap$/u).length <= 3 && world.names(/\.seg$/u).length <= 45);
 });
 
-test("archiver: every write within the retention stays restorable while older ones expire", async () => {
+test("archiver: writes within the retention period stay restorable while older writes expire", async () => {
   const [world, archiver] = await startArchiver(20_000);
   const expired = world.cluster.revision;
   await world.write(40_000, 500);
@@ -236,7 +236,7 @@ test("archiver: every write within the retention stays restorable while older on
   }
 });
 
-test("archiver: after a restore, retention keeps the original cluster's archive while it is still updated", async () => {
+test("archiver: after a restore, the original cluster's archive does not expire while it is still being written to", async () => {
   const [world] = await startArchiver(20_000);
   const { header } = decodeSegment(world.objects.get("c/o0/head") ?? assert.fail());
   world.cluster.restore();
@@ -250,7 +250,7 @@ test("archiver: after a restore, retention keeps the original cluster's archive 
   assert.deepEqual(folders(world), ["o1"]);
 });
 
-test("archiver: neither a clock that jumps nor an outage makes anything expire", async () => {
+test("archiver: a clock jump or an outage does not cause archived data to expire", async () => {
   const [world] = await startArchiver(60_000);
   const oldest = world.names(/\.snap$/u)[0] ?? "";
   for (const errorMs of [YEAR_MS, -YEAR_MS, 0]) {
@@ -266,7 +266,7 @@ test("archiver: neither a clock that jumps nor an outage makes anything expire",
   assert.ok(!world.objects.has(oldest));
 });
 
-test("archiver: refuses a cluster that embeds an application", async () => {
+test("archiver: refuses to archive a cluster that runs a custom state machine", async () => {
   const world = new ArchiveWorld("application");
   world.cluster.hasApplication = true;
   const archiver = world.start();

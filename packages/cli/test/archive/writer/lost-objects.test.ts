@@ -21,7 +21,7 @@ async function assertRecovers(world: ArchiveWorld, archiver: SimArchiver): Promi
   assert.ok(world.isCurrent && archiver.lagMs < 6000 && archiver.isRunning, world.story);
 }
 
-test("archiver: after a restart, the lag is high until a damaged full backup is replaced", async () => {
+test("archiver: after restarting with a damaged full backup, reports high lag until that backup is replaced", async () => {
   const [world, old] = await startArchiver();
   old.isKilled = true;
   world.damage(world.names(FULLS)[0] ?? "");
@@ -33,7 +33,7 @@ test("archiver: after a restart, the lag is high until a damaged full backup is 
   await assertRecovers(world, archiver);
 });
 
-test("archiver: after a restart, a damaged segment leads to a full backup", async () => {
+test("archiver: takes a new full backup if it finds a damaged log segment after a restart", async () => {
   const [world, old] = await startArchiver();
   old.isKilled = true;
   world.damage(world.names(SEGMENTS)[2] ?? "");
@@ -102,7 +102,7 @@ test("archiver: on a full disk, a restart with a shorter retention frees space",
   await assertRecovers(world, world.start());
 });
 
-test("archiver: after a log gap, retention frees space for a backup but keeps the last restorable state", async () => {
+test("archiver: after missing log entries, deletes expired data to fit a new full backup, but keeps the last restorable state", async () => {
   const [world, old] = await startArchiver(30_000);
   await world.write(40_000, 500);
   old.isKilled = true;
@@ -163,7 +163,7 @@ test("archiver: reports high lag after a restart while the cluster or the archiv
   }
 });
 
-test("archiver: stops if another archiver is writing to a newer fork of the archive", async () => {
+test("archiver: stops if another archiver is writing to a newer archive folder of the same cluster", async () => {
   const [world, archiver] = await startArchiver(20_000);
   world.objects.set("c/o0.1/writer/0000000000000001", Buffer.of());
   await world.clock.pass(5000);

@@ -40,18 +40,18 @@ const someCuts =
 
 // Rules: 44
 for (const level of LEVELS) {
-  test(`snapshot round trip at store level ${level}: preserves the state at every log index and compaction revision`, async () => {
+  test(`a snapshot in store format version ${level} round-trips the state at every log index and compaction revision`, async () => {
     await checkSeeds(level === NEWEST_LEVEL ? 6 : 2, { requests: 25, level }, (cuts) =>
       cuts.flat(),
     );
   });
 
-  test(`snapshot round trip at store level ${level}: preserves the state at random points of long runs`, async () => {
+  test(`a snapshot in store format version ${level} round-trips the state at random points of long runs`, async () => {
     await checkSeeds(level === NEWEST_LEVEL ? 12 : 3, { requests: 250, level }, someCuts(5));
   });
 }
 
-test("snapshot round trip: preserves the state after a restore from a backup, at every store level", async () => {
+test("snapshot round trip: preserves the state after a restore from a backup, in every store format version", async () => {
   for (const level of LEVELS) {
     await checkSeeds(2, { requests: 120, level }, (cuts, random) =>
       someCuts(3)(cuts.slice(1), random).map(({ prefix }) => ({
@@ -63,7 +63,7 @@ test("snapshot round trip: preserves the state after a restore from a backup, at
   }
 });
 
-test("snapshot round trip: preserves the state with maximum-size values, at an old and the newest store level", async () => {
+test("snapshot round trip: preserves the state with maximum-size values, in an old and the newest store format version", async () => {
   for (const level of [5, NEWEST_LEVEL] as const) {
     await checkSeeds(3, { requests: 150, level, valueBytes: VALUE_MAX_BYTES }, someCuts(2));
   }

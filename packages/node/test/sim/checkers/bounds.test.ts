@@ -25,7 +25,7 @@ function message(...entries: readonly LogEntry[]): AppendEntries {
   return appendEntries({ term: 3, leaderId: "n1", entries });
 }
 
-test("bounds: catches an AppendEntries over the size limit, unless it holds a single entry (Diss. §10.2.2)", () => {
+test("limits checker: catches an AppendEntries over the size limit, unless it holds a single entry (Diss. §10.2.2)", () => {
   checkMessage("n1", message(), BOUNDS);
   checkMessage("n1", message(entry(1, 5000)), BOUNDS);
   checkMessage("n1", message(entry(1, 68), entry(2, 68)), BOUNDS);
@@ -39,13 +39,13 @@ function withPeer(inFlightMessages: number, inFlightBytes: number): RaftView {
   return viewOf({ peers: [peer] });
 }
 
-test("bounds: catches too many messages or bytes in flight to a follower (Diss. §10.2.2)", () => {
+test("limits checker: catches too many messages or bytes in flight to a follower (Diss. §10.2.2)", () => {
   checkWindows("n1", withPeer(2, 1000), BOUNDS);
   assertViolates("Bounded Windows", () => checkWindows("n1", withPeer(3, 1000), BOUNDS));
   assertViolates("Bounded Windows", () => checkWindows("n1", withPeer(1, 6000), BOUNDS));
 });
 
-test("bounds: catches a leader that accepts commands beyond its limit of uncommitted bytes", () => {
+test("limits checker: catches a leader that accepts commands beyond its limit of uncommitted bytes", () => {
   const view = viewOf({ currentTerm: 3, commitIndex: 1, lastLogIndex: 4 });
   const check = (bytes: number, parts: Partial<LogEntry> = {}): void => {
     checkUncommitted("n1", view, BOUNDS, (index) => entry(index, bytes, parts));

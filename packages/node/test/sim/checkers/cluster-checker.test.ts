@@ -455,7 +455,7 @@ for (const { claim, invariant, says, given, breach } of BREACHES) {
   });
 }
 
-test("cluster checker: catches a read lease held after a quorum may vote for another leader (Diss. §6.4.1)", () => {
+test("cluster checker: detects a leader that still holds a read lease when a quorum could elect another leader (Diss. §6.4.1)", () => {
   const { checker } = new BrokenCluster();
   const { electionTicks } = RAFT_DEFAULTS;
   const start = (nodeId: NodeId): RaftCore => {

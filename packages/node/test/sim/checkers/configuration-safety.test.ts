@@ -36,7 +36,7 @@ function change(
   };
 }
 
-test("configuration safety: joint quorums overlap both old and new quorums, which need not overlap each other (§6)", () => {
+test("configuration safety: joint quorums overlap both the old and the new quorums, even if those two are disjoint (§6)", () => {
   assert.equal(quorumsOverlap(three, joint), true);
   assert.equal(quorumsOverlap(joint, others), true);
   assert.equal(quorumsOverlap(three, others), false);
@@ -44,26 +44,26 @@ test("configuration safety: joint quorums overlap both old and new quorums, whic
   assert.equal(quorumsOverlap(joint, joint), true);
 });
 
-test("configuration safety: catches a change of several voters without joint consensus (§6)", () => {
+test("membership checker: catches a change of several voters without joint consensus (§6)", () => {
   checkAppended(change(three, joint));
   checkAppended(change(joint, others));
   assertViolates("Configuration Safety", () => checkAppended(change(three, others)));
 });
 
-test("configuration safety: catches leaving a joint configuration before it is committed (§6)", () => {
+test("membership checker: catches leaving a joint configuration before it is committed (§6)", () => {
   assertViolates("Configuration Safety", () => {
     checkAppended(change(joint, others, { commitIndex: 4 }));
   });
 });
 
-test("configuration safety: catches a change before the leader has committed an entry in its term (Diss. §4.1)", () => {
+test("membership checker: catches a change before the leader has committed an entry in its term (Diss. §4.1)", () => {
   assertViolates("Configuration Safety", () => {
     checkAppended(change(three, joint, { commitTerm: 2 }));
   });
   checkAppended(change(joint, others, { commitTerm: 2 }));
 });
 
-test("configuration safety: catches use of a configuration other than the latest in the log (§6)", () => {
+test("membership checker: catches use of a configuration other than the latest in the log (§6)", () => {
   const latest = { index: 9, configuration: joint };
   checkInForce("n1", latest, latest);
   for (const used of [
@@ -74,7 +74,7 @@ test("configuration safety: catches use of a configuration other than the latest
   }
 });
 
-test("configuration safety: a candidate must be a voter, or a voter whose removal is uncommitted (§6)", () => {
+test("membership checker: a candidate must be a voter, or a voter whose removal is uncommitted (§6)", () => {
   const learner = configurationOf({ voters: ["n2"], learners: ["n1"] });
   for (const members of [[three], [three, others], [others, joint], [learner, three, others]]) {
     checkCampaign("n1", members);
@@ -84,7 +84,7 @@ test("configuration safety: a candidate must be a voter, or a voter whose remova
   }
 });
 
-test("configuration safety: a removed server must stay listed as retired and never be added again (§6)", () => {
+test("membership checker: a removed server must stay listed as retired and never be added again (§6)", () => {
   const retired = (...ids: readonly string[]): Configuration => ({ ...three, retired: ids });
   checkNames(9, four, retired("n4"));
   checkNames(9, retired("n4"), retired("n4"));
@@ -97,12 +97,12 @@ test("configuration safety: a removed server must stay listed as retired and nev
   }
 });
 
-test("configuration safety: catches a server promoted to voter before it has caught up (Diss. §4.2.1)", () => {
+test("membership checker: catches a server promoted to voter before it has caught up (Diss. §4.2.1)", () => {
   checkCaughtUp("n1", 5, peerOf({ matchIndex: 5 }));
   assertViolates("Configuration Safety", () => checkCaughtUp("n1", 5, peerOf({ matchIndex: 4 })));
 });
 
-test("configuration mirror: stagedAt returns the entry that first staged a server for promotion, unless compacted", () => {
+test("ConfigurationMirror: finds the log entry that first marked a learner for promotion, unless that entry is compacted", () => {
   const staged = { ...configurationOf({ voters: ["n1"], learners: ["n2"] }), staging: ["n2"] };
   const alone = configurationOf({ voters: ["n1"] });
   const log = [alone, staged, staged].map(encodeConfiguration);

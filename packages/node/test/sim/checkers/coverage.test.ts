@@ -38,7 +38,7 @@ for (const mark of [
   "crashesThatLostWrites",
   "duplicatesAnswered",
 ] as const) {
-  test(`Coverage: a simulation campaign with no ${mark} reports a coverage gap`, () => {
+  test(`Coverage: a set of simulation runs with no ${mark} reports a coverage gap`, () => {
     const happened = { ...EVERYTHING, [mark]: 0 };
     assert.deepEqual(campaignOf(EFFECTIVE_SEEDS_MIN, happened).vacuousMarks(), [mark]);
     assert.deepEqual(campaignOf(EFFECTIVE_SEEDS_MIN, EVERYTHING).vacuousMarks(), []);
@@ -66,7 +66,7 @@ test("Coverage: stopping the nodes at the end of a run is not counted as a crash
   assert.equal(coverage.count("crashesThatLostWrites"), 0);
 });
 
-test("Coverage: a simulation campaign with few seeds reports no coverage gaps", async () => {
+test("Coverage: no coverage gaps are reported if only a few seeds were simulated", async () => {
   const campaign = new Campaign();
   await campaign.run(23);
   assert.ok(campaign.seedCount < EFFECTIVE_SEEDS_MIN);

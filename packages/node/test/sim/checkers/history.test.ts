@@ -26,7 +26,7 @@ function historyOf(...values: readonly string[]): History {
   return history;
 }
 
-test("History: an acknowledged write that is not in the log is caught", () => {
+test("history checker: an acknowledged write that is not in the log is caught", () => {
   const history = historyOf("a");
   history.writeAcknowledged(operation(put("a")), 2);
   assert.equal(history.floor, 2);
@@ -38,14 +38,14 @@ test("History: an acknowledged write that is not in the log is caught", () => {
   });
 });
 
-test("History: a write that takes effect before it was sent is caught", () => {
+test("history checker: a write that takes effect before it was sent is caught", () => {
   const history = historyOf("a", "b");
   assertViolates("Acknowledged Writes Survive", () => {
     history.writeAcknowledged(operation(put("a"), 3), 2);
   });
 });
 
-test("History: catches a read that misses a previously acknowledged write (Diss. §6.4)", () => {
+test("history checker: catches a read that misses a previously acknowledged write (Diss. §6.4)", () => {
   const history = historyOf("a", "b");
   history.writeAcknowledged(operation(put("b")), 3);
   history.readAnswered(operation(null, history.floor), 3, Buffer.from("b"));
@@ -54,7 +54,7 @@ test("History: catches a read that misses a previously acknowledged write (Diss.
   });
 });
 
-test("History: catches a read that returns an older value than a previous read", () => {
+test("history checker: catches a read that returns an older value than a previous read", () => {
   const history = historyOf("a", "b");
   history.readAnswered(operation(null), 3, Buffer.from("b"));
   assertViolates("Fresh Reads", () => {
@@ -62,7 +62,7 @@ test("History: catches a read that returns an older value than a previous read",
   });
 });
 
-test("History: catches a read whose value does not match the log", () => {
+test("history checker: catches a read whose value does not match the log", () => {
   const history = historyOf("a");
   history.readAnswered(operation(null), 1, null);
   for (const value of [null, Buffer.from("b")]) {
@@ -70,7 +70,7 @@ test("History: catches a read whose value does not match the log", () => {
   }
 });
 
-test("History: catches a read that returns a deleted key", () => {
+test("history checker: catches a read that returns a deleted key", () => {
   const history = historyOf("a");
   const data = encodeCommand({ kind: "delete", key });
   history.entryCommitted({ index: 3, term: 1, kind: "command", data });
@@ -78,7 +78,7 @@ test("History: catches a read that returns a deleted key", () => {
   assertViolates("Fresh Reads", () => history.readAnswered(operation(null), 3, Buffer.from("a")));
 });
 
-test("History: a write reported as notApplied must never be committed", () => {
+test("history checker: a write reported as not applied must never be committed", () => {
   const before = historyOf("a");
   assertViolates("Honest Outcomes", () => before.writeRefused(operation(put("a"))));
   const after = historyOf();
@@ -88,14 +88,14 @@ test("History: a write reported as notApplied must never be committed", () => {
   });
 });
 
-test("History: a write that was sent once must not be committed twice", () => {
+test("history checker: a write that was sent once must not be committed twice", () => {
   const history = historyOf("a");
   assertViolates("Honest Outcomes", () => {
     history.entryCommitted({ index: 3, term: 1, kind: "command", data: put("a") });
   });
 });
 
-test("History: every node must apply a malformed command as invalid, and a well-formed command as valid", () => {
+test("history checker: every node must treat a malformed command as invalid, and a well-formed command as valid", () => {
   const history = historyOf("a");
   const nonsense = { index: 3, term: 1, kind: "command", data: Buffer.from("?") } as const;
   history.entryCommitted(nonsense);
@@ -108,7 +108,7 @@ test("History: every node must apply a malformed command as invalid, and a well-
   });
 });
 
-test("History: catches a reply to a conditional write that contradicts the log", () => {
+test("history checker: catches a reply to a conditional write that contradicts the log", () => {
   const history = historyOf("a", "b");
   const commit = (index: number, value: string, ifRevision: number): void => {
     const text = Buffer.from(value);
@@ -125,7 +125,7 @@ test("History: catches a reply to a conditional write that contradicts the log",
   });
 });
 
-test("History: catches a write in a session that the client knew had expired (Diss. §6.3)", () => {
+test("history checker: catches a write in a session that the client knew had expired (Diss. §6.3)", () => {
   const history = new History();
   const commit = (index: number, value: string, clusterTimeMs: number): void => {
     const command = { kind: "put", key, value: Buffer.from(value) } as const;
@@ -149,7 +149,7 @@ test("History: catches a write in a session that the client knew had expired (Di
   assertViolates("Exactly Once", () => commit(4, "c", 2000));
 });
 
-test("History: a lease that expires at a batch's timestamp has expired for the batch's first write", () => {
+test("history checker: a lease that expires exactly at a batch's timestamp cannot be used by the batch's first write", () => {
   const options = { lease: "1", ignoreValue: false, ignoreLease: false, prevKv: false };
   const success = [{ kind: "put", key, value: key, ...options }] as const;
   const transaction = { compare: [], success, failure: [] };

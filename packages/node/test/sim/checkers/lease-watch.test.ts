@@ -42,11 +42,11 @@ test("LeaseMonitor: catches a read lease based on a heartbeat round from before 
   assertViolates("Fresh Reads", () => watch.check(viewOf({ currentTerm: 2, confirmedRound: 5 })));
 });
 
-test("LeaseMonitor: a pause within the stall threshold keeps the read lease valid (Diss. §6.4.1)", () => {
+test("LeaseMonitor: a process pause too short to count as a stall leaves the read lease valid (Diss. §6.4.1)", () => {
   pausedFor(STALL_MS).check(viewOf({ currentTerm: 2, confirmedRound: 5 }));
 });
 
-test("read lease: a quorum must withhold its votes, in both halves of a joint configuration (Diss. §6.4.1)", () => {
+test("read lease checker: during a lease, a majority of both the old and the new voters must refuse to vote (Diss. §6.4.1)", () => {
   const members = configurationOf({
     voters: ["n1", "n2", "n3"],
     votersOutgoing: ["n3", "n4", "n5"],
@@ -63,13 +63,13 @@ test("read lease: a quorum must withhold its votes, in both halves of a joint co
   check([members, configurationOf({ voters: ["n1", "n2", "n3"] })], ["n1", "n2"]);
 });
 
-test("read lease: catches a read index that is not yet applied, or older than clients have seen (Diss. §6.4.1)", () => {
+test("read lease checker: catches a read index that is not yet applied, or older than clients have seen (Diss. §6.4.1)", () => {
   checkLeaseRead("n1", { readIndex: 7, lastApplied: 7 }, 7);
   assertViolates("Fresh Reads", () => checkLeaseRead("n1", { readIndex: 7, lastApplied: 6 }, 5));
   assertViolates("Fresh Reads", () => checkLeaseRead("n1", { readIndex: 7, lastApplied: 7 }, 8));
 });
 
-test("cluster time: catches a timestamp more than a grace period behind the applied time (Diss. §6.3)", () => {
+test("timestamp checker: detects a new timestamp that lags the last applied one by more than the lease grace period (Diss. §6.3)", () => {
   checkTimestamp("n1", 7, 7 + GRACE_MAX_MS);
   assertViolates("Monotone Progress", () => checkTimestamp("n1", 6, 7 + GRACE_MAX_MS));
 });
@@ -84,7 +84,7 @@ class RacingStore extends KvStateMachine {
   }
 }
 
-test("seeded bug: the simulator catches a timestamp more than a grace period behind the applied time (Diss. §6.3)", async () => {
+test("seeded bug: a new timestamp that lags the last applied one by more than the lease grace period is caught (Diss. §6.3)", async () => {
   const parts = { createStateMachine: () => new RacingStore() };
   const { failure } = await simulate(1, { parts, overrides: { fabric: "messages" } });
   assert.equal(failure?.invariant, "Monotone Progress");

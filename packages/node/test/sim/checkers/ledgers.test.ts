@@ -82,7 +82,7 @@ test("CommittedLedger: a leader must hold all entries committed in earlier terms
 });
 
 // Rules: S13
-test("CommittedLedger: only the committed entry may be applied (§5.4.3)", () => {
+test("CommittedLedger: a node may apply only the entry that was committed at that index (§5.4.3)", () => {
   const ledger = ledgerOf([entryOf(1, 1, "a")], 1);
   ledger.applied("n1", entryOf(1, 1, "a"), "state");
   assertViolates("State Machine Safety", () => ledger.applied("n2", entryOf(1, 1, "b"), "state"));

@@ -30,7 +30,7 @@ test("LogMirror: replacing entries with equal copies is not reported as a trunca
   assert.equal(mirror.chainHashAt(2), before);
 });
 
-test("LogMirror: a chain hash covers everything before its entry", () => {
+test("LogMirror: an entry's chained hash depends on all earlier entries", () => {
   const [one, other] = [new LogMirror(), new LogMirror()];
   follow(one, [entryOf(1, 1, "a"), entryOf(2, 1, "b")]);
   follow(other, [entryOf(1, 1, "x"), entryOf(2, 1, "b")]);
@@ -39,7 +39,7 @@ test("LogMirror: a chain hash covers everything before its entry", () => {
   assert.equal(one.chainHashAt(3), null);
 });
 
-test("LogMirror: a hole and a misplaced entry are caught (§5.3)", () => {
+test("LogMirror: detects a gap in the log and an entry at the wrong index (§5.3)", () => {
   for (const log of [[entryOf(1, 1)], [entryOf(1, 1), entryOf(3, 1)]]) {
     assertViolates("Log Matching", () => {
       new LogMirror().follow(2, (index) => log[index - 1] ?? null);

@@ -15,7 +15,7 @@ const hardState = (currentTerm: number, votedFor: string | null, commitIndex = 0
   commitIndex,
 });
 
-test("durable progress: catches a decreasing term on disk (§5.1)", () => {
+test("persistent state checker: catches a decreasing term on disk (§5.1)", () => {
   const before = hardState(3, null);
   const log = { lastIndex: 0, lastTerm: 0 };
   checkDurableProgress("n1", before, { hardState: hardState(3, "n2"), ...log });
@@ -25,7 +25,7 @@ test("durable progress: catches a decreasing term on disk (§5.1)", () => {
   });
 });
 
-test("durable progress: a stored vote that changes or is forgotten is caught (§5.2)", () => {
+test("persistent state checker: a stored vote that changes or is forgotten is caught (§5.2)", () => {
   const before = hardState(3, "n2");
   for (const votedFor of [null, "n3"]) {
     assertViolates("One Vote Per Term", () => {
@@ -36,7 +36,7 @@ test("durable progress: a stored vote that changes or is forgotten is caught (§
 });
 
 // Rules: 5
-test("durable progress: catches a stored entry whose term exceeds the stored currentTerm", () => {
+test("persistent state checker: catches a stored entry whose term exceeds the stored currentTerm", () => {
   assertViolates("Term Monotone", () => {
     const after = { hardState: hardState(3, null), lastIndex: 1, lastTerm: 4 };
     checkDurableProgress("n1", hardState(3, null), after);
@@ -44,14 +44,14 @@ test("durable progress: catches a stored entry whose term exceeds the stored cur
 });
 
 // Rules: 56
-test("durable progress: catches a stored commitIndex beyond the stored entries", () => {
+test("persistent state checker: catches a stored commitIndex beyond the stored entries", () => {
   assertViolates("Monotone Progress", () => {
     const after = { hardState: hardState(3, null, 2), lastIndex: 1, lastTerm: 3 };
     checkDurableProgress("n1", hardState(3, null), after);
   });
 });
 
-test("in-memory progress: currentTerm, vote, commitIndex and lastApplied never go back", () => {
+test("volatile state checker: currentTerm, vote, commitIndex and lastApplied never go back", () => {
   const before = viewOf({
     currentTerm: 3,
     votedFor: "n2",
@@ -120,7 +120,7 @@ test("replication check: catches a matchIndex whose entry is not on the follower
   });
 });
 
-test("commit term: catches a leader that commits an earlier term's entry by counting replicas (§5.4.2)", () => {
+test("commit checker: catches a leader that commits an earlier term's entry by counting replicas (§5.4.2)", () => {
   checkCommitTerm(4, 3, 3);
   assertViolates("Committed On Quorum", () => checkCommitTerm(4, 2, 3));
 });

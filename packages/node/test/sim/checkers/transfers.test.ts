@@ -8,7 +8,7 @@ import {
 import { entryOf, viewOf } from "./view-of.ts";
 import { assertViolates } from "./violates.ts";
 
-test("leadership transfer: catches a target that lacks entries on its disk (Diss. §3.10)", () => {
+test("leadership transfer checker: detects a transfer to a node that does not have all entries on disk (Diss. §3.10)", () => {
   const view = viewOf({ transferTarget: "n2", lastLogIndex: 5 });
   const entryAt = (index: number): LogEntry => entryOf(index, 1);
   checkTarget("n1", view, { to: "n2", lastIndex: 5 }, entryAt);
@@ -18,7 +18,7 @@ test("leadership transfer: catches a target that lacks entries on its disk (Diss
   });
 });
 
-test("leadership transfer: the target may lack a configuration entry appended in the same step (Raft §6)", () => {
+test("leadership transfer checker: the target need not have a configuration entry that the leader has only just appended (Raft §6)", () => {
   const view = viewOf({ transferTarget: "n2", lastLogIndex: 5 });
   const entryAt = (index: number): LogEntry => ({ ...entryOf(index, 1), kind: "configuration" });
   checkTarget("n1", view, { to: "n2", lastIndex: 4 }, entryAt);
@@ -27,7 +27,7 @@ test("leadership transfer: the target may lack a configuration entry appended in
   });
 });
 
-test("leadership transfer: catches a command appended mid-transfer, but allows configuration entries (Diss. §3.10)", () => {
+test("leadership transfer checker: catches a command appended mid-transfer, but allows configuration entries (Diss. §3.10)", () => {
   const before = viewOf({ transferTarget: "n2", lastLogIndex: 5 });
   const after = viewOf({ transferTarget: "n2", lastLogIndex: 6 });
   checkNoProposals("n1", before, after, (index) => ({
@@ -41,7 +41,7 @@ test("leadership transfer: catches a command appended mid-transfer, but allows c
   });
 });
 
-test("leadership transfer: catches a read lease that is kept after TimeoutNow was sent (Diss. §6.4.1)", () => {
+test("leadership transfer checker: catches a read lease that is kept after TimeoutNow was sent (Diss. §6.4.1)", () => {
   checkNoLease("n1", null);
   assertViolates("Leadership Transfer", () => checkNoLease("n1", 7));
 });

@@ -36,7 +36,7 @@ test("SimDisk: unsynced batches are not durable, and only a prefix of them survi
   }
 });
 
-test("SimDisk: a batch replaces the log from its first entry on", () => {
+test("SimDisk: writing a batch of entries overwrites the log from the batch's first index onwards", () => {
   const disk = new SimDisk(configuration, () => {});
   disk.write(batch(1, [entry(1, 1), entry(2, 1), entry(3, 1)], 1));
   disk.sync(1);
@@ -99,7 +99,7 @@ test("SimDisk: a snapshot replaces either a prefix of the log or the whole log (
   assert.equal(disk.recover().snapshot.lastIncludedIndex, 7);
 });
 
-test("SimDisk: damage truncates the log and records its former end as voteFloor until that is cleared (§5.4.1)", () => {
+test("SimDisk: a corrupt log is truncated, and its former last index is remembered to restrict the node's votes (§5.4.1)", () => {
   const disk = new SimDisk(configuration, () => {});
   disk.write(batch(1, [entry(1, 1), entry(2, 1), entry(3, 2)], 2));
   disk.sync(1);

@@ -24,7 +24,7 @@ const VOTE = { type: "RequestVoteReply", term: 2, voteGranted: true } as const;
 const WRITES = { persist: { sequence: 1, hardState: null, entries: [] } };
 const SNAPSHOT = installSnapshot();
 
-test("expected replies: a reply that matches both an optional and a required reply counts as required (Figure 2)", () => {
+test("reply checker: if the same reply is expected twice, as optional and as required, sending it once is enough (Figure 2)", () => {
   const answers = new ExpectedReplies("n1", 0);
   answers.expect({ ...VOTE, to: "n2", isRequired: false });
   answers.expect({ ...VOTE, to: "n2", isRequired: true });
@@ -33,7 +33,7 @@ test("expected replies: a reply that matches both an optional and a required rep
   );
 });
 
-test("expected replies: catches an unexpected, wrong or missing reply (Figure 2)", () => {
+test("reply checker: catches an unexpected, wrong or missing reply (Figure 2)", () => {
   const answers = new ExpectedReplies("n1", 0);
   answers.expect({ ...VOTE, to: "n2", isRequired: true });
   answers.outputTaken(outputOf({}));
@@ -60,7 +60,7 @@ test("expected replies: catches an unexpected, wrong or missing reply (Figure 2)
   assertViolates("Rules Of A Step", () => answers.outputTaken(outputOf(WRITES)));
 });
 
-test("expected replies: catches an optional reply that is emitted after its disk write was issued", () => {
+test("reply checker: detects a vote reply that the Raft core outputs in a later step than the corresponding disk write", () => {
   const answers = new ExpectedReplies("n1", 0);
   answers.expect({ ...VOTE, to: "n2", isRequired: false });
   answers.outputTaken(outputOf(WRITES));
@@ -69,7 +69,7 @@ test("expected replies: catches an optional reply that is emitted after its disk
   });
 });
 
-test("expected replies: truncated entries may be acknowledged only if they were already sent to disk (Figure 2)", () => {
+test("reply checker: a follower may acknowledge entries that it later truncated only if their disk write had begun (Figure 2)", () => {
   const stored = (matchIndex: number) => appendReply({ term: 1, matchIndex });
   const holding = (...indexes: readonly number[]): ExpectedReplies => {
     // Entries 1 and 2 were there at the start, 3 is on its way to the disk.
@@ -112,7 +112,7 @@ test("expected replies: truncated entries may be acknowledged only if they were 
   give(twice, 3);
 });
 
-test("reads: catches a leader that serves a read before a quorum confirms a later heartbeat round (Diss. §6.4)", () => {
+test("read checker: catches a leader that serves a read before a quorum confirms a later heartbeat round (Diss. §6.4)", () => {
   const leads = { role: "leader", round: 4, commitIndex: 7 } as const;
   const echo = (round: number, parts: Partial<AppendEntriesReply> = {}): Step => ({
     ...stepOf(leads),
@@ -163,7 +163,7 @@ test("reads: catches a leader that serves a read before a quorum confirms a late
   }
 });
 
-test("reads: catches a read confirmed by a request or heartbeat reply from an earlier leadership (Diss. §6.4)", () => {
+test("read checker: detects a read that is confirmed by messages from an earlier leader term (Diss. §6.4)", () => {
   const leads = viewOf({ role: "leader", round: 4 });
   const follows = viewOf({ leaderId: "n2" });
   const message = refusal({ success: true, round: 4 });
@@ -186,7 +186,7 @@ test("reads: catches a read confirmed by a request or heartbeat reply from an ea
   assertViolates("Rules Of A Step", () => asked.outputTaken(answered));
 });
 
-test("reads: each duplicate of a ReadIndex request needs its own confirmation (Diss. §6.4)", () => {
+test("read checker: each duplicate of a ReadIndex request needs its own confirmation (Diss. §6.4)", () => {
   const reads = new ReadRules("n1", new Set());
   const question = { type: "ReadIndex", term: 1, requestId: 1 } as const;
   const message = { type: "ReadIndexReply", term: 1, requestId: 1, readIndex: 7 } as const;
@@ -203,7 +203,7 @@ test("reads: each duplicate of a ReadIndex request needs its own confirmation (D
   assertViolates("Rules Of A Step", () => reads.outputTaken(answered));
 });
 
-test("transfers: catches a leadership transfer that is not aborted after an election timeout (Diss. §3.10)", () => {
+test("transfer checker: catches a leadership transfer that is not aborted after an election timeout (Diss. §3.10)", () => {
   const hands = { role: "leader", transferTarget: "n2" } as const;
   const tick = { ...stepOf(hands), input: { kind: "tick" } } as const;
   const wait = (rules: TransferRules, ticks: number): void => {
@@ -219,7 +219,7 @@ test("transfers: catches a leadership transfer that is not aborted after an elec
   assertViolates("Rules Of A Step", () => wait(rules, 1));
 });
 
-test("reads: catches a read that survives a leader change, completes twice or reuses a request id (Diss. §6.4)", () => {
+test("read checker: catches a read that survives a leader change, completes twice or reuses a request id (Diss. §6.4)", () => {
   const used = new Set<number>();
   const reads = new ReadRules("n1", used);
   const followed = viewOf({ leaderId: "n2" });
@@ -239,7 +239,7 @@ test("reads: catches a read that survives a leader change, completes twice or re
   assertViolates("Rules Of A Step", () => reads.outputTaken(outputOf({})));
 });
 
-test("retirement: catches a removed leader that sends no TimeoutNow to an active voter (Diss. §4.2.2)", () => {
+test("transfer checker: detects a removed leader that fails to send TimeoutNow to an active voter (Diss. §4.2.2)", () => {
   const configuration = configurationOf({ voters: ["n2", "n3"] });
   const leads = {
     role: "leader",
@@ -268,7 +268,7 @@ test("retirement: catches a removed leader that sends no TimeoutNow to an active
   }
 });
 
-test("snapshots: catches storing an unexpected chunk, or discarding a log that matches the snapshot (Figure 13)", () => {
+test("snapshot checker: detects a follower that stores an unexpected chunk or discards a log matching the snapshot (Figure 13)", () => {
   const pieces = new ExpectedChunks("n1");
   const snapshotChunks = [{ from: "n2", message: SNAPSHOT }];
   pieces.expect(SNAPSHOT);
@@ -281,7 +281,7 @@ test("snapshots: catches storing an unexpected chunk, or discarding a log that m
   assertViolates("Rules Of A Step", () => checkReceivedStep(stepOf(before, drops, 1), SNAPSHOT));
 });
 
-test("snapshots: a chunk gets an immediate reply only for a stale term or a redundant snapshot (Figure 13, step 1)", () => {
+test("snapshot checker: a follower may reply to a chunk at once only if its term is stale or it is not needed (Figure 13, step 1)", () => {
   const answer = { type: "InstallSnapshotReply", to: "n2", snapshotId: "s", isRequired: true };
   const refused = { ...answer, lastIncludedIndex: 0, nextOffset: 0, installed: false };
   for (const role of ["follower", "candidate", "leader"] as const) {
@@ -297,7 +297,7 @@ test("snapshots: a chunk gets an immediate reply only for a stale term or a redu
   }
 });
 
-test("snapshots: the reply to a stored chunk gives the next offset or confirms the install (Figure 13, steps 3 to 8)", () => {
+test("snapshot checker: the reply to a stored chunk gives the next offset or confirms the install (Figure 13, steps 3 to 8)", () => {
   const answer = { type: "InstallSnapshotReply", to: "n2", term: 1, isRequired: true } as const;
   const of = { ...answer, lastIncludedIndex: 5, snapshotId: "s" };
   const followed = stepOf({ leaderId: "n2" });
@@ -310,7 +310,7 @@ test("snapshots: the reply to a stored chunk gives the next offset or confirms t
   }
 });
 
-test("expected replies: catches a wrong or missing reply to a snapshot chunk (Figure 13)", () => {
+test("reply checker: catches a wrong or missing reply to a snapshot chunk (Figure 13)", () => {
   const reply = {
     type: "InstallSnapshotReply",
     term: 2,
@@ -338,7 +338,7 @@ test("expected replies: catches a wrong or missing reply to a snapshot chunk (Fi
   assertViolates("Rules Of A Step", () => answers.outputTaken(outputOf(WRITES)));
 });
 
-test("snapshots: catches a compaction that keeps too few trailing entries (§7)", () => {
+test("snapshot checker: catches a compaction that keeps too few trailing entries (§7)", () => {
   const config = { ...CONFIG, trailingEntries: 3 };
   const taken = (before: number, after: number): void => {
     checkTakenStep({ ...stepOf({ firstLogIndex: before }, { firstLogIndex: after }), config }, 9);

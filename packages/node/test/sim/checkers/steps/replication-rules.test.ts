@@ -20,7 +20,7 @@ const TIMER_RESET = { leaderId: "n2", electionTicksLeft: 10 };
 const LEADER = { ...LOG, role: "leader", leaderId: "n1", votedFor: "n1", round: 3 } as const;
 const none = (): null => null;
 
-test("replication rules: predicts the AppendEntries reply for a match, a short log and a stale term (Figure 2)", () => {
+test("replication checker: predicts the AppendEntries reply for a matching log, a short log and a stale term (Figure 2)", () => {
   const answer = { type: "AppendEntriesReply", to: "n2", prevLogIndex: 5, round: 3, term: 1 };
   const agreed = {
     ...answer,
@@ -47,7 +47,7 @@ test("replication rules: predicts the AppendEntries reply for a match, a short l
   );
 });
 
-test("replication rules: a conflict hint skips the conflicting term, but not committed entries (§5.3)", () => {
+test("replication checker: a conflict hint skips the conflicting term, but not committed entries (§5.3)", () => {
   const terms = [1, 1, 3, 3, 3, 4];
   const termAt = (index: number): number | null => terms[index - 1] ?? null;
   const hint = (commitIndex: number): unknown => {
@@ -61,14 +61,14 @@ test("replication rules: a conflict hint skips the conflicting term, but not com
   assert.deepEqual([0, 2, 3, 4].map(hint), [3, 3, 4, 5]);
 });
 
-test("replication rules: catches a follower that does not reset its election timer on leader contact (§5.2)", () => {
+test("replication checker: catches a follower that does not reset its election timer on leader contact (§5.2)", () => {
   checkLeaderContact(stepOf(LOG, TIMER_RESET), "n2");
   for (const wrong of [{}, { leaderId: "n2" }, { ...TIMER_RESET, leaderId: "n3" }]) {
     assertViolates("Rules Of A Step", () => checkLeaderContact(stepOf(LOG, wrong), "n2"));
   }
 });
 
-test("replication rules: a follower must commit up to leaderCommit, capped at the last matched entry (§5.3)", () => {
+test("replication checker: a follower must commit up to leaderCommit, capped at the last matched entry (§5.3)", () => {
   const request = appendEntries({ leaderCommit: 7 });
   checkAppendEntriesStep(stepOf(LOG, { ...TIMER_RESET, commitIndex: 5 }, 1), "n2", request);
   checkAppendEntriesStep(stepOf(LOG, TIMER_RESET, 3), "n2", request);
@@ -84,7 +84,7 @@ test("replication rules: a follower must commit up to leaderCommit, capped at th
   }
 });
 
-test("replication rules: catches a leader that accepts a reply from an earlier term (§5.1)", () => {
+test("replication checker: catches a leader that accepts a reply from an earlier term (§5.1)", () => {
   const before = { ...LEADER, currentTerm: 2, peers: [peerOf({ nextIndex: 9 })] };
   const reply = refusal({ success: true, matchIndex: 5 });
   const using = { world: WORLD, termAt: none };
@@ -96,7 +96,7 @@ test("replication rules: catches a leader that accepts a reply from an earlier t
   });
 });
 
-test("replication rules: catches a leader that does not advance matchIndex after a successful reply (Figure 2)", () => {
+test("replication checker: catches a leader that does not advance matchIndex after a successful reply (Figure 2)", () => {
   const before = { ...LEADER, peers: [peerOf({ nextIndex: 9, matchIndex: 2 })] };
   const using = { world: WORLD, termAt: none };
   const stored = (reply: Partial<AppendEntriesReply>): void => {
@@ -108,7 +108,7 @@ test("replication rules: catches a leader that does not advance matchIndex after
   assertViolates("Rules Of A Step", () => stored({ matchIndex: 5 }));
 });
 
-test("replication rules: catches a leader that does not commit entries stored on a quorum (Figure 2)", () => {
+test("replication checker: catches a leader that does not commit entries stored on a quorum (Figure 2)", () => {
   const before = { ...LEADER, currentTerm: 2, peers: [peerOf({}), peerOf({ id: "n3" })] };
   const peers = [peerOf({ matchIndex: 6, nextIndex: 7 }), peerOf({ id: "n3" })];
   const reply = refusal({ term: 2, success: true, matchIndex: 6 });
@@ -136,7 +136,7 @@ test("replication rules: catches a leader that does not commit entries stored on
   }
 });
 
-test("replication rules: catches a leader that omits its own durable entries from the quorum (Diss. §10.2.1)", () => {
+test("replication checker: catches a leader that omits its own durable entries from the quorum (Diss. §10.2.1)", () => {
   const before = { ...LEADER, peers: [peerOf({ matchIndex: 7, nextIndex: 8 })] };
   checkPersistedStep(stepOf(before, { durableIndex: 8, commitIndex: 7 }), () => 1);
   checkPersistedStep(stepOf({ ...before, role: "follower" }, { durableIndex: 8 }), () => 1);
@@ -145,7 +145,7 @@ test("replication rules: catches a leader that omits its own durable entries fro
   });
 });
 
-test("replication rules: catches a leader that lowers matchIndex although the follower lost no entries (Figure 2)", () => {
+test("replication checker: catches a leader that lowers matchIndex although the follower lost no entries (Figure 2)", () => {
   const before = { ...LEADER, peers: [peerOf({ matchIndex: 6, nextIndex: 9 })] };
   const forgets = stepOf(before, { peers: [peerOf({ nextIndex: 3 })] });
   const world = { ...WORLD, hasLostEntries: () => true };
@@ -155,7 +155,7 @@ test("replication rules: catches a leader that lowers matchIndex although the fo
   });
 });
 
-test("replication rules: catches a leader that ignores a follower's conflict hint (§5.3)", () => {
+test("replication checker: catches a leader that ignores a follower's conflict hint (§5.3)", () => {
   const before = { ...LEADER, peers: [peerOf({ nextIndex: 6 })] };
   const look = (nextIndex: number, termBefore: number, conflictTerm: number | null): void => {
     const step = stepOf(before, { peers: [peerOf({ nextIndex })] });
@@ -177,7 +177,7 @@ test("replication rules: catches a leader that ignores a follower's conflict hin
   checkReplyStep(stepOf(before), "n2", late, { world: WORLD, termAt: () => 1 });
 });
 
-test("replication rules: a leader must treat messages in flight to a crashed peer as lost (§5.3)", () => {
+test("replication checker: a leader must treat messages in flight to a crashed peer as lost (§5.3)", () => {
   const peer = peerOf({ state: "replicate", matchIndex: 3, nextIndex: 9, inFlightMessages: 2 });
   const before = { ...LEADER, peers: [peer] };
   const anew = peerOf({ matchIndex: 3, nextIndex: 4, recentlyActive: false });

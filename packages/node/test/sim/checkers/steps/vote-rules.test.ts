@@ -19,7 +19,7 @@ import { CONFIG, preVote, requestVote, stepOf, WORLD } from "./step-of.ts";
 const LOG = { lastLogIndex: 5, lastLogTerm: 1 };
 const NEVER = CONFIG.electionTicks;
 
-test("vote rules: the first up-to-date candidate gets the vote, and gets it again on a retry (§5.2, §5.4.1)", () => {
+test("vote checker: the first up-to-date candidate gets the vote, and gets it again on a retry (§5.2, §5.4.1)", () => {
   const cases = [
     { request: requestVote(), view: {}, granted: true },
     { request: requestVote(), view: { votedFor: "n2" }, granted: true },
@@ -47,7 +47,7 @@ test("vote rules: the first up-to-date candidate gets the vote, and gets it agai
   }
 });
 
-test("vote rules: a voter with a live leader ignores vote requests, except for leadership transfers (Diss. §4.2.3)", () => {
+test("vote checker: a voter with a live leader ignores vote requests, except for leadership transfers (Diss. §4.2.3)", () => {
   const later = requestVote({ term: 2 });
   const loyal = stepOf({ ...LOG, leaderId: "n3" });
   assert.equal(expectedVote(loyal, "n2", later, 1), null);
@@ -91,7 +91,7 @@ function expectedPreVoteOf(
   return answer.voteGranted;
 }
 
-test("vote rules: granting a vote resets the election timer, and refusing a vote does not (§5.2)", () => {
+test("vote checker: granting a vote resets the election timer, and refusing a vote does not (§5.2)", () => {
   const granting = { ...LOG, votedFor: null };
   const anew = { votedFor: "n2", electionTicksLeft: 12, electionTimeoutTicks: 12 };
   const granted = expectedVote(stepOf(granting), "n2", requestVote(), NEVER);
@@ -114,14 +114,14 @@ test("vote rules: granting a vote resets the election timer, and refusing a vote
   }
 });
 
-test("vote rules: a pre-vote that changes the state of its receiver is caught (Diss. §9.6)", () => {
+test("vote checker: a pre-vote that changes the state of its receiver is caught (Diss. §9.6)", () => {
   checkPreVoteStep(stepOf(LOG), preVote());
   for (const change of [{ currentTerm: 2 }, { votedFor: "n2" }, { electionTicksLeft: 10 }]) {
     assertViolates("Rules Of A Step", () => checkPreVoteStep(stepOf(LOG, change), preVote()));
   }
 });
 
-test("vote rules: catches a pre-vote reply that is counted for the wrong term (Diss. §9.6)", () => {
+test("vote checker: catches a pre-vote reply that is counted for the wrong term (Diss. §9.6)", () => {
   const asking = { role: "preCandidate", currentTerm: 4, votesGranted: 1 } as const;
   const counted = stepOf(asking, { votesGranted: 2 });
   const reply = { type: "PreVoteReply", term: 4, preVoteTerm: 5, voteGranted: true } as const;
@@ -132,7 +132,7 @@ test("vote rules: catches a pre-vote reply that is counted for the wrong term (D
   });
 });
 
-test("vote rules: catches a voter that does not campaign at its timeout, even while being removed (§5.2)", () => {
+test("vote checker: catches a voter that does not campaign at its timeout, even while being removed (§5.2)", () => {
   const campaigns = { role: "preCandidate", votesGranted: 1 } as const;
   const [voter, gone] = [
     configurationOf({ voters: ["n1"] }),
@@ -158,7 +158,7 @@ test("vote rules: catches a voter that does not campaign at its timeout, even wh
   tick({ electionTicksLeft: 1 }, {}, [gone, gone]);
 });
 
-test("vote rules: a leader that no quorum voted for is caught (§5.2, §6)", () => {
+test("vote checker: a leader that no quorum voted for is caught (§5.2, §6)", () => {
   const votes = (...voters: string[]): StepWorld => ({
     ...WORLD,
     voteOf: (term, voter) => (term === 2 && voters.includes(voter) ? "n1" : null),
