@@ -1,4 +1,4 @@
-/** Proves the continuous backup against a real S3 server. */
+/** End-to-end tests of the continuous backup against a real S3 server. */
 import "@quorate/testkit/private-environment";
 import "./terminal/closed-output.ts";
 import { proveCrashes } from "./archive/crash-proof.ts";

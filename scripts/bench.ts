@@ -1,6 +1,6 @@
 /**
- * Benchmarks this clone against etcd, another clone, or the machine's upper bound without Raft (the
- * "ceiling").
+ * Benchmarks this git clone against etcd, another clone, or the machine's upper bound without Raft
+ * (the "ceiling").
  */
 import "@quorate/testkit/private-environment";
 import "./terminal/closed-output.ts";

@@ -25,12 +25,15 @@ import { bundleLibrary, BUNDLING_GUARD, nodeVersionGuard } from "./bundle/librar
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
 const OUTPUT = join(ROOT, "dist");
 
-/** Replaces the output once it is complete, because programs may start during a build. */
+/**
+ * The build is written here and renamed to `dist/` when complete, because programs may start during
+ * a build.
+ */
 const STAGING = join(ROOT, ".quorate", "dist");
 
 const CLIENT = "@quorate/client/lib";
 
-/** Released entry points that have left their package, and the modules that they are today. */
+/** Maps published entry points that have moved to another package to their current modules. */
 const MOVED_ENTRY_POINTS = {
   "wire/dist/client": "client/dist/index.js",
   "wire/dist/client/security": "client/dist/credentials.js",
@@ -44,14 +47,17 @@ const SQLITE = "better-sqlite3";
 /** Its binaries for platforms that the daemon does not support, and its build sources. */
 const SQLITE_UNUSED = /(?:^|\/)(?:deps|src|binding\.gyp|README\.md|(?:lib|prebuilds)\/win32-.*)$/u;
 
-/** Entry points of the command, and of the daemon with its thread. The two share no files. */
+/**
+ * Entry points of the CLI, and of the daemon and its storage thread. The two bundles share no
+ * files.
+ */
 const COMMAND = { quorate: "packages/cli/src/main.ts" };
 const DAEMON = {
   daemon: "packages/node/src/main.ts",
   "storage-thread": "packages/node/src/storage/thread/storage-thread.ts",
 };
 
-/** The simulator and the replay, which the command starts. A daemon never loads them. */
+/** The simulator and the trace replayer, which the CLI starts. A daemon never loads them. */
 const LAB = { lab: "packages/node/src/lab/main.ts" };
 
 /** The process that runs the daemons of `startCluster`. */
@@ -72,7 +78,7 @@ const sqliteBesideBundle: Plugin = {
 };
 
 const lazyAssertMessages: Plugin = {
-  name: "late-messages",
+  name: "lazy-assert-messages",
   transform: (code, id) =>
     id.startsWith(join(ROOT, "packages")) && code.includes("assert(")
       ? withLazyAssertMessages(id, code)
@@ -104,10 +110,16 @@ const REPLAY_LIBRARY: Library = {
   guard: nodeVersionGuard("replay"),
 };
 
-/** The bundler's runtime imports it before any of our modules have loaded. */
+/**
+ * Exempt from `builtinsByName`, because the bundler's runtime imports it before any of our modules
+ * have loaded.
+ */
 const RUNTIME_IMPORT = "node:module";
 
-/** Modules shared by this many chunks go in one file: each extra file costs as much as 50 KB. */
+/**
+ * Modules shared by this many chunks go in one file, because loading an extra file costs as much as
+ * 50 KB of code.
+ */
 const SHARING_CHUNKS_MIN = 5;
 
 /** Modules that are slow to load, and that most commands import but never use. */
@@ -141,7 +153,10 @@ const builtinsByName: Plugin = {
   },
 };
 
-/** protobufjs requires this. Given the ES module, it would silently read 64-bit integers as floats. */
+/**
+ * protobufjs needs the CommonJS build of `long`. Given the ES module, it would silently read 64-bit
+ * integers as floats.
+ */
 const LONG_AS_COMMONJS = createRequire(
   createRequire(join(ROOT, "packages/wire/package.json")).resolve("protobufjs"),
 ).resolve("long");
@@ -160,7 +175,10 @@ const COMMON: InputOptions = {
   experimental: { attachDebugInfo: "none" },
 };
 
-/** V8 keeps a program's text in memory. Names and line breaks stay, for readable stack traces. */
+/**
+ * Strips comments other than licenses, because V8 keeps the source text in memory. Names and line
+ * breaks stay, for readable stack traces.
+ */
 const ONLY_LICENSES = { legal: true, annotation: false, jsdoc: false };
 
 async function bundlePrograms(
@@ -245,7 +263,10 @@ async function bundleClient(): Promise<readonly OutputChunk[]> {
   return chunks;
 }
 
-/** The compiler cannot write these, because a package must not import those above it. */
+/**
+ * Writes re-export stubs at the old paths. They cannot be compiled from source, because a package
+ * must not import a higher-layer package.
+ */
 function writeMovedEntryPoints(): void {
   for (const [name, target] of Object.entries(MOVED_ENTRY_POINTS)) {
     const folder = join(ROOT, "packages", name);

@@ -1,6 +1,7 @@
 /**
- * Tries the installed packages with other people's programs: runtimes, test runners, a bundler and
- * the checkers of packages. It downloads them, so it is a proof (`npm run prove -- package`).
+ * Tests the installed packages with third-party tools: runtimes, test runners, a bundler and
+ * package linters. It downloads them, so it runs under `npm run prove -- package` instead of `npm
+ * test`.
  */
 import "@quorate/testkit/private-environment";
 import assert from "node:assert/strict";
@@ -29,7 +30,7 @@ after(async () => {
   rmSync(project.folder, { recursive: true, force: true });
 });
 
-/** By name, so that the client resolves it. */
+/** Uses a host name, to exercise the client's name resolution. */
 const endpoint = cluster.endpoints.join().replace("127.0.0.1", "localhost");
 
 const RUNTIMES: Readonly<Record<string, Command>> = {

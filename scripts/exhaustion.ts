@@ -13,7 +13,7 @@ const HELP = `Usage: node --conditions=@quorate/source scripts/exhaustion.ts [op
 
   --seconds <n>              how long the load lasts; default: 90
   --seed <text>              of the generated requests; default: 1
-  --only <workload,…>           run only these workloads of the greedy clients, such as etcd-lists
+  --only <workload,…>        run only these workloads of the greedy clients, such as etcd-lists
   --election-timeout-ms <n>  for a busy machine; default: the daemon's
   --base-port <n>            first of 23 ports; default: 7800
   --help                     show this help

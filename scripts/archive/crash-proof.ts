@@ -16,7 +16,7 @@ interface Checkpoint {
   readonly hash: string;
 }
 
-/** `quorate archive` with only the role `backup`. */
+/** Runs `quorate archive` as a user who has only the `backup` role. */
 class Archiver {
   readonly command = `quorate archive ${TARGET} --credentials archiver.creds`;
   readonly #testbed: Testbed;
@@ -121,7 +121,7 @@ async function archiveThroughFaults(
   };
   const waitForArchiver = async (): Promise<void> =>
     archiver.waitForMetric("revision", (await client.put("probe", "")).revision);
-  // With these, a full backup is uploaded in parts.
+  // These large values force a multipart upload of the full backup.
   for (let at = 0; at < 24; at += 1) await client.put(`shop/large/${at}`, randomBytes(500_000));
   await archiver.start();
   await waitForArchiver();

@@ -56,7 +56,7 @@ export class Seaweed {
     return openTarget(`s3://backups/${prefix}`, { environment: this.variables, failsFast: true });
   }
 
-  /** Returns once it stores objects. */
+  /** Starts the server, and waits until it accepts uploads. */
   async start(): Promise<void> {
     const ports = COMPONENTS.map((part, at) => {
       const port = this.#port + 2 * at;

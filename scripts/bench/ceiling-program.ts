@@ -1,7 +1,8 @@
 /*
- * The most that Node, SQLite and this machine can do for replicated writes: a leader and two followers
- * with the same sockets, the same encoding and a synced transaction for each batch, and nothing else. No
- * elections, no store, no checks. Started by `ceiling-system.ts` for each role.
+ * Measures the upper bound on replicated write throughput for Node, SQLite and this machine. A
+ * leader and two followers use the same sockets and encoding as Quorate, and sync one transaction
+ * per batch. There are no elections, no store and no checks. `ceiling-system.ts` starts one process
+ * per role.
  */
 import { once } from "node:events";
 import type { AddressInfo, Socket } from "node:net";

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 
 /** The unit of processor times in /proc: 100 a second on every Linux. */
 const TICK_US = 10_000;
-/** The unit of /proc/diskstats, whatever the disk's own is. */
+/** The sector size in /proc/diskstats, regardless of the disk's real sector size. */
 const SECTOR_BYTES = 512;
 
 /**
@@ -22,7 +22,10 @@ export interface CostCounters {
   readonly disk: DiskCounters;
 }
 
-/** Costs of one request (Linux). What other programs write meanwhile counts, too. */
+/**
+ * Resource usage per request (Linux only). The disk figures include concurrent writes by other
+ * programs.
+ */
 export interface Costs {
   readonly leaderUs: number;
   /** The part of `leaderUs` that is spent on the main thread, which runs the event loop. */

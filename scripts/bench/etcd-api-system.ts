@@ -7,7 +7,10 @@ import type { Workload } from "./workloads.ts";
 /** The offset from a node's native port to the port of its etcd API. */
 const PORT_OFFSET = 5;
 
-/** Three nodes of a built clone, under the same load as etcd: from its Go client. */
+/**
+ * Three Quorate nodes from a built checkout, benchmarked through their etcd API with the same Go
+ * client as etcd.
+ */
 export class EtcdApiSystem implements System {
   readonly name: string;
   readonly #clone: string;

@@ -1,6 +1,7 @@
 /*
- * Two builds as followers of one leader. They do the same work at the same moment, so the ratio of their
- * CPU times repeats on a machine that is too noisy to compare throughput.
+ * Compares two builds by running them as followers of one leader. They do the same work at the same
+ * time, so the ratio of their CPU times is reproducible even on a machine that is too noisy to
+ * compare throughput.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -22,7 +23,8 @@ const FLAGS = [
   "--cluster-id=bench",
   // A busy machine must not cause an election.
   "--election-timeout-ms=1500",
-  // Each node picks its own moment for a snapshot, so only one of them might pay for it.
+  // Avoid snapshots: nodes take them at different times, so only one follower might pay for one
+  // during the measurement.
   `--snapshot-log-bytes=${2 ** 30}`,
 ];
 
@@ -73,7 +75,8 @@ async function withNodes<T>(
   const nodes = clones.map((clone, at) => {
     const nodeFlags = [`--name=n${at + 1}`, `--data-dir=${join(folder, String(at))}`];
     const flags = [...nodeFlags, `--initial-cluster=${members}`, ...FLAGS, "--log-level=error"];
-    // As under `quorate up`, each has its own session, which Linux schedules as a group.
+    // As under `quorate up`, each node gets its own process session, which Linux schedules as one
+    // group.
     return spawn(join(clone, "node_modules/.bin/quorated"), flags, {
       detached: true,
       stdio: ["ignore", 2, 2],

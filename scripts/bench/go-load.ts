@@ -14,7 +14,7 @@ const INSTALL =
 
 let isBuilt = false;
 
-/** Why the load or one of `programs` cannot run here, or null. */
+/** Why the load generator or one of `programs` cannot run on this machine, or null if all can. */
 export function checkGoLoadTools(...programs: readonly string[]): string | null {
   const missing = [...programs, "go"].filter((name) => spawnSync(name, ["-h"]).error !== undefined);
   if (missing.length > 0) return `there is no ${missing.join(", ")}: ${INSTALL}`;

@@ -1,4 +1,7 @@
-/* The clients of a benchmark, with the client library of any clone. Started by `quorate-system.ts`. */
+/*
+ * A benchmark's load generator, which can use the client library of any checkout. Started by
+ * `quorate-system.ts`.
+ */
 import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { Latencies } from "../../packages/cli/src/bench/load.ts";

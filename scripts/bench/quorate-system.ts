@@ -6,7 +6,7 @@ import { PREFIX, type Workload } from "./workloads.ts";
 
 const LOAD = join(import.meta.dirname, "quorate-load.ts");
 
-/** Three nodes of a built clone, under the load of its own client library. */
+/** Three Quorate nodes from a built checkout, benchmarked with that checkout's client library. */
 export class QuorateSystem implements System {
   readonly name: string;
   readonly #clone: string;
@@ -59,7 +59,7 @@ export function nativeLoadCommand(
   ];
 }
 
-/** The leader comes first. */
+/** The nodes' process ids, with the leader's first. */
 export async function fetchPids(nodes: LocalNodes): Promise<number[]> {
   return (await nodes.statuses())
     .toSorted((a, b) => Number(b.role === "leader") - Number(a.role === "leader"))

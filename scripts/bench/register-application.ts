@@ -1,4 +1,7 @@
-/* The application of `--application`. It keeps the last command, so that Quorate's own cost is measured. */
+/*
+ * The state machine for `npm run bench -- --application`. It only stores the last command, so that
+ * the benchmark measures Quorate's own overhead.
+ */
 let value: Uint8Array = new Uint8Array();
 
 // oxlint-disable-next-line import/no-default-export -- A daemon loads the default export.

@@ -45,7 +45,10 @@ export function describe(measured: readonly Measurement[], systems: readonly str
     .join("\n");
 }
 
-/** A lower ratio is a regression: two runs of the same version reach this in at least one round. */
+/**
+ * A lower ratio in every round is a regression. Despite noise, a build compared with itself reaches
+ * this ratio in at least one round.
+ */
 const REGRESSION_RATIO = 0.85;
 
 /** The workloads in which requests to `ours` failed, or it was clearly behind `theirs` in every round. */

@@ -33,7 +33,8 @@ export async function runBench(plan: BenchPlan): Promise<Measurement[]> {
   for (let round = 1; round <= plan.rounds; round += 1) {
     for (const workload of plan.workloads) {
       const eligible = plan.systems.filter((one) => one.supports?.(workload) ?? true);
-      // The others are measured only for comparison with the first.
+      // Skip a workload that the first system cannot run: the others are measured only for
+      // comparison with it.
       for (const system of eligible[0] === plan.systems[0] ? eligible : []) {
         plan.onProgress(`round ${round} of ${plan.rounds}: ${workload.name}, ${system.name}`);
         const running = await system.start();

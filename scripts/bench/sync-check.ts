@@ -3,8 +3,9 @@ import { existsSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 /**
- * A node that replies before its disk has synced would win every benchmark. Traces the system calls
- * of real nodes, once for each build. Returns the check's output if it failed, or else null.
+ * Verifies that nodes sync to disk before they reply, since write benchmarks would otherwise be
+ * meaningless. Traces the system calls of real nodes, once for each build. Returns the check's
+ * output if it failed, or else null.
  */
 export function checkSyncBeforeReply(root: string): string | null {
   const markerFile = join(root, ".quorate", "syncs-checked");

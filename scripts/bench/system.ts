@@ -15,7 +15,10 @@ export interface LoadFigures {
 
 export type Quantiles = Readonly<Record<"p50Ms" | "p99Ms" | "p999Ms" | "maxMs", number>>;
 
-/** Counted from the call. `watch` is the time from the call of a put to its event at a watcher. */
+/**
+ * Latencies, measured from when each request is issued. `watch` is the time from issuing a put
+ * until a watcher receives its event.
+ */
 export type MixedLatencies = Readonly<Record<"get" | "put" | "txn" | "watch", Quantiles>>;
 
 /** A fresh, running cluster. */

@@ -7,8 +7,9 @@ const LEGEND =
   "quotient of its row. The range of the rounds follows it. Above 1, Quorate is better.";
 
 /**
- * Markdown for docs/reference/performance.md: a table for each system that the first is compared with.
- * Beside etcd, the system `etcd-api` is a column of etcd's table instead.
+ * Markdown for docs/reference/performance.md: one table for each system that the first is compared
+ * with. If both `etcd` and `etcd-api` were measured, `etcd-api` becomes a column in etcd's table
+ * instead.
  */
 export function formatTables(measured: readonly Measurement[], systems: readonly string[]): string {
   const [ours = "", ...others] = systems;

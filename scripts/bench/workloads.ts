@@ -3,7 +3,7 @@ export interface Workload {
   readonly name: string;
   /** Its row in docs/reference/performance.md. */
   readonly title: string;
-  /** A request of `idle` is a pause of one second, and one of `failover` kills the leader. */
+  /** For `idle`, each "request" is a one-second pause. For `failover`, each kills the leader. */
   readonly operation:
     | "put"
     | "get"
@@ -45,7 +45,7 @@ export function keyOf(number: number): string {
   return `${PREFIX}${String(number).padStart(10, "0")}`;
 }
 
-/** Of the puts of `mixed`, at most about this many a second have watchers. */
+/** The approximate maximum rate of puts to watched keys in the `mixed` workload. */
 export const WATCHED_PER_SECOND = 20;
 export const WATCHERS = 200;
 /** A list returns the first keys of a prefix, and counts all of them. */
@@ -56,7 +56,10 @@ function formatClients(count: number): string {
   return count === 1 ? "1 client" : `${count.toLocaleString("en-US")} clients`;
 }
 
-/** With one client it takes longest until each function was called often enough to be optimised. */
+/**
+ * A single client needs a longer warm-up, because it takes longer to make enough calls for the JIT
+ * to optimize.
+ */
 function warmUpLimitMs(clients: number): number {
   return clients === 1 ? 12_000 : 4000;
 }
@@ -80,7 +83,7 @@ function putWorkload(
   };
 }
 
-/** Both kinds of reads, of one key. */
+/** Linearizable and stale reads of one key. */
 function getWorkloads(
   suffix: string,
   load: readonly [number, number, number],
@@ -158,7 +161,7 @@ export const WORKLOADS: readonly Workload[] = [
   { ...putWorkload("put-16", [1, 16, 24_000]), warmUp: 48_000 },
   putWorkload("put-256", [16, 256, 60_000]),
   putWorkload("put-1000", [64, 1000, 60_000]),
-  // The same recompilation would delay 500 of these puts.
+  // A long warm-up here too: V8's recompilation would otherwise delay 500 of the measured puts.
   {
     ...putWorkload("put-open", [16, 1000, 20_000]),
     title: "put, fixed rate of 5,000/s",
@@ -183,7 +186,8 @@ export const WORKLOADS: readonly Workload[] = [
   createWorkload("list", `lists of ${LISTED_KEYS} keys`, "list", [4, 16, 500]),
   // Long enough for each member to take a snapshot.
   fixedRate("steady", 1000, 300_000, 130),
-  // The rate is no divisor of the tick's, so requests arrive at every phase of it.
+  // This rate is out of step with the Raft tick, so requests arrive at every point of the tick
+  // interval.
   fixedRate("quiet", 37, 2000, 20),
   createWorkload("idle", "CPU of an idle cluster, share of a core", "idle", [1, 1, 5]),
   createWorkload("failover", "writes stop after the leader is killed", "failover", [1, 1, 7]),

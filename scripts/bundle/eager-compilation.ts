@@ -13,11 +13,17 @@ const RESTORE_LAZY_FILE = "lazy-again.js";
  */
 export const PROGRAM_BANNER: string = `import "./${RESTORE_LAZY_FILE}";`;
 
-/** Local clusters run the starter without `bin/start.js`. */
+/**
+ * The starter script enables the compile cache itself, because local clusters run it without
+ * `bin/start.js`.
+ */
 const USE_CACHE =
   'import { useCompileCache } from "../bin/compile-cache.js";\nuseCompileCache();\n';
 
-/** Otherwise Node.js holds a copy of the code until it exits, and a killed daemon saves nothing. */
+/**
+ * Flushes the compile cache now. Otherwise Node.js keeps it in memory until exit, and a killed
+ * daemon never saves it.
+ */
 const SAVE_CACHE = 'process.getBuiltinModule("node:module").flushCompileCache();\n';
 
 /**

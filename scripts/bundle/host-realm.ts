@@ -23,13 +23,19 @@ export const ErrorOfAnyRealm = {
     value instanceof Error || Object.prototype.toString.call(value) === "[object Error]",
 };
 
-/** Node.js has it from 20.4 on. Before that, compilers of `await using` look for this one. */
+/**
+ * Node.js has `Symbol.asyncDispose` from 20.4 on. On older versions, transpiled `await using` looks
+ * for the fallback symbol.
+ */
 export const ASYNC_DISPOSE: symbol = Symbol.asyncDispose ?? Symbol.for("Symbol.asyncDispose");
 
-/** Takes the place of `Date.now`, by which certificates are issued and chosen. */
+/**
+ * `Date.now`, captured before a test can fake it, because issuing and selecting certificates needs
+ * the real time.
+ */
 export const WALL_NOW: () => number = Date.now;
 
-/** No module exports the real one. Promises are never faked. */
+/** Built on promises, which tests never fake, because no module exports the real `queueMicrotask`. */
 export function queueMicrotask(task: () => void): void {
   Promise.resolve()
     .then(() => task())

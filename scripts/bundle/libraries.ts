@@ -1,6 +1,7 @@
 /**
- * The libraries that applications import. Each is one CommonJS bundle, which Jest can load, and an
- * entry point for each module format with the same objects: a program that mixes both has one copy.
+ * Bundles the libraries that applications import. Each is one CommonJS bundle, which Jest can load,
+ * plus ESM and CommonJS entry points that re-export it. A program that mixes both formats thus
+ * loads only one copy.
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -32,7 +33,10 @@ export function nodeVersionGuard(name: string): string {
 }\n`;
 }
 
-/** A bundler takes the code, but leaves the storage thread and SQLite's binary behind. */
+/**
+ * Throws if an application has bundled this library, because bundlers omit the storage thread's
+ * script and SQLite's binary.
+ */
 export const BUNDLING_GUARD: string = `if (typeof __dirname !== "string" || !process.getBuiltinModule("node:fs").existsSync(__dirname + "/storage-thread.js")) {
   throw new Error("quorate/node cannot be bundled, because it loads a thread and SQLite from its package. Mark it as external (esbuild: --external:quorate), and install quorate beside the bundle.");
 }\n`;
@@ -51,8 +55,9 @@ const portable: Plugin = {
             /import\.meta\.resolve\("#(\w+-thread)"\)/gu,
             'process.getBuiltinModule("node:url").pathToFileURL(__dirname + "/$1.js").href',
           ),
-  // Node.js has `getBuiltinModule` from 20.16 on, and an application's ESM bundle has no `require`.
-  // A bundled module may declare a `process` of its own.
+  // Load built-in modules either way: Node.js before 20.16 lacks `getBuiltinModule`, and an
+  // application's ESM bundle lacks `require`. Use `globalThis`, because a bundled module may shadow
+  // `process`.
   renderChunk: (code) =>
     code.replaceAll(
       /\b(?:require|process\.getBuiltinModule)\(("node:[\w/]+")\)/gu,
@@ -140,6 +145,6 @@ async function bundleTypes(
     ],
   });
   const { output } = await build.generate({ codeSplitting: false });
-  // Inferred types spell out this default, which TypeScript before 5.7 rejects.
+  // Inferred types spell out this default type argument, which TypeScript before 5.7 rejects.
   return output[0].code.replaceAll("Uint8Array<ArrayBufferLike>", "Uint8Array");
 }

@@ -19,7 +19,7 @@ export interface ChaosClusterOptions {
   readonly tools: Tools;
   /** Nodes get a wall clock that can be moved. */
   readonly movesClocks: boolean;
-  /** A minority gets small disks of their own. */
+  /** Whether a minority of the nodes get a small tmpfs disk, which a fault can fill. */
   readonly hasSmallDisks: boolean;
   /** Called once for each process that exits unexpectedly. */
   readonly onUnexpectedEnd: (id: string, end: DaemonExit, lastLine: string) => void;
@@ -30,7 +30,10 @@ const STATUS_TIMEOUT_MS = 1000;
 const CHANGE_TIMEOUT_MS = 3000;
 const CHANGE_RETRY_MS = 2000;
 
-/** The cluster under test. It tracks which nodes faults hold, so that faults can overlap safely. */
+/**
+ * The cluster under test. Each fault claims its target nodes here, so that faults can overlap
+ * safely.
+ */
 export class ChaosCluster extends DaemonCluster<ChaosNode> {
   readonly network: ChaosNetwork;
   readonly tools: Tools;
@@ -116,17 +119,17 @@ export class ChaosCluster extends DaemonCluster<ChaosNode> {
     return minoritySize(this.nodes.length);
   }
 
-  /** The running nodes that no fault holds. */
+  /** The running nodes that no fault has claimed. */
   unclaimedNodes(): ChaosNode[] {
     return this.nodes.filter((node) => !this.#claimed.has(node.id) && node.isRunning);
   }
 
-  /** How many more nodes faults may hold without losing the majority. */
+  /** How many more nodes faults may claim while a majority stays healthy. */
   get faultBudget(): number {
     return Math.max(0, this.minority - this.#claimed.size);
   }
 
-  /** Takes nodes for one fault until they are released. */
+  /** Reserves nodes for one fault until they are released. */
   claim(nodes: readonly ChaosNode[]): void {
     for (const { id } of nodes) this.#claimed.add(id);
   }

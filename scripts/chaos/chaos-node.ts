@@ -8,8 +8,8 @@ import type { WallClock } from "./wall-clock.ts";
 const WARNING_LEVELS = ["warn", "error", "fatal"];
 
 /**
- * Frequent snapshots and a short log, so that a node that was away gets a snapshot. A short history, so
- * that two snapshots fit the small disks however long the run is.
+ * Frequent snapshots and a short log, so that a node that was down must catch up from a snapshot.
+ * Few old revisions are kept, so that two snapshots fit on the small disks however long the run is.
  */
 const FLAGS = [
   "--cluster-id=chaos",
@@ -58,7 +58,7 @@ export class ChaosNode extends Daemon {
     this.hasSmallDisk = disk !== directory;
   }
 
-  /** The first matching warning or error since the log had this length. */
+  /** The first matching warning or error logged after the log file offset `length`. */
   warningSince(length: number, pattern: RegExp): string | null {
     const line = this.loggedSince(length).find(
       (one) => WARNING_LEVELS.includes(String(one["level"])) && pattern.test(JSON.stringify(one)),

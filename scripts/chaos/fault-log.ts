@@ -1,7 +1,10 @@
 import { appendFileSync } from "node:fs";
 import type { Fault, FaultOutcome } from "./faults/fault.ts";
 
-/** From the onset until a write sent after it is acknowledged. Null until then. */
+/**
+ * The time from a fault's onset until a write sent after the onset is acknowledged. Null until
+ * then.
+ */
 export interface Recovery {
   servedAfterMs: number | null;
 }

@@ -37,7 +37,7 @@ const POSTPONED_GAP_MS = 150;
 export class FaultScheduler {
   readonly #options: FaultSchedulerOptions;
   readonly #random: SeededRandom;
-  /** Orders the faults. */
+  /** Randomizes the order of the faults. */
   readonly #order: SeededRandom;
   readonly #active = new Set<Promise<void>>();
   readonly #problems: string[] = [];
@@ -109,7 +109,7 @@ export class FaultScheduler {
     }
   }
 
-  /** The faults that the verdict would report as never taking effect. */
+  /** The faults that the final report would list as never having taken effect. */
   #unfiredFaults(): Fault[] {
     const { faults, log } = this.#options;
     const { ofSilentKinds, shapes } = findUnfiredFaults(faults, log.records);

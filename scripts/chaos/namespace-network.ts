@@ -41,7 +41,10 @@ export class NamespaceNetwork implements ChaosNetwork {
     return new NamespaceNetwork(subnet);
   }
 
-  /** Why this network cannot be created, or null. It tries, so call it in a disposable namespace. */
+  /**
+   * Why this network cannot be created, or null. This really creates interfaces and firewall rules,
+   * so call it in a disposable namespace.
+   */
   static async impossible(): Promise<string | null> {
     const trials = [
       ["ip", "link", "add", "qtry", "type", "bridge"],

@@ -8,11 +8,11 @@ interface FaultRow {
   readonly fired: number;
   /** Injected, but without an observed effect. */
   readonly idle: number;
-  /** From the onset until a write sent after it was acknowledged. */
+  /** The time from the fault's onset until a write sent after the onset was acknowledged. */
   readonly servedAfterMs: { readonly median: number; readonly max: number } | null;
-  /** From the onset until its nodes were back. */
+  /** The longest time from the fault's onset until its nodes were back. */
   readonly lastedMaxMs: number | null;
-  /** The effect of the last one, or why there was none. */
+  /** The observed effect of the latest injection, or why there was none. */
   readonly note: string;
 }
 

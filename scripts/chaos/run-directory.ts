@@ -38,7 +38,10 @@ export function sweepLeftovers(parent: string = tmpdir()): string[] {
   return swept;
 }
 
-/** A folder without an owner was kept on purpose. */
+/**
+ * Whether the folder must stay: its owner process is alive, or it has no owner file because it was
+ * kept on purpose.
+ */
 function isOwned(directory: string): boolean {
   try {
     const owner = JSON.parse(readFileSync(join(directory, OWNER_FILE), "utf8")) as {

@@ -182,7 +182,7 @@ function keepSmallDisks(cluster: ChaosCluster): void {
     rmSync(copy, { recursive: true, force: true });
     cpSync(node.dataDirectory, copy, {
       recursive: true,
-      // The lock is a socket, and of no use to a reader.
+      // Skip the lock, which is a socket and of no use for debugging.
       filter: (path) => !path.endsWith(".lock") && !path.endsWith("/lock"),
     });
   }

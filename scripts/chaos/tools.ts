@@ -10,7 +10,7 @@ import { runCommand } from "./run-command.ts";
 export interface Tools {
   /** Attaching to a running process and failing its system calls. */
   readonly strace: string | null;
-  /** Small file systems of our own. */
+  /** Mounting small private file systems. */
   readonly tmpfs: string | null;
   readonly faketime: string | null;
   /** The `LD_PRELOAD` of libfaketime. Empty if {@link faketime} does not work. */

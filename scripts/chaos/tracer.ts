@@ -41,7 +41,8 @@ export class Tracer {
     const deadline = performance.now() + timeoutMs;
     while (!tracer.#stderr.includes("attached")) {
       if (child.exitCode !== null || performance.now() > deadline) {
-        // It may only be slow, and would then run as long as the traced process.
+        // Kill strace: if it is only slow, it would otherwise keep running as long as the traced
+        // process.
         child.kill("SIGKILL");
         rmSync(logFile, { force: true });
         throw new Error(`strace could not attach to ${pid}: ${tracer.#stderr}`);

@@ -3,7 +3,10 @@ import type { Fault } from "./faults/fault.ts";
 
 type FaultName = Pick<Fault, "kind" | "shape">;
 
-/** A shape may have no effect by chance, but not more often than this in a row. */
+/**
+ * A fault's shape (variant) may have no effect by chance, but not more than this many times in a
+ * row.
+ */
 const MISSES_MAX = 2;
 
 /**

@@ -21,7 +21,7 @@ export interface ChaosEvidence {
   readonly problems: readonly string[];
   readonly segments: readonly CheckedSegment[];
   readonly counts: WorkloadCounts;
-  /** The part of them that went through etcd's API. */
+  /** The subset of `counts` that went through etcd's API. */
   readonly etcdCounts: Pick<WorkloadCounts, "operations" | "ok">;
   /** Null if the run ended before the final checks. */
   readonly final: {
@@ -37,7 +37,10 @@ export interface ChaosEvidence {
 
 /** A run with fewer checked operations per second proves too little. */
 const OPERATIONS_PER_SECOND_MIN = 10;
-/** A node that is down fails calls far faster than the others serve them. */
+/**
+ * The required success rate is low, because a node that is down fails calls far faster than the
+ * others serve them.
+ */
 const ETCD_OK_FRACTION_MIN = 0.1;
 const LOSSES_SHOWN = 5;
 

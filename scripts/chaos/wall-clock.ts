@@ -1,6 +1,9 @@
 import { writeFileSync } from "node:fs";
 
-/** The wall clock of one process, moved by libfaketime while it runs. Monotonic clocks stay. */
+/**
+ * The wall clock of one process, shifted by libfaketime while it runs. Monotonic clocks are not
+ * affected.
+ */
 export class WallClock {
   readonly #file: string;
   readonly #preload: string;

@@ -71,7 +71,10 @@ export function main(endpoint: string): string {
   return `exercise(["${endpoint}"]).then(() => console.log("ok"));`;
 }
 
-/** Like {@link main}, with each of `accepted`. Credentials from `foreign` must not verify the node. */
+/**
+ * Like {@link main}, once with each set of credentials in `accepted`. A client with the `foreign`
+ * credentials must reject the node's certificate.
+ */
 export function secureMain(endpoint: string, accepted: readonly object[], foreign: object): string {
   return `(async () => {
   const endpoints = ["${endpoint}"];
@@ -83,7 +86,10 @@ export function secureMain(endpoint: string, accepted: readonly object[], foreig
 })();`;
 }
 
-/** A test for Jest or Vitest, whose object of mocks is called `mocks`. */
+/**
+ * Client tests for Jest or Vitest. `mocks` is the name of the runner's mocking global: `jest` or
+ * `vi`.
+ */
 export function clientTests(endpoint: string, mocks: string): string {
   return `
 afterEach(() => void ${mocks}.useRealTimers());
@@ -95,7 +101,7 @@ test("the client with fake timers", () => {
 `;
 }
 
-/** The same for `startCluster` and `startNode`, which must be in scope too. */
+/** Like {@link clientTests}, for `startCluster` and `startNode`, which must also be in scope. */
 export function clusterTests(mocks: string): string {
   return `
 afterEach(() => void ${mocks}.useRealTimers());

@@ -52,7 +52,7 @@ export class Terminal {
     return { code: child.exitCode, stdout, stderr };
   }
 
-  /** Like {@link tryRun}, for lines that must succeed. Returns their standard output. */
+  /** Like {@link try}, for lines that must succeed. Returns their standard output. */
   async type(lines: string): Promise<string> {
     const { code, stdout, stderr } = await this.try(lines);
     if (code === 0) return stdout;

@@ -22,7 +22,7 @@ import { MEMO_SLOTS_MAX } from "./search/memo.ts";
 import { OrderSearch, type SearchOutcome } from "./search/order-search.ts";
 import { partitionProblem, type PlacementProblem } from "./search/placement-problem.ts";
 
-/** Cheapest first. */
+/** The checking methods (tiers), cheapest first. */
 const TIERS: readonly Tier[] = ["witness", "zones", "search", "justInTime", "watch"];
 const KEYS_REPORTED_MAX = 100;
 
@@ -51,7 +51,10 @@ class Check {
   readonly #compiled: CompiledHistory;
   readonly #budget: CheckBudget;
   readonly #decidedBy: Partial<Record<Tier, number>> = {};
-  /** By a partition's first row: the row at which the order of the recorded positions failed. */
+  /**
+   * For each partition (group of keys), keyed by its first row in the operation table: the row at
+   * which replaying the operations in their recorded order failed.
+   */
   readonly #suspects = new Map<number, number>();
 
   constructor(history: History, compiled: CompiledHistory, options: CheckOptions) {
@@ -98,7 +101,11 @@ class Check {
     return windowViolation(compiled, partition, window, "zones");
   }
 
-  /** Tries the witness and zones tiers. Returns null if neither can decide. */
+  /**
+   * Tries the two tiers that need no search: `witness` replays the recorded order, and `zones`
+   * compares the lifetimes of values. Returns "order" if a valid order exists, and null if neither
+   * tier can decide.
+   */
   #decideCheaply(partition: Partition, usePositions: boolean): Violation | "order" | null {
     const compiled = this.#compiled;
     const { table } = compiled;
@@ -303,7 +310,10 @@ class PartitionSearch {
     return "more";
   }
 
-  /** A failed search counts only once a smaller contradiction is proven without hashing. */
+  /**
+   * A search that finds no order may be wrong because of a hash collision. So a violation is
+   * reported only after an exact search has confirmed it on a smaller set of operations.
+   */
   #confirm(search: OrderSearch | JustInTimeSearch, tier: Tier): void {
     const { table } = this.#compiled;
     const { events, rows } = search.problem;

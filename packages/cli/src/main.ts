@@ -55,7 +55,7 @@ process.exitCode = await runCommandLine(
 
 // Flush the output, then exit: connections to paused nodes would never finish closing.
 process.stdout.write("", (error) => {
-  // The stream's error event would come after the exit.
+  // Check for a failure here, because the process exits before the stream emits its error event.
   if (error !== null && error !== undefined && isOutputFailure(error)) endOnOutputError(error);
   process.stderr.write("", () => process.exit());
 });

@@ -92,7 +92,10 @@ const CAPABILITIES = [
 
 const FINISH_UPGRADE_OPTIONS = [...REQUEST_OPTIONS, "dryRun"];
 const STATUS_OPTIONS = [...REQUEST_OPTIONS, "member", "reconnect"];
-/** Without `user`, or an application's own `users` would be refused as a typo. */
+/**
+ * Omits `user`: otherwise an application's own option `users` would be rejected as a misspelling of
+ * it.
+ */
 const SECURITY_OPTIONS = ["credentials", "tls", "password"];
 const CLIENT_OPTIONS = [
   "endpoints",
@@ -273,8 +276,8 @@ export class QuorateClient extends KeySpace {
   }
 
   /**
-   * Enables the newest data format in a cluster that holds upgrades. This cannot be undone. Fails with
-   * `notUpgraded` unless every member is up and runs the new version.
+   * Enables the newest data format in a cluster whose upgrades wait for an operator. This cannot be
+   * undone. Fails with `notUpgraded` unless every member is up and runs the new version.
    */
   finishUpgrade(options: OrDefault<FinishUpgradeOptions> = {}): Promise<FinishUpgradeResult> {
     return orRejected(() => {
@@ -309,13 +312,17 @@ export class QuorateClient extends KeySpace {
         read: ({ configurationIndex, steps }) => ({ configurationIndex, steps }),
       });
       const calls = this.#calls;
-      const left = limitsLeft(calls.context.platform.stack, calls.limitsOf(passed));
+      const remainingLimits = limitsLeft(calls.context.platform.stack, calls.limitsOf(passed));
       const started = await this.#call(passed, request);
       if (flags.dryRun || (checked.kind !== "remove" && checked.kind !== "replace")) {
         return { ...started, isComplete: !flags.dryRun };
       }
-      // The change may need a node that the caller starts only afterwards, so the wait is never endless.
-      const limits = { ...left(), timeoutMs: Math.min(left().timeoutMs, calls.timeoutMs) };
+      // Always bound the wait: the change may need a node that the caller starts only after this
+      // call returns.
+      const limits = {
+        ...remainingLimits(),
+        timeoutMs: Math.min(remainingLimits().timeoutMs, calls.timeoutMs),
+      };
       const pending = { started: started.configurationIndex, departing: checked.id };
       return { ...started, isComplete: await untilNewMembers(calls, this, pending, limits) };
     });

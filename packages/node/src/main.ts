@@ -105,7 +105,10 @@ interface DaemonState {
   application?: AnyApplication;
 }
 
-/** Starts the server, and once more whenever a recovery has sealed it. */
+/**
+ * Starts the server. Starts it again whenever a recovery from quorum loss has sealed it (stopped it
+ * from serving the old cluster).
+ */
 async function serve(
   config: NodeConfig,
   log: Logger,
@@ -160,7 +163,7 @@ async function serve(
   }
 }
 
-/** The node may have become a member in the meantime. */
+/** Cancels the wait to become a member. If the node became one in the meantime, stops its server. */
 async function stopWaiting(wait: AbortController, starting: Promise<QuorateServer>): Promise<void> {
   wait.abort();
   const server = await starting.catch(() => null);

@@ -57,7 +57,10 @@ export abstract class DaemonCluster<Node extends Daemon = Daemon> {
     this.nodes = this.nodes.filter((one) => one !== node);
   }
 
-  /** For status requests and changes. Workloads use their own clients. */
+  /**
+   * The harness's client, for status requests and membership changes. Workloads use their own
+   * clients.
+   */
   get client(): QuorateClient {
     this.#client ??= new QuorateClient({
       endpoints: this.endpoints,

@@ -6,7 +6,7 @@ import { killOnExit } from "./process-exit.ts";
 import { QUORATED } from "./quorated.ts";
 
 const LAST_LINES = 5;
-/** The whole log is read each time. */
+/** Not shorter, because each poll rereads the whole log file. */
 const POLL_INTERVAL_MS = 40;
 
 export type { DaemonExit };
@@ -134,7 +134,7 @@ export class Daemon extends ChildDaemon {
     return this.#printedSince(0).length;
   }
 
-  /** The lines that it logged since its log had this length. */
+  /** The log records written since {@link logLength} returned `length`. */
   loggedSince(length: number): LogLine[] {
     return this.#printedSince(length)
       .split("\n")

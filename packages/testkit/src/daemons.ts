@@ -17,7 +17,7 @@ export interface DaemonsOptions {
   readonly environment?: (id: string) => Readonly<Record<string, string>>;
 }
 
-/** The cluster of a test, on loopback. It ends with the test. */
+/** A cluster of real daemons on loopback, which is stopped when its test ends. */
 export class Daemons extends DaemonCluster {
   readonly directory: string;
   readonly #options: DaemonsOptions;

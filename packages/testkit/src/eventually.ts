@@ -6,7 +6,7 @@ export const GENEROUS_MS = 60_000;
 /** The condition did not hold before the deadline. */
 export class WaitTimeout extends Error {}
 
-/** Polls until there is a result: for state that no event announces. */
+/** Polls until there is a result. Use it when there is no event to wait for. */
 export async function eventually<T>(
   what: string,
   poll: () => Promise<T | null | undefined> | T | null | undefined,

@@ -1,4 +1,5 @@
-// Every test with real nodes needs ports, so this also isolates a file that is run without `npm test`.
+// Isolates the test from the user's environment. Every test with real nodes imports this module, so
+// this also covers a file that is run without `npm test`.
 import "./private-environment.ts";
 import { once } from "node:events";
 import type { Server } from "node:net";

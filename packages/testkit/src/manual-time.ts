@@ -1,4 +1,4 @@
-/** Clocks for tests that use real sockets, and the one way in which they poll. */
+/** Controllable clocks and a polling helper, for tests that use real sockets. */
 import assert from "node:assert/strict";
 import { setTimeout as pause } from "node:timers/promises";
 
@@ -87,9 +87,9 @@ class SteppedTime extends ManualTime {
 }
 
 /**
- * A stack whose clock advances by at most `stepMs` per turn of the event loop, and per real
- * millisecond. It stands still while the process is starved, so a peer in the same process always
- * gets its turns before a timeout expires. A larger step shortens long waits.
+ * A network stack whose clock advances by at most `stepMs` per event loop turn, and per real
+ * millisecond. The clock stands still while the process is starved of CPU, so a peer in the same
+ * process can always reply before a timeout expires. A larger step shortens long waits.
  */
 export function steppedStack(stepMs = 1): NetworkStack {
   return new SteppedTime(stepMs).stack;

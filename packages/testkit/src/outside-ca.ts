@@ -17,7 +17,10 @@ export interface CertificateOptions {
   /** Default: it signs itself. */
   readonly issuer?: CertificateAndKey;
   readonly isCa?: boolean;
-  /** Replaces basicConstraints, as in some older roots. */
+  /**
+   * What the certificate has instead of the basicConstraints extension, to imitate some older root
+   * CAs.
+   */
   readonly instead?: "nothing" | "keyCertSign" | "digitalSignature" | "netscapeCa" | "version1";
   /** In hexadecimal. Default: random. */
   readonly serial?: string;
@@ -25,7 +28,7 @@ export interface CertificateOptions {
   readonly key?: string;
   readonly uris?: readonly string[];
   readonly usages?: readonly ("serverAuth" | "clientAuth")[];
-  /** In days from now. Default: from yesterday, for ten years. */
+  /** The validity period, in days from now. Default: from yesterday, for ten years. */
   readonly days?: readonly [from: number, to: number];
 }
 

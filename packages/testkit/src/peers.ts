@@ -78,7 +78,7 @@ export interface Host {
   readonly listener: Listener;
   readonly address: string;
   readonly accepted: { connection: Connection; recorder: Recorder }[];
-  /** Waits for this many sockets that did not become connections. */
+  /** Waits until the listener has rejected `count` sockets. */
   rejected(count: number): Promise<ConnectionError[]>;
   /** The connection that was accepted first. */
   first(): { connection: Connection; recorder: Recorder };

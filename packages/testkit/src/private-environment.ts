@@ -1,7 +1,8 @@
 /**
- * Importing this gives the process and its children an empty home, and removes every variable that
- * is not listed here. An operator's shell names real clusters, credentials and proxies, for Quorate
- * and for the other programs that tests start, so no list of dangerous variables would be complete.
+ * Importing this module gives the process and its children an empty home directory, and removes
+ * every environment variable that is not listed here. It uses an allowlist because a developer's
+ * environment may point Quorate, or other programs that tests start, at real clusters, credentials
+ * and proxies, and no denylist would be complete.
  */
 import { mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -21,7 +22,7 @@ const ALLOWED_VARIABLES: ReadonlySet<string> = new Set([
   "NO_COLOR",
   "NODE_TEST_CONTEXT",
   "NODE_V8_COVERAGE",
-  // The documented inputs of tests and proofs.
+  // The documented inputs of the tests and of `npm run prove`.
   "DEBIAN_SUITE",
   "QUORATE_LONG_TESTS",
   "QUORATE_POWER_SEED",
@@ -32,7 +33,10 @@ const ALLOWED_VARIABLES: ReadonlySet<string> = new Set([
 /** Tells a child process that its variables come from a test, and not from the user. */
 const IS_PRIVATE = "QUORATE_PRIVATE_ENVIRONMENT";
 
-/** Node.js has already applied these two, and either can send its requests to a proxy. */
+/**
+ * Node.js reads NODE_OPTIONS and NODE_USE_ENV_PROXY at startup, so only a restart undoes them.
+ * Either can route requests through a proxy.
+ */
 function restartWithoutNodeOptions(): void {
   const { NODE_OPTIONS, NODE_USE_ENV_PROXY, ...others } = USER_ENVIRONMENT;
   if (NODE_OPTIONS === undefined && NODE_USE_ENV_PROXY === undefined) return;
@@ -43,7 +47,8 @@ function restartWithoutNodeOptions(): void {
 function createHome(): string {
   const home = mkdtempSync(join(realpathSync(tmpdir()), "quorate-home-"));
   process.on("exit", () => rmSync(home, { recursive: true, force: true, maxRetries: 5 }));
-  // In a container, the checkout often belongs to another user. Its code is already running.
+  // Mark the checkout as safe for git: in a container it often belongs to another user. This adds
+  // no risk, since its code is already running.
   const checkout = JSON.stringify(join(import.meta.dirname, "../../.."));
   writeFileSync(join(home, ".gitconfig"), `[safe]\n\tdirectory = ${checkout}\n`);
   writeFileSync(join(home, ".npmrc"), "update-notifier=false\n");

@@ -1,4 +1,4 @@
-/** Real time, for the few uses that a slow machine cannot turn into a failure. */
+/** Access to real time, for the few cases in which a slow machine cannot make a test fail. */
 import { setTimeout } from "node:timers/promises";
 
 /** The monotonic clock, for reports, histories and lower bounds. Never assert an upper bound. */
@@ -7,8 +7,8 @@ export function realTimeMs(): number {
 }
 
 /**
- * Sleeps, to pace a load or to give something that must not happen a chance to. To wait for
- * something that must happen, use `eventually`.
+ * Sleeps, to pace a load or to give an unwanted event time to show up. To wait for an expected
+ * event, use `eventually`.
  */
 export function pause(durationMs: number): Promise<void> {
   return setTimeout(durationMs);

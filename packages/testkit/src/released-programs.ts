@@ -38,7 +38,7 @@ const PACKAGES = ["wire", "client", "checker", "node", "cli"] as const;
 export interface ReleasedPrograms {
   /** The daemon. */
   readonly quorated: string;
-  /** The command. */
+  /** The command-line tool. */
   readonly quorate: string;
   /** The module of the client library, to be imported. */
   readonly client: string;
@@ -145,7 +145,7 @@ function linkDependencies(packageFolder: string): void {
   ) as {
     readonly dependencies?: Readonly<Record<string, string>>;
   };
-  // The client bundles wire, and so does not list it.
+  // The client package bundles @quorate/wire, and so does not list it as a dependency.
   for (const name of new Set([...Object.keys(dependencies), "@quorate/wire"])) {
     const link = join(packageFolder, "node_modules", name);
     mkdirSync(dirname(link), { recursive: true });

@@ -1,14 +1,14 @@
 /**
- * The size of a test: `short` in normal runs, and `long` with `npm test -- --long system/`, which
- * gives figures that may be quoted.
+ * The size of a test: `short` in normal runs, and `long` with `npm test -- --long system/`. Only
+ * long runs give measurements fit to publish.
  */
 export function scaled(short: number, long: number): number {
   return process.env["QUORATE_LONG_TESTS"] === "1" ? long : short;
 }
 
 /**
- * Whether generated tests try only their first inputs, as in a plain `npm test`. Assertions that the
- * inputs reached every rare case need all of them, and are then left to CI.
+ * Whether randomized tests run only their first inputs, as in a plain `npm test`. Assertions that
+ * every rare case was reached need all inputs, so they are then skipped and left to CI.
  */
 export const IS_SAMPLE: boolean = process.env["QUORATE_SAMPLE_TESTS"] === "1";
 

@@ -85,7 +85,8 @@ function findCorruptibleRange(node: ChaosNode, fileKind: FileKind): ByteRange | 
     case "database":
       return wholeFile(database);
     case "write-ahead log": {
-      // Damage to the last transaction looks like a torn write.
+      // Leave the last transaction intact, because damage there is indistinguishable from a torn
+      // write.
       const path = `${database}-wal`;
       const to = endOfDetectableDamage(path);
       return to === null ? null : { path, from: 0, to };

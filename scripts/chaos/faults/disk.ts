@@ -5,7 +5,7 @@ import { Tracer } from "../tracer.ts";
 import type { Fault, FaultContext, FaultOutcome } from "./fault.ts";
 import { withClaimedNodes, holdFault, POSTPONED, pickTarget } from "./fault.ts";
 
-/** A leader's disk matters most. */
+/** Probability of targeting the leader, whose disk matters most. */
 const LEADER_CHANCE = 0.4;
 
 /** Delays every sync a little, or one sync for longer than an election timeout. */

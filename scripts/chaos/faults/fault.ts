@@ -24,14 +24,14 @@ export type FaultOutcome =
   | { readonly kind: "postponed" }
   | { readonly kind: "idle"; readonly why: string };
 
-/** One kind and shape of fault, which is one row of the report. */
+/** One kind and shape (variant) of fault, which is one row of the report. */
 export interface Fault {
   /** `--faults` selects kinds. In `kill leader`, the kind is `kill` and the shape `leader`. */
   readonly kind: FaultKindName;
   readonly shape: string;
   /** Why it is impossible on this machine, or null. Absent if it is always possible. */
   impossible?(cluster: Pick<ChaosCluster, "network" | "tools">): string | null;
-  /** Injects it, heals it, and waits until its nodes are back. @throws ChaosProblem */
+  /** Injects the fault, heals it, and waits until the affected nodes are back. @throws ChaosProblem */
   run(context: FaultContext): Promise<FaultOutcome>;
 }
 

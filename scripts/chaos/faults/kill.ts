@@ -22,7 +22,10 @@ async function killLeader(context: FaultContext): Promise<FaultOutcome> {
   return node === null ? POSTPONED : kill(context, [node], 6000);
 }
 
-/** Kills a majority, or every free node. They restart soon, because the cluster cannot serve. */
+/**
+ * Kills a majority, or every node that no other fault is using. They restart soon, because the
+ * cluster cannot serve meanwhile.
+ */
 async function killMany(context: FaultContext, share: number): Promise<FaultOutcome> {
   const { cluster, random } = context;
   const majority = Math.floor(cluster.nodes.length / 2) + 1;

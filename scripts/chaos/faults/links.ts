@@ -46,7 +46,8 @@ async function partition(context: FaultContext, shape: PartitionShape): Promise<
   if (ids.length < NODES_MIN || cluster.impairedLinks > 0) return POSTPONED;
   const leader = await cluster.leaderNow();
   const isReset = random.chance(0.3) && cluster.network.impossible("reset") === null;
-  // A shape always cuts some links of the node that it is given, which need not be the real leader.
+  // Every partition shape cuts some links of the node passed as `leader`. Sometimes pass a random
+  // node instead of the real leader.
   const centre = shape === "leader" || random.chance(0.5) ? leader?.nodeId : undefined;
   const links =
     partitionOf(shape, { leader: centre ?? random.pick(ids), ids, dice: random }) ??
@@ -56,7 +57,10 @@ async function partition(context: FaultContext, shape: PartitionShape): Promise<
   return await impair(context, links, impairment, `${text}${isReset ? ", by resets" : ""}`);
 }
 
-/** Three nodes are all neighbours, so their ring lets messages pass in one direction only. */
+/**
+ * With three nodes, a two-way ring would cut no link, so this ring lets messages pass in one
+ * direction only.
+ */
 function oneWayRing(ids: readonly string[]): Link[] {
   return ids.map((from, at) => ({ from, to: ids.at(at - 1) ?? from }));
 }

@@ -28,7 +28,7 @@ async function pauseNode(context: FaultContext, node: ChaosNode | null): Promise
   });
 }
 
-/** Asks the kernel on Linux. Elsewhere it trusts the signal. */
+/** Reads the process state from /proc on Linux. Elsewhere, assumes that SIGSTOP worked. */
 function isStoppedNow(pid: number): boolean {
   if (process.platform !== "linux") return true;
   return /\) T /u.test(readFileSync(`/proc/${pid}/stat`, "utf8"));

@@ -11,10 +11,11 @@ const COMMIT_AT = 4;
 const FRAME_SALTS_AT = 8;
 
 /**
- * The offset up to which damage differs from a torn write (docs/internals/disk-format.md). It is
- * the start of the last committed transaction (sqlite.org/fileformat2.html §4.1), or one frame
- * earlier if a sector ends between that frame's commit field and its salts. Null if there is no
- * log, or it has fewer than two transactions.
+ * The offset in SQLite's write-ahead log before which corruption can be told apart from a torn
+ * write (docs/internals/disk-format.md). It is the start of the last committed transaction
+ * (sqlite.org/fileformat2.html §4.1), or one frame earlier if a sector boundary lies between that
+ * frame's commit field and its salts. Null if there is no log, or it has fewer than two
+ * transactions.
  */
 export function endOfDetectableDamage(path: string): number | null {
   let wal: Buffer;

@@ -15,7 +15,7 @@ export const LATE_VOLUME_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "volumes-any-number-is-replaced",
-    file: `${MEMBERS}/join-desk.ts`,
+    file: `${MEMBERS}/join-handler.ts`,
     find: "if (risk === null) return null;",
     replace: "if (risk !== undefined) return null;",
     test: RUNS,
@@ -23,7 +23,7 @@ export const LATE_VOLUME_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "volumes-abandoned-learner-stays",
-    file: `${MEMBERS}/join-desk.ts`,
+    file: `${MEMBERS}/join-handler.ts`,
     find: "clock.soon(() => this.#removeAbandoned());",
     replace: "",
     test: LATE,
@@ -116,7 +116,7 @@ export const AUTO_JOIN_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "founding-live-member-is-replaced",
-    file: `${MEMBERS}/join-desk.ts`,
+    file: `${MEMBERS}/join-handler.ts`,
     find: "transport.contact(id).lastContactMs ?? Infinity",
     replace: "Infinity",
     test: JOINING,
@@ -124,7 +124,7 @@ export const AUTO_JOIN_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "founding-silence-before-the-term-counts",
-    file: `${MEMBERS}/join-desk.ts`,
+    file: `${MEMBERS}/join-handler.ts`,
     find: "Math.min(monitoredMs, ",
     replace: "Math.min(Infinity, ",
     test: JOINING,
@@ -132,7 +132,7 @@ export const AUTO_JOIN_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "founding-returning-member-is-replaced",
-    file: `${MEMBERS}/join-desk.ts`,
+    file: `${MEMBERS}/join-handler.ts`,
     find: "!this.#isSilent(change.id)",
     replace: "false",
     test: JOINING,
@@ -140,7 +140,7 @@ export const AUTO_JOIN_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "founding-leftover-learner-stays",
-    file: `${MEMBERS}/join-desk.ts`,
+    file: `${MEMBERS}/join-handler.ts`,
     find: "leftover !== undefined",
     replace: "false",
     test: JOINING,
@@ -156,7 +156,7 @@ export const AUTO_JOIN_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "founding-learner-successor-is-promoted",
-    file: `${MEMBERS}/join-desk.ts`,
+    file: `${MEMBERS}/join-handler.ts`,
     find: "staysLearner || staging.includes(id)",
     replace: "staging.includes(id)",
     test: JOINING,

@@ -18,14 +18,14 @@ export const SIMULATED_PERMISSION_MUTANTS: readonly Mutant[] = [
   {
     ...TRANSACTIONS,
     name: "failure-branch-needs-nothing",
-    file: `${KV}/access/needs.ts`,
+    file: `${KV}/access/required-permissions.ts`,
     find: ", ...failure",
     replace: "",
   },
   {
     ...TRANSACTIONS,
     name: "previous-value-needs-no-read",
-    file: `${KV}/access/needs.ts`,
+    file: `${KV}/access/required-permissions.ts`,
     find: "? write.prevKv :",
     replace: "? false :",
   },

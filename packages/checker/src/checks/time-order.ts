@@ -82,7 +82,7 @@ function checkRealTimeOrder(
   return null;
 }
 
-/** Sorts by call across all keys, which orders the rows that share a position. */
+/** Sorts the rows of all keys by call time, which later breaks ties between equal positions. */
 function sortByCall({ table }: CompiledHistory, rows: readonly number[]): readonly number[] {
   const isSorted = rows.every(
     (row, at) => at === 0 || (table.call[rows[at - 1] ?? 0] ?? 0) <= (table.call[row] ?? 0),

@@ -13,7 +13,7 @@ import {
 import type { Tier, Violation, ViolationProblem } from "../format/verdict.ts";
 import { findFailedWriter } from "./void-history.ts";
 
-/** Builds a violation from the rows involved. */
+/** Builds a violation from the operations involved, given as rows of the operation table. */
 export function createViolation(
   compiled: CompiledHistory,
   details: {
@@ -45,7 +45,7 @@ export function createViolation(
   };
 }
 
-/** Builds the violation for a window that has no valid order. */
+/** Builds the violation for a window: a small set of operations that has no valid order. */
 export function windowViolation(
   compiled: CompiledHistory,
   partition: Partition,
@@ -67,7 +67,10 @@ function cellsOf({ table }: CompiledHistory, row: number): number[] {
   return kinds.flatMap((kind) => table.termsOf(row, kind)).map((term) => table.termCell[term] ?? 0);
 }
 
-/** The rows outside `rows` that wrote values observed inside, sorted by call. */
+/**
+ * The rows that are not in `rows` but wrote a value that one of `rows` observed, sorted by call
+ * time.
+ */
 function findWriters(compiled: CompiledHistory, rows: readonly number[]): number[] {
   const { table, partitions } = compiled;
   const valueOf = (term: number): number => table.termValue[term] ?? ABSENT;
@@ -112,7 +115,10 @@ function explainWindow(compiled: CompiledHistory, partition: Partition, window: 
   ].join(" ");
 }
 
-/** Describes the culprit's keys after the longest valid order. */
+/**
+ * Describes the values, after the longest valid order, of the keys used by the culprit (the
+ * operation that cannot be ordered).
+ */
 function describeFinalState(
   compiled: CompiledHistory,
   partition: Partition,

@@ -54,7 +54,7 @@ function findOverlap(compiled: CompiledHistory): Void | null {
 function findSharedPosition(compiled: CompiledHistory): Void | null {
   const { table, operations } = compiled;
   const writers = new Map<number, number>();
-  /** By shared position: the revisions of its writes. */
+  /** For each log position that several writes share: the revisions of those writes. */
   const shared = new Map<number, Set<number>>();
   if (table.rows > 2 ** 23) return null;
   for (let row = 0; row < table.rows; row++) {
@@ -78,8 +78,8 @@ function findSharedPosition(compiled: CompiledHistory): Void | null {
 }
 
 /**
- * The first read, by call, of a value that was never written, or -1. A search would also detect
- * this, but only after trying every order.
+ * The row of the earliest phantom read (a read of a value that was never written), or -1. A search
+ * would also detect this, but only after trying every order.
  */
 export function findPhantom(compiled: CompiledHistory, partition: Partition): number {
   const { table, operations } = compiled;
@@ -97,7 +97,10 @@ export function findPhantom(compiled: CompiledHistory, partition: Partition): nu
   return -1;
 }
 
-/** By value of the partition: 1 where it may have been written, or was there at the start. */
+/**
+ * One flag for each value in the partition: 1 if the value may have been written, or was in the
+ * store at the start.
+ */
 function writtenValues(compiled: CompiledHistory, partition: Partition): Uint8Array {
   const { table, initialValues } = compiled;
   const { firstRow, endRow, firstCell, endCell, firstValue, endValue } = partition;

@@ -4,13 +4,16 @@ import { Replay } from "../model/replay.ts";
 import type { OperationTable } from "../model/terms.ts";
 import { NO_REVISION } from "../model/terms.ts";
 
-/** A row's recorded position, or -1 if it has none. */
+/**
+ * The recorded position (log index or revision) of a row of the operation table, or -1 if it has
+ * none.
+ */
 export type PositionOf = (row: number) => number;
 
 /**
- * - `order`: a valid order was found, which is a proof.
- * - `none`: the recorded order failed at `suspect`, which does not prove a violation.
- * - `untold`: too few rows have positions.
+ * - `order`: a valid order was found, which proves the partition linearizable.
+ * - `none`: the recorded order failed at the row `suspect`, which does not prove a violation.
+ * - `untold`: no result, because too few rows have a recorded position.
  */
 export type WitnessOutcome =
   | { readonly kind: "order" }

@@ -12,10 +12,10 @@ export type ZonesOutcome =
 
 /** The interval spanned by one value's write and reads. */
 interface Zone {
-  /** The earliest end of the write and the reads of it. */
+  /** The earliest end time among the value's write and reads. */
   firstEnd: number;
   firstEndRow: number;
-  /** The latest call among them. */
+  /** The latest call time among the value's write and reads. */
   lastCall: number;
   lastCallRow: number;
   writer: number;
@@ -132,7 +132,7 @@ function hasRevisions(table: OperationTable, { firstRow, endRow }: Partition): b
   return false;
 }
 
-/** Whether the row is required and has a single term, which reads or writes a value. */
+/** Whether the row is known to have taken effect, and is a single read or write of one value. */
 function isPlain(table: OperationTable, row: number): boolean {
   const term = table.firstTerm[row] ?? 0;
   if ((table.firstTerm[row + 1] ?? 0) !== term + 1 || table.required[row] !== 1) return false;

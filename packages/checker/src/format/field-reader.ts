@@ -85,7 +85,7 @@ export class FieldReader {
     this.fail(field, "must be a number of microseconds");
   }
 
-  /** A revision, a log position, a limit. */
+  /** Reads a non-negative integer, such as a revision, a log position or a limit. */
   count(value: unknown, field: string): number {
     if (typeof value === "number" && Number.isSafeInteger(value) && value >= 0) return value + 0;
     this.fail(field, "must be an integer from 0 to 2^53 - 1");

@@ -1,4 +1,7 @@
-/** The number of leading items that pass `test`. None may pass after one has failed. */
+/**
+ * Counts the leading items that pass `test`, by binary search. All items that pass must come before
+ * those that fail.
+ */
 export function countWhile<Item>(sorted: ArrayLike<Item>, test: (item: Item) => boolean): number {
   let low = 0;
   for (let high = sorted.length; low < high;) {

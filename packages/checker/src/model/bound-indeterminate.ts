@@ -2,14 +2,15 @@ import type { CompiledHistory, Partition } from "./compiled-history.ts";
 import type { OperationTable } from "./terms.ts";
 import { ABSENT, PRESENT, TERM_EFFECT, TERM_GUARD, TERM_UNLESS } from "./terms.ts";
 
-/** How the rows of a partition write and observe its values. */
+/** How the rows (operations) of a partition (group of keys) write and observe its values. */
 interface ValueUse {
   /** By value: the number of rows that write it, plus one if it is an initial value. */
   readonly writers: Int32Array;
   /** By value: the earliest end of a completed row that observed it, or Infinity. */
   readonly firstReadEnd: Float64Array;
   /**
-   * By cell: whether a result depends on the key not having a given value, or on having any value.
+   * By cell (key): whether some result depends on the key not having a given value, or on the key
+   * merely existing. Any write to such a key may explain that result.
    */
   readonly isWriteSensitive: Uint8Array;
   /** By cell: whether a completed row saw that the key is absent. */

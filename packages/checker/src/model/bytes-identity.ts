@@ -1,11 +1,13 @@
 import { bytesOfHistory, historyBytes } from "../format/history-bytes.ts";
 import type { HistoryBytes } from "../format/operation.ts";
 
-/** V8 refuses more entries in one map. */
+/** Keeps each Map below V8's limit on the number of entries. */
 const MAP_ENTRIES_MAX: number = 2 ** 23;
 
 /**
- * A string that is equal for equal bytes: UTF-8 text itself, or else a lone surrogate plus base64.
+ * Converts bytes to a string that can serve as a map key: equal bytes give equal strings. Valid
+ * UTF-8 becomes its text. Other bytes become base64 after a lone surrogate, which no valid text
+ * contains.
  */
 export function bytesIdentity(bytes: HistoryBytes): string {
   if (typeof bytes === "string") return bytes;

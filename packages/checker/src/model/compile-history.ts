@@ -7,7 +7,10 @@ import { RowBuilder } from "./row-builder.ts";
 import { ABSENT, aboveRevision, OperationTable } from "./terms.ts";
 import type { HistoryCounts } from "../format/verdict.ts";
 
-/** Whether the operation takes part in the order. Watches are checked against revisions instead. */
+/**
+ * Whether the operation must be considered for the linearization order. Watches are checked against
+ * revisions instead.
+ */
 function needsOrdering(operation: Operation): boolean {
   const { op, outcome } = operation;
   if (op.kind === "watch" || outcome === "fail") return false;
@@ -93,7 +96,7 @@ function groupOperations(
   return buckets;
 }
 
-/** One of the operation's cells, or -1 if it touches no key. */
+/** The cell (index in the model's state) of one of the operation's keys, or -1 if it touches no key. */
 function cellOfOperation({ op, ...rest }: Operation, groups: KeyGroups): number {
   switch (op.kind) {
     case "get":

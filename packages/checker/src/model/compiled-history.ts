@@ -8,7 +8,7 @@ export interface Partition {
   readonly endRow: number;
   readonly firstCell: number;
   readonly endCell: number;
-  /** The range of value numbers that belong to its keys. */
+  /** Distinct values are numbered. Those of this partition's keys are in [`firstValue`, `endValue`). */
   readonly firstValue: number;
   readonly endValue: number;
 }

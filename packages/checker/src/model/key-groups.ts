@@ -5,18 +5,21 @@ import type { HistoryBytes, Operation, RangeAnswer, RangeOperation } from "../fo
 interface Range {
   readonly from: HistoryBytes;
   readonly to: HistoryBytes | null;
-  /** A key that the read returned, possibly outside the range; -1 if it returned none. */
+  /**
+   * The number of the first key that the read returned, which may be outside the range; -1 if it
+   * returned none.
+   */
   readonly first: number;
 }
 
 /** Groups the keys that must be checked together because an operation spans several of them. */
 export class KeyGroups {
   /**
-   * By key number: the key's cell. A group's cells are contiguous, in byte order if there are
-   * ranges.
+   * Maps a key's number to its cell, the key's index in the model's state. A group's cells are
+   * contiguous, and in the byte order of their keys if the history has range reads.
    */
   cellOfKey: Int32Array = new Int32Array(0);
-  /** By cell. */
+  /** The key of each cell. */
   keys: HistoryBytes[] = [];
   /** The first cell of each group, followed by the end of the last group. */
   firstCell: number[] = [0];

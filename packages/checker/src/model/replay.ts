@@ -3,17 +3,20 @@ import type { OperationTable } from "./terms.ts";
 import { TERM_EFFECT, TERM_GUARD, TERM_UNLESS } from "./terms.ts";
 
 export interface ReplayRows {
-  /** Sorted by their recorded positions. */
+  /** The rows (operations) that have a recorded log position or revision, sorted by that position. */
   readonly placed: readonly number[];
-  /** Reads without a position, by call. */
+  /** Reads without a position, sorted by call time. */
   readonly reads: readonly number[];
-  /** Writes without a position, by call. */
+  /** Writes without a position, sorted by call time. */
   readonly writes: readonly number[];
 }
 
 /** Maximum length of a chain of writes inserted to enable one row. */
 const CHAIN_MAX = 3;
-/** Maximum number of candidate writes tried alone, and as the end of a chain. */
+/**
+ * How many candidate writes are tried as a single insertion (`TRIES_MAX`), and how many as the last
+ * write of a chain (`CHAIN_TRIES_MAX`).
+ */
 const TRIES_MAX = 4096;
 const CHAIN_TRIES_MAX = 16;
 
@@ -36,7 +39,10 @@ export class Replay {
   #latestCall = -Infinity;
   #nextRead = 0;
   #waiting: number[] = [];
-  /** By cell: writes without a position that are not placed yet, by call. */
+  /**
+   * For each cell (key): the writes without a position that are not placed yet, sorted by call
+   * time.
+   */
   readonly #unplaced = new Map<number, number[]>();
   readonly #isPlaced = new Set<number>();
 
@@ -164,9 +170,9 @@ export class Replay {
     const wanted = rows.filter((one) => this.#isReadBy(one, row));
     const others = rows.filter((one) => !this.#isReadBy(one, row));
     // Try last the writes whose values are observed elsewhere, since they are needed there.
-    const free = others.filter((one) => table.required[one] === 0);
-    const seen = others.filter((one) => table.required[one] === 1);
-    return [...wanted, ...free, ...seen].slice(0, TRIES_MAX);
+    const optional = others.filter((one) => table.required[one] === 0);
+    const observed = others.filter((one) => table.required[one] === 1);
+    return [...wanted, ...optional, ...observed].slice(0, TRIES_MAX);
   }
 
   /** Whether `candidate` writes a value that `row` observes. */

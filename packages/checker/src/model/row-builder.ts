@@ -52,7 +52,10 @@ export class RowBuilder {
     return this.#values.intern(`${cell} ${bytesIdentity(bytes)}`);
   }
 
-  /** Adds the rows of an operation that did, or may have done, something. */
+  /**
+   * Adds the rows of an operation that took effect, or may have. `source` is its index in the
+   * history.
+   */
   add(operation: Operation, source: number): void {
     const { op } = operation;
     const end = operation.outcome === "ok" ? operation.return : Infinity;

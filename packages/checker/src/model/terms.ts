@@ -35,16 +35,19 @@ function boundOf(revision: number): number {
   return revision >= 0 ? revision : -1 - revision;
 }
 
-/** Growable typed arrays. The rows of a partition are contiguous and sorted by call. */
+/**
+ * The operations of a history, one per row, with a growable typed array for each column. The rows
+ * of a partition (group of keys) are contiguous and sorted by call time.
+ */
 export class OperationTable {
   rows = 0;
   terms = 0;
   /** The index of the row's operation in the history. */
   source: Int32Array = new Int32Array(1024);
   call: Float64Array = new Float64Array(1024);
-  /** Infinity if the row is optional. */
+  /** The time by which the operation took effect, or Infinity if it may never have. */
   end: Float64Array = new Float64Array(1024);
-  /** 1 if the row must be placed, 0 if it is optional. */
+  /** 1 if the row must appear in the linearization order, 0 if it is optional. */
   required: Uint8Array = new Uint8Array(1024);
   /** 1 if the row never changes the state. */
   readOnly: Uint8Array = new Uint8Array(1024);
@@ -55,7 +58,8 @@ export class OperationTable {
   /** First term; the row's terms end where the next row's begin. */
   firstTerm: Int32Array = new Int32Array(1025);
   /**
-   * The cells of a range read, or -1 for other rows. Every key that exists there must have a guard.
+   * The cells that a range read covers, or -1 for other rows. The read is valid only if it has a
+   * guard term for every existing key in that range.
    */
   rangeFrom: Int32Array = new Int32Array(1024);
   rangeTo: Int32Array = new Int32Array(1024);
@@ -148,7 +152,7 @@ export class OperationTable {
     return observeRevision(revisions, cell, revision);
   }
 
-  /** Returns false if the state leaves the match undetermined. */
+  /** Whether the cell is certain to match the term. False if too little is known about the cell. */
   #surelyMatches(term: number, values: Int32Array, revisions: Int32Array, base: number): boolean {
     const cell = (this.termCell[term] ?? 0) - base;
     const value = this.termValue[term] ?? 0;
@@ -180,7 +184,8 @@ export class OperationTable {
     if (value === ABSENT && current === ABSENT) {
       return revision === NO_REVISION || revision >= bound;
     }
-    // Deleting a possibly absent key may change nothing, so the revision may be only the store's.
+    // Deleting a key that may be absent may change nothing. The reported revision is then the
+    // store's current revision, not a new revision of the key.
     const isKeyRevision = revision !== NO_REVISION && (current !== ANYTHING || value !== ABSENT);
     if (isKeyRevision && revision <= bound) return false;
     values[cell] = value;

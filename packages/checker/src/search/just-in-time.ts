@@ -3,7 +3,7 @@ import type { SearchOutcome } from "./order-search.ts";
 import { POOL_FULL, NO_STATE, StateSpace } from "./state-space.ts";
 import { TERM_EFFECT, TERM_GUARD } from "../model/terms.ts";
 
-/** Maximum number of open (called but not returned) rows. */
+/** Maximum number of open rows: operations that have been called but have not returned. */
 const OPEN_MAX = 62;
 /** Maximum number of partial linearizations kept at a time. */
 const CANDIDATES_MAX = 400_000;
@@ -24,7 +24,7 @@ export class JustInTimeSearch {
   readonly problem: PlacementProblem;
   readonly states: StateSpace;
   steps = 0;
-  /** If the outcome is `none`, the return that no linearization gets past. */
+  /** If the search finds no order: the index of the return event that no linearization gets past. */
   furthest = -1;
   #candidates: Candidate[] = [{ state: 0, low: 0, high: 0 }];
   #eventIndex = 0;
@@ -37,9 +37,12 @@ export class JustInTimeSearch {
   /** By value: the number of rows not yet called that must observe it, or may write it. */
   readonly #futureReaders: Int32Array;
   readonly #futureWriters: Int32Array;
-  /** By value: rows that write it. */
+  /** By value: the total number of rows that write it. */
   readonly #writers: Int32Array;
-  /** The expansion at the current return, kept so that it can be resumed. */
+  /**
+   * The candidates still to be expanded at the current return event, kept so that the search can
+   * resume.
+   */
   #pending: Candidate[] | null = null;
   #reached: Candidate[] = [];
   #seen = new Set<string>();

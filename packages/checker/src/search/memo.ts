@@ -1,10 +1,10 @@
-/** 128 MB. */
+/** Maximum number of hash slots: 128 MB, at 8 bytes each. */
 export const MEMO_SLOTS_MAX: number = 2 ** 24;
 
 /**
- * The set of (rows placed, state) pairs already tried, stored as 53-bit hashes (Zobrist hashing:
- * one random word per row). A collision makes the search skip valid orders, so a failed search must
- * be confirmed.
+ * The combinations of linearized operations (rows) and resulting state that a search has already
+ * tried, stored as 53-bit hashes (Zobrist hashing: one random word per row). A collision makes the
+ * search skip valid orders, so a failed search must be confirmed with {@link ExactMemo}.
  */
 export class HashMemo {
   readonly #slotsMax: number;

@@ -4,7 +4,12 @@ import { ValueDemand } from "./placement-problem.ts";
 import { POOL_FULL, NO_STATE, StateSpace } from "./state-space.ts";
 import { ANYTHING, TERM_EFFECT } from "../model/terms.ts";
 
-/** `more`: the allowed steps are used up. `noRoom`: the search has reached a memory limit. */
+/**
+ * - `order`: a valid order was found.
+ * - `none`: no valid order was found, and the search is complete.
+ * - `more`: the allowed steps are used up, and the search can be resumed.
+ * - `noRoom`: the search has reached a memory limit.
+ */
 export type SearchOutcome = "order" | "none" | "more" | "noRoom";
 
 interface OrderSearchOptions {
@@ -13,8 +18,9 @@ interface OrderSearchOptions {
 }
 
 /**
- * Searches for an order of all required rows that respects real time and is valid for the state
- * machine: Wing & Gong's algorithm with Lowe's memoization. The search is resumable.
+ * Searches for an order of all required rows (operations known to have taken effect) that respects
+ * real time and is valid for the state machine: Wing & Gong's algorithm with Lowe's memoization.
+ * The search is resumable.
  */
 export class OrderSearch {
   readonly problem: PlacementProblem;
@@ -50,7 +56,7 @@ export class OrderSearch {
   #requiredLeft: number;
   #hashHigh = 0;
   #hashLow = 0;
-  /** The longest order so far, as places. */
+  /** The longest valid order so far, as indexes in `problem.rows`. */
   #best: Int32Array = new Int32Array(0);
   #bestState = 0;
   #bestFurthest = -1;
@@ -129,7 +135,7 @@ export class OrderSearch {
     return { rows, state: this.#bestState };
   }
 
-  /** The place of the row whose return blocked the search furthest along, or -1. */
+  /** The index in `problem.rows` of the row whose return event is `furthest`, or -1. */
   culprit(): number {
     const event = this.problem.events[this.furthest];
     return event === undefined ? -1 : ~event;
@@ -206,7 +212,8 @@ export class OrderSearch {
   }
 
   /**
-   * Whether the row overwrites no value that a remaining row must read and none can write again.
+   * False if the row overwrites a value that a remaining row must read and that no remaining row
+   * can write again.
    */
   #keepsNeededValues(row: number): boolean {
     if (!this.#looksAhead) return true;

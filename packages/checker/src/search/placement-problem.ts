@@ -10,7 +10,10 @@ import {
   TERM_GUARD,
 } from "../model/terms.ts";
 
-/** A set of rows to order, and the state that the order starts from. */
+/**
+ * The input of a search: the rows (operations) to linearize, and the state that the order starts
+ * from.
+ */
 export interface PlacementProblem {
   readonly compiled: CompiledHistory;
   readonly table: OperationTable;
@@ -20,7 +23,7 @@ export interface PlacementProblem {
    * below.
    */
   readonly rows: Int32Array;
-  /** 1 if the row must be placed, before its end; 0 if it is optional. */
+  /** 1 if the row must take effect before its end time; 0 if it may be left out of the order. */
   readonly required: Uint8Array;
   /** The place of a mutually exclusive row, or -1. */
   readonly otherBranch: Int32Array;
@@ -28,14 +31,17 @@ export interface PlacementProblem {
   readonly after: Int32Array;
   /** 1 if the row's value is never observed, so that it only overwrites the previous one. */
   readonly isSpare: Uint8Array;
-  /** By value of the partition: 1 if some row's read or condition depends on it. */
+  /**
+   * For each value in the partition (group of keys): 1 if some row's read or condition depends on
+   * that value.
+   */
   readonly isSeen: Uint8Array;
   /**
    * Calls and returns in the order of time, calls first where they coincide: `place` for a call,
    * `~place` for a return. Only required rows return.
    */
   readonly events: Int32Array;
-  /** Whether the cells may start with any contents, rather than the history's initial state. */
+  /** Whether the keys may start with any contents, rather than the history's initial state. */
   readonly startsAnywhere: boolean;
 }
 
@@ -45,7 +51,7 @@ export interface ChosenRow {
   readonly required: boolean;
 }
 
-/** The whole problem of a partition. */
+/** The problem of ordering all rows of a partition, starting from the history's initial state. */
 export function partitionProblem(
   compiled: CompiledHistory,
   partition: Partition,
@@ -83,7 +89,7 @@ export function createProblem(
   };
 }
 
-/** What the cells of the partition hold before the first row. */
+/** The value and revision of each key in the partition before the first row. */
 export function initialState(problem: PlacementProblem): {
   readonly values: Int32Array;
   readonly revisions: Int32Array;
@@ -105,8 +111,8 @@ export function initialState(problem: PlacementProblem): {
 
 function pairBranches(table: OperationTable, rows: Int32Array): Int32Array {
   const otherBranches = new Int32Array(rows.length).fill(-1);
-  // The two branches of a transaction are adjacent, because they have the same call and the same
-  // source.
+  // The rows for a transaction's two branches are adjacent, because they come from the same
+  // operation and so have the same call time.
   for (let place = 1; place < rows.length; place++) {
     if (table.otherBranch[rows[place] ?? 0] === rows[place - 1]) {
       otherBranches[place] = place - 1;
@@ -144,7 +150,7 @@ function chainEquivalentWrites(
   return { after, isSpare };
 }
 
-/** By value of the partition: 1 if some row's read or condition depends on it. */
+/** For each value in the partition: 1 if some row's read or condition depends on that value. */
 function seenValues(
   table: OperationTable,
   { firstValue, endValue }: Partition,

@@ -8,7 +8,7 @@ import { ABSENT, PRESENT, TERM_EFFECT, TERM_UNLESS } from "../model/terms.ts";
 
 /** The smallest contradiction that was found. */
 export interface Window {
-  /** The required rows that have no valid order, sorted by call. */
+  /** The rows (completed operations) that have no valid order, sorted by call time. */
   readonly rows: readonly number[];
   /** The row of {@link rows} that the search could not place. */
   readonly culprit: number;
@@ -23,7 +23,10 @@ const STEPS_PER_SEARCH = 100_000;
 const STEPS_FIRST_SEARCH = 5_000_000;
 const STEPS_TOTAL = 15_000_000;
 const SEARCHES_MAX = 2_000;
-/** How many rows before a suspect are searched for a contradiction. */
+/**
+ * How many rows are searched for a contradiction before a suspect, the row at which replaying the
+ * recorded order failed.
+ */
 const SUSPECT_ROWS_MAX = 4_096;
 const STEPS_PER_SUSPECT = 20_000;
 
@@ -114,7 +117,7 @@ class Shrinker {
     return this.#shortestSuffix(this.#rowsUntil(ends[high] ?? Infinity));
   }
 
-  /** The ends of required rows, from a time on, ascending. */
+  /** The end times of the required rows that end at or after `time`, in ascending order. */
   #endsFrom(time: number): number[] {
     const ends: number[] = [];
     for (const { row, required } of this.#rowsUntil(Infinity)) {
@@ -247,8 +250,8 @@ function requiredRows(rows: readonly ChosenRow[]): number[] {
 interface Dependencies {
   readonly seen: ReadonlySet<number>;
   /**
-   * By cell of the partition: 1 if a row depends on the key's presence, or on its not having some
-   * value.
+   * For each cell (key) of the partition: 1 if a row depends on the key existing, or on the key not
+   * having a certain value.
    */
   readonly isWriteSensitive: Uint8Array;
   readonly isSeenAbsent: Uint8Array;

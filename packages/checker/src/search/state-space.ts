@@ -5,7 +5,7 @@ import type { OperationTable } from "../model/terms.ts";
 /** Maximum size of one search's state pool, in 32-bit integers: 256 MB. */
 const POOL_MAX: number = 2 ** 26;
 
-/** Results of a step: the row is not allowed, or the pool is full. */
+/** Special results of `step`: the operation is not valid in that state, or the state pool is full. */
 export const NO_STATE = -1;
 export const POOL_FULL = -2;
 
@@ -32,7 +32,10 @@ export class StateSpace {
     this.#intern();
   }
 
-  /** The state after a row; the same number where it changes nothing. */
+  /**
+   * The number of the state after applying a row (an operation). Returns `state` itself if the row
+   * changes nothing.
+   */
   step(state: number, row: number): number {
     this.#load(state);
     if (!this.#table.apply(row, this.#values, this.#revisions, this.#base)) return NO_STATE;

@@ -11,7 +11,7 @@ import type { ExitReason } from "../shell/exit-codes.ts";
 export function accessNameArgument(what: "user" | "role"): (text: string) => string {
   return (text) => {
     if (isAccessName(text)) return text;
-    // The text is not quoted: it may be a password in the wrong place.
+    // The error does not repeat the text, which may be a password typed in the wrong place.
     throw new CommandError("usage", `that is not a valid name for a ${what}`, {
       why: ["a name has 1 to 64 of A-Z a-z 0-9 . _ - @, and starts with a letter or digit"],
     });
@@ -22,7 +22,7 @@ export function readAccess(context: CommandContext): Promise<AccessInfo> {
   return sendRequest(context, { isWrite: false }, (client) => client.auth.info());
 }
 
-/** Applies `changes` together. Resolves with the access revision. */
+/** Applies `changes` together. Resolves with the new revision of the users and roles. */
 export function requestChanges(
   context: CommandContext,
   changes: readonly AuthChange[],
@@ -36,7 +36,10 @@ export function requestChanges(
   });
 }
 
-/** Null for the failures that any request can have. */
+/**
+ * Adds advice to an error about a user or role that is missing or already exists. Null for any
+ * other error.
+ */
 function explainRefusal(error: RequestError, [first]: readonly AuthChange[]): CommandError | null {
   const toCommandError = (reason: ExitReason, ...remedies: string[]): CommandError =>
     new CommandError(reason, error.message, { try: remedies, cause: error });

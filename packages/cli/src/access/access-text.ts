@@ -27,7 +27,7 @@ const VERBS: Readonly<Record<PermissionType, string>> = {
   readwrite: "read and write",
 };
 
-/** `read and write keys that begin with "shop/"`. */
+/** Describes a permission, for example `read and write keys that begin with "shop/"`. */
 export function permissionText(permission: KeyPermission): string {
   return `${VERBS[permission.type]} ${rangeText(permission)}`;
 }
@@ -44,12 +44,15 @@ function isZero(bytes: Uint8Array): boolean {
   return bytes.length === 1 && bytes[0] === 0;
 }
 
-/** `2031-12-27`, in UTC. */
+/** Formats the date in UTC, for example `2031-12-27`. */
 export function dayText(timeMs: number): string {
   return isoTime(timeMs).slice(0, 10);
 }
 
-/** Clamps the time, because a record may hold an integer beyond the range of a Date. */
+/**
+ * Formats a time as ISO 8601. It is clamped, because a certificate record may hold a time beyond
+ * the range of a Date.
+ */
 export function isoTime(timeMs: number): string {
   return new Date(Math.min(timeMs, Date.UTC(9999, 11, 31))).toISOString();
 }
@@ -79,12 +82,15 @@ export function userJson(user: UserInfo): Record<string, JsonValue> {
   };
 }
 
-/** The records of single certificates. */
+/** The user's records that each describe one certificate, as opposed to a period of issue. */
 export function recordedCertificates({ certificates }: UserInfo): UserCertificate[] {
   return certificates.filter((record) => periodOfRecord(record) === null);
 }
 
-/** The periods between a backup and its restore, whose certificates need no record. */
+/**
+ * The periods between a backup and its restore. The restore lost the records of certificates issued
+ * then, so those certificates are accepted without a record.
+ */
 export function unrecordedPeriods({ certificates }: UserInfo): IssuePeriod[] {
   return certificates.flatMap((record) => periodOfRecord(record) ?? []);
 }

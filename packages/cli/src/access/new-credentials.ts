@@ -16,7 +16,7 @@ import { withHome } from "../input/input-file.ts";
 
 const DAY_MS = 86_400_000;
 
-/** A certificate that is issued, but useless until the cluster has its record. */
+/** A newly issued certificate. The cluster accepts it only once `record` has been added to the user. */
 export interface NewCredentials {
   readonly record: UserCertificate;
   /** Writes the file. Call it after the record is committed: a running program may read the file at once. */
@@ -105,7 +105,10 @@ function memberStatuses(context: CommandContext, target: Target): Promise<NodeSt
   });
 }
 
-/** Credentials trust one CA, so they would reject a member that is signed by the other one. */
+/**
+ * Rejects a cluster key whose CA differs from a member's, as happens during a key rotation. The new
+ * credentials would trust only this key's CA, and so would reject that member.
+ */
 function requireSameSigner(statuses: readonly NodeStatus[], { signer }: ClusterKey): void {
   const others = statuses.filter(({ security }) => (security?.signer ?? signer.id) !== signer.id);
   if (others.length === 0) return;

@@ -22,7 +22,7 @@ export function writePemFiles(context: CommandContext, folder: string): void {
     { name: "cert", path: join(root, "cert.pem"), text: certificate },
     { name: "key", path: join(root, "key.pem"), text: key },
   ];
-  // Another file of that name may be the only copy of a key.
+  // Never overwrite a file with different contents: it may be the only copy of a private key.
   const missing = files.filter(({ path, text }) => {
     if (!existsSync(path)) return true;
     if (withFileErrors(path, "read", () => readFileSync(path, "utf8")) === text) return false;
@@ -47,7 +47,8 @@ function userCredentials(
   resolveTarget(context);
   const { credentials: given } = connectionSettings();
   const credentials = typeof given === "string" ? readCredentials(given) : given;
-  // The cluster key is refused: these files are meant to be handed to a program.
+  // Never export the cluster key, which grants full access: these files are meant to be handed to a
+  // client program.
   if (typeof credentials === "object" && "ca" in credentials && !isClusterKey(credentials)) {
     const { ca, certificate, key } = credentials;
     if (certificate !== undefined && key !== undefined) return { ca, certificate, key };

@@ -29,7 +29,10 @@ export class DirectoryTarget implements ArchiveTarget {
   readonly location: string;
   readonly #root: string;
   readonly #signal: AbortSignal | undefined;
-  /** A directory that disappears after a write was probably unmounted, and is not created again. */
+  /**
+   * The root directory is created only by the first write. If it disappears later, it was probably
+   * unmounted, and must not be created again.
+   */
   #hasWritten = false;
   #sweptAtMs = -Infinity;
 
@@ -90,7 +93,8 @@ export class DirectoryTarget implements ArchiveTarget {
       await fs.unlink(path).catch(this.#ignoreAbsence);
       let folder = dirname(path);
       while (folder !== this.#root && (await removeIfEmpty(folder))) folder = dirname(folder);
-      // Retention relies on the order of its deletions, also after a power cut.
+      // Make the deletion durable: retention relies on deletions taking effect in order, even
+      // across a power cut.
       await syncFolder(folder).catch(this.#ignoreAbsence);
     });
   }
@@ -183,14 +187,18 @@ async function linkIfAbsent(partial: string, path: string): Promise<boolean> {
     const code = systemCode(error) ?? "";
     if (code === "EEXIST") return false;
     if (!["EPERM", "ENOTSUP", "ENOSYS"].includes(code)) throw error;
-    // Without hard links (FAT, some network mounts), the test and the rename are two steps.
+    // Without hard links (FAT, some network mounts), fall back to checking and renaming, which is
+    // not atomic.
     if (existsSync(path)) return false;
     await fs.rename(partial, path);
   }
   return true;
 }
 
-/** Unlike `makeDurableFolder`, it does not block the archiver on a slow mount. */
+/**
+ * Creates a folder durably. Unlike `makeDurableFolder` this is asynchronous, so a slow mount does
+ * not block the archiver.
+ */
 async function makeFolder(folder: string): Promise<void> {
   const first = await fs.mkdir(folder, { recursive: true, mode: 0o700 });
   if (first === undefined) return;

@@ -17,14 +17,15 @@ export interface HttpReply {
 /** TLS reports no progress within one write, so a body is written in pieces. */
 const PIECE_BYTES = 64 * 1024;
 /**
- * Written bytes may still be in the buffers of the kernel or of a proxy, where their progress cannot
- * be seen. So a wait also allows for sending all of them at this rate, which is 128 kbit/s.
+ * Written bytes may still be in the buffers of the kernel or of a proxy, where their progress
+ * cannot be seen. So the idle timeout is extended by the time needed to send them at this rate (128
+ * kbit/s).
  */
 const BUFFERED_BYTES_PER_MS = 16;
 
 /** Requests to one server. Unlike `fetch`, it can tell a slow transfer from a stalled one. */
 export class HttpTransport {
-  /** The server and its proxy, without a password. */
+  /** Describes the server and its proxy for error messages. It contains no password. */
   readonly route: string;
   readonly #protocol: typeof http | typeof https;
   readonly #agent: http.Agent;

@@ -31,22 +31,24 @@ const ADDRESS_PATTERNS = [
   /\/s3:\/\//iu,
 ];
 
-/** The folder may be that of a whole archive, of one cluster in it, or of one lineage. */
+/**
+ * Whether the folder contains archived backups. It may be the root of an archive, a cluster's
+ * folder in it, or the folder of one lineage (a cluster's data between restores or recoveries).
+ */
 function holdsArchive(folder: string): boolean {
   return globSync("{,*/,*/*/}full/*.snap", { cwd: folder }).length > 0;
 }
 
 /**
- * Rejects text that looks like a mistyped S3 address. Taken as a directory, it would keep the
- * archive on this host without anybody noticing. An archive that exists there is accepted, because
- * scripts written for 0.3 name it so.
- *
+ * Rejects text that looks like a mistyped S3 address. Treating it as a directory would keep the
+ * archive on this host without anybody noticing. The text is accepted if that directory already
+ * holds an archive, because scripts written for version 0.3 may use such a path.
  * @throws CommandError `usage`
  */
 export function rejectMistypedAddress(text: string): void {
   if (isTargetUrl(text) || !ADDRESS_PATTERNS.some((pattern) => pattern.test(text))) return;
   if (holdsArchive(text)) return;
-  // The text may hold a password.
+  // The error does not repeat the text, which may contain a password.
   throw new CommandError(
     "usage",
     "the archive looks like an address, but is not s3://BUCKET/PREFIX",

@@ -24,7 +24,10 @@ export interface S3Request {
   readonly body?: Uint8Array;
   /** Statuses besides 2xx that the caller handles. */
   readonly accepts?: readonly number[];
-  /** The reply's root element. S3 can follow a status of 200 with an error or with broken XML. */
+  /**
+   * The XML root element that a successful reply must have. S3 can follow a status of 200 with an
+   * error or with broken XML.
+   */
   readonly root?: string;
 }
 
@@ -36,7 +39,7 @@ export interface S3Options {
 }
 
 interface S3Timing {
-  /** How long a connection may move no bytes. */
+  /** How long a transfer may make no progress before it times out. */
   readonly idleMs: number;
   /** The delay before each retry of a request. */
   readonly retryMs: readonly number[];
@@ -58,7 +61,10 @@ const TRANSIENT_CODES = new Set([
   "XAmzContentSHA256Mismatch",
 ]);
 
-/** S3 refuses a signature that is 15 minutes off. */
+/**
+ * A 403 is blamed on clock skew if our clock differs from the server's by more than this. S3
+ * rejects signatures at a skew of 15 minutes.
+ */
 const SKEW_MS = 5 * 60_000;
 
 export class S3Requests {
@@ -115,7 +121,7 @@ export class S3Requests {
         signal: this.#signal,
       });
     } catch (cause) {
-      // A proxy that refuses a tunnel gives a status.
+      // `statusCode` is set if a proxy refused to open the tunnel.
       const { message, code, statusCode } = cause as NodeJS.ErrnoException & {
         statusCode?: number;
       };
@@ -157,7 +163,7 @@ export class S3Requests {
         ...request.headers,
         // The library would leave the body unsigned.
         "x-amz-content-sha256": digest("sha256").digest("hex"),
-        // A bucket with Object Lock requires it.
+        // A bucket with Object Lock requires Content-MD5 on uploads.
         ...(method === "PUT" ? { "content-md5": digest("md5").digest("base64") } : {}),
       },
     }).sign();
@@ -216,7 +222,7 @@ export class S3Requests {
   }
 }
 
-/** The region that a redirect or a refused signature names. */
+/** The bucket's actual region, if a redirect or a signature error names it. */
 function expectedRegion({ status, headers }: HttpReply, xml: string): string | null {
   const region = String(headers["x-amz-bucket-region"] ?? textIn(xml, "Region") ?? "");
   return [301, 400].includes(status) && /^[\w-]+$/u.test(region) ? region : null;

@@ -25,7 +25,7 @@ export interface S3Settings extends S3Location {
 function parseS3Location(text: string): S3Location {
   const [, bucket, path = ""] = /^s3:\/\/([a-z\d][\w.-]+[a-z\d])(\/.*)?$/iu.exec(text) ?? [];
   const parts = path.split("/").filter((part) => part !== "");
-  // A URL would resolve these parts, and so name another prefix.
+  // Reject "." and "..": URL normalization would resolve them, and so change the prefix.
   if (bucket === undefined || parts.includes(".") || parts.includes("..")) {
     throw new CommandError("usage", "the archive must be a directory or s3://BUCKET/PREFIX", {
       why: ["another server than Amazon's is named by AWS_ENDPOINT_URL"],
@@ -35,7 +35,10 @@ function parseS3Location(text: string): S3Location {
   return { bucket, prefix: parts.map((part) => `${part}/`).join("") };
 }
 
-/** Takes credentials only from the variables: no profile, and no instance metadata. */
+/**
+ * Reads the settings from the `AWS_*` environment variables. Profiles and instance metadata are
+ * never used for credentials.
+ */
 export function readS3Settings(text: string, environment: Environment): S3Settings {
   const location = parseS3Location(text);
   const read = (variable: string, parse = parseSecret): string | null =>
@@ -90,6 +93,6 @@ function parseEndpoint(text: string): string {
   if (url !== null && /^https?:$/u.test(url.protocol) && url.href === url.origin + url.pathname) {
     return url.href.replace(/\/+$/u, "");
   }
-  // The text may hold a password.
+  // The error does not repeat the text, which may contain a password.
   throw new CommandError("usage", "it must be a plain URL, such as https://s3.example:9000");
 }

@@ -16,7 +16,10 @@ import {
 const PART_BYTES = 8 * 1024 * 1024;
 const PARTS_MAX = 10_000;
 
-/** An empty object that stays in the target. Its dot hides it from listings. */
+/**
+ * An empty object, written to test whether the server supports conditional writes. It is never
+ * deleted, and the leading dot hides it from `list`.
+ */
 const PROBE = ".quorate-probe";
 
 const IF_ABSENT = { "if-none-match": "*" };
@@ -89,7 +92,10 @@ export class S3Target implements ArchiveTarget {
     return (await this.#requests.send({ method: "GET", name })).body;
   }
 
-  /** Reads by ranges, so that a broken connection repeats one part and a slow reader holds none open. */
+  /**
+   * Reads with range requests, so that a broken connection repeats only one part, and a slow
+   * consumer does not hold a connection open.
+   */
   async *stream(name: string): AsyncIterable<Uint8Array> {
     for (let offset = 0, size = Infinity; offset < size;) {
       const { status, headers, body } = await this.#requests.send({
@@ -175,7 +181,10 @@ export class S3Target implements ArchiveTarget {
     return parts;
   }
 
-  /** Some servers ignore the condition and overwrite, which would let in a second writer. */
+  /**
+   * Checks that the server honours `If-None-Match`. Some servers ignore it and overwrite, which
+   * would let two archivers claim the same archive.
+   */
   async #requireConditionalWrites(): Promise<void> {
     const accepts = [PRECONDITION_FAILED, NOT_IMPLEMENTED];
     for (let attempt = 0; attempt < 2 && !this.#hasConditionalWrites; attempt += 1) {

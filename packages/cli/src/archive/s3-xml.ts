@@ -1,4 +1,7 @@
-/** Reads S3's replies. Their elements have no attributes below the root, and none contains its own kind. */
+/**
+ * A minimal XML reader for S3's replies. Regular expressions suffice, because only the root element
+ * has attributes, and no element is nested in one of the same name.
+ */
 
 const ENTITIES: Readonly<Record<string, string>> = {
   amp: "&",

@@ -27,10 +27,16 @@ export interface ArchiveTarget {
    * as created, so the call can be repeated after a lost reply.
    */
   create(name: string, bytes: Uint8Array): Promise<void>;
-  /** Like `put`, from a local file and in bounded memory. Fails with `missing` if it cannot open that. */
+  /**
+   * Like `put`, from a local file and in bounded memory. Fails with `missing` if the file cannot be
+   * opened.
+   */
   upload(name: string, file: string): Promise<void>;
   get(name: string): Promise<Uint8Array>;
-  /** Reads a large object in bounded memory. The chunks are the caller's to keep. */
+  /**
+   * Reads a large object in bounded memory. Chunk buffers are not reused, so the caller may keep
+   * them.
+   */
   stream(name: string): AsyncIterable<Uint8Array>;
   /**
    * Lists a folder (`""` is the target itself) in S3's order: by bytes, with a slash after each
@@ -84,7 +90,10 @@ export async function getIfExists(target: ArchiveTarget, name: string): Promise<
   }
 }
 
-/** Completes a `create` that found the name taken. */
+/**
+ * For a `create` that found an existing object: succeeds if that object has the same bytes, and
+ * otherwise throws `exists`.
+ */
 export async function requireSameBytes(
   target: ArchiveTarget,
   name: string,

@@ -37,7 +37,7 @@ function matchesNoProxy(exception: string, { hostname, port, protocol }: URL): b
 function parseProxy(text: string): URL {
   const url = URL.parse(text.includes("://") ? text : `http://${text}`);
   if (url === null || !/^https?:$/u.test(url.protocol) || !isEscaped(url.href)) {
-    // The text may hold a password.
+    // The error does not repeat the text, which may contain a password.
     throw new CommandError("usage", "it must be an HTTP proxy, such as http://proxy.example:3128", {
       why: ["SOCKS is not supported, and special characters in a password must be percent-encoded"],
     });

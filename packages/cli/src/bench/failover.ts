@@ -74,7 +74,7 @@ export async function measureFailover(
 
 type Undo = () => Promise<unknown>;
 
-/** The partition expires by itself if this command is killed. */
+/** Isolates a node from its peers. The partition expires by itself if this command is killed. */
 async function cutOff(
   client: QuorateClient,
   address: string,
@@ -113,7 +113,8 @@ async function waitUntilStable(
     const isCaughtUp = nodes.every(
       (node) => node.role !== null && (node.commitIndex ?? 0) >= (leader?.commitIndex ?? 0),
     );
-    // A node that just returned may not count yet. Fewer than three nodes never tolerate a failure.
+    // Wait until the cluster tolerates a failure, since a node that just returned may not count
+    // towards the quorum yet. Skip this for fewer than three nodes, which never tolerate one.
     const isSettled = nodes.length < 3 || (report.lossesSafe ?? 0) > 0;
     return isCaughtUp && isSettled ? (leader?.id ?? null) : null;
   };

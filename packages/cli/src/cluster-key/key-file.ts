@@ -21,7 +21,10 @@ import { quoteForShell } from "../shell/shell-word.ts";
 export interface KeyFile {
   readonly path: string;
   readonly key: ClusterKey;
-  /** What to append to a suggested command: the path, unless the command found the file itself. */
+  /**
+   * The argument that selects this file in a suggested command: a space and the quoted path, or
+   * empty if the user did not have to name the file.
+   */
   readonly argument: string;
 }
 
@@ -34,8 +37,9 @@ export function namedKeyFile(file: string): KeyFile {
 }
 
 /**
- * The named key file, or else the target's; and its cluster, to which the command then connects as
- * the admin. `target` is null if nothing says where that cluster is.
+ * Returns the key file at `keyPath`, or else the target cluster's key file, together with the
+ * cluster that the key belongs to. The command's later connections use the key as admin
+ * credentials. `target` is null if that cluster's endpoints are unknown.
  */
 export function keyAndTarget(
   context: CommandContext,

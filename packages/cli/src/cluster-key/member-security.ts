@@ -16,7 +16,7 @@ import { suggestionLines } from "../shell/pasted-steps.ts";
 
 /** What a member reports about its certificate. */
 export interface MemberSecurity {
-  /** The endpoint, if no node could name the members. */
+  /** The member's id, or its endpoint if no node supplied the member list. */
   readonly id: NodeId;
   /** Null if it did not answer. */
   readonly security: SecurityStatus | null;
@@ -52,7 +52,10 @@ export async function pollMemberSecurity(
   }
 }
 
-/** One status request waits only a second, which a busy machine's handshake can exceed. */
+/**
+ * A timeout is worth retrying: a status request waits only a second, and a TLS handshake on a busy
+ * machine can take longer.
+ */
 function hasTimedOut(answer: NodeAnswer): boolean {
   return answer.kind === "unreachable" ? answer.hasTimedOut === true : answer.kind === "silent";
 }
@@ -85,13 +88,16 @@ export function usesKey({ security }: MemberSecurity, { signer, previous }: Clus
   );
 }
 
-/** The names of the users whom retiring the previous CA concerns. */
+/** The names of the users who are affected when the previous CA is retired after a key rotation. */
 export interface AffectedUsers extends Record<string, JsonValue> {
-  /** They have certificates of the previous CA, and none of the new one. */
+  /** Users with certificates from the previous CA, and none from the new CA. */
   readonly onlyOld: readonly string[];
-  /** They have both. The cluster cannot know which one their programs use. */
+  /** Users with certificates from both CAs. The cluster cannot know which their programs use. */
   readonly alsoOld: readonly string[];
-  /** Their programs verify the nodes with a copy of the CA, which may be the previous one. */
+  /**
+   * Users with a password. Their programs verify the nodes with a copy of the CA certificate, which
+   * may be the previous one.
+   */
   readonly withPassword: readonly string[];
 }
 
@@ -102,7 +108,7 @@ export function affectedUsers(
 ): AffectedUsers {
   const has = ({ certificates }: UserInfo, id: string | undefined): boolean =>
     certificates.some(({ issuer, expiresAtMs }) => issuer === id && expiresAtMs > nowMs);
-  // The CA of a certificate that a restore has no record of is unknown.
+  // If a restore lost a certificate's record, its CA is unknown, so assume the previous CA.
   const hasOld = (user: UserInfo): boolean =>
     has(user, previous?.id) || (!user.hasPassword && unrecordedPeriods(user).length > 0);
   const names = (matches: (user: UserInfo) => boolean): string[] =>

@@ -3,7 +3,10 @@ import type { LocalCluster } from "../local-cluster/local-cluster.ts";
 /** The nodes that a command talks to, and which rule chose them. */
 export interface Target {
   readonly endpoints: readonly string[];
-  /** For error messages: `from --endpoints`, `the local cluster "demo"`, … */
+  /**
+   * Where the endpoints came from, for error messages: `from --endpoints`, `the local cluster
+   * "demo"`, …
+   */
   readonly rule: string;
   /** Null if the endpoints do not come from a local cluster. */
   readonly cluster: LocalCluster | null;
@@ -14,7 +17,10 @@ export interface Target {
   readonly clusterKey?: string;
   /** The cluster's id, if `--config`, the credentials or the local cluster give it. */
   readonly clusterId?: string;
-  /** For error messages: `from --credentials`, … Absent without credentials. */
+  /**
+   * Where the credentials came from, for error messages: `from --credentials`, … Absent without
+   * credentials.
+   */
   readonly credentialsRule?: string;
   /** The `initial-cluster` of `--config`, sorted by name. */
   readonly members?: readonly ConfiguredMember[];
@@ -24,7 +30,10 @@ export interface Target {
 
 /** A host in a daemon's configuration. */
 export interface ConfiguredMember {
-  /** Its id too, unless it joined by itself: see `nameOfMember`. */
+  /**
+   * The host's name. It is also the node's id, unless the node joined automatically: see
+   * `nameOfMember`.
+   */
   readonly name: string;
   readonly address: string;
 }

@@ -5,8 +5,8 @@ export function commandNamed(parent: Command, name = ""): Command | undefined {
 }
 
 /**
- * The commands of which `word` is a longer or a shorter form: `dashboard`, `delete`, `part`.
- * Commander suggests commands only for typing errors.
+ * The commands of which `word` is a longer or a shorter form, such as `dash` for `dashboard`, or
+ * `partition` for `part`. Commander itself suggests commands only for typing errors.
  */
 export function similarCommands(parent: Command, word: string): string[] {
   const typed = word.toLowerCase();

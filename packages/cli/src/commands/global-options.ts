@@ -133,7 +133,8 @@ export function readGlobalOptions(program: Command, environment: Environment): G
 
 /**
  * Parses `--credentials` or `--config`. An empty value, from an unset shell variable, must not fall
- * back to other credentials. Contents are refused because hints repeat the flag.
+ * back to other credentials. A file's contents in place of its path are rejected, because suggested
+ * commands repeat the flag and would print the secret.
  */
 function fileArgument(text: string): string {
   if (text.trim() !== "" && !/^\s*\{|-----BEGIN /u.test(text)) return text;

@@ -1,6 +1,6 @@
 import { type Command, Help } from "commander";
 
-/** What a newcomer needs, in the order of need. */
+/** The commands in the overview help, in the order in which a newcomer needs them. */
 const FIRST_COMMANDS = {
   "See Raft at work:": ["tour", "lab", "up", "dash", "status", "down"],
   "Use the cluster, and break it:": ["put", "get", "kill", "start", "partition", "heal"],
@@ -15,7 +15,7 @@ For all of them: quorate help --all
 export function helpFormat(): Partial<Help> {
   const help = new Help();
   return {
-    // All help is wrapped on output, together with its examples.
+    // Turn off Commander's wrapping: help is wrapped later, on output, together with its examples.
     helpWidth: Infinity,
     boxWrap: (text) => text,
     formatHelp: (command, helper) =>

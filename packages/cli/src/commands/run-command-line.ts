@@ -45,8 +45,8 @@ const EQUIVALENTS: Readonly<Record<string, string>> = {
   "--dial-timeout": "--timeout 5s   (it includes the time to connect)",
 };
 
-function printerFor(surroundings: ProcessContext, options: GlobalOptions, hints: Hints): Printer {
-  const { stdout, stderr, environment } = surroundings;
+function printerFor(processContext: ProcessContext, options: GlobalOptions, hints: Hints): Printer {
+  const { stdout, stderr, environment } = processContext;
   const { color, quiet, verbose } = options;
   if (options.endpoints !== null) hints.setEndpoints(options.endpoints);
   hints.setAccessFlags(accessFlags(options));
@@ -104,7 +104,10 @@ function toCommandError(error: unknown, program: Command): CommandError {
 /** Global flags whose value may be the name of a command. */
 const NAMING_FLAGS = ["--name", "--user", "--credentials", "--config"];
 
-/** With `record`, `-o` may name the file as well as the format. */
+/**
+ * For the `record` command, `-o` may name either the output file or the format. Rewrites `-o FILE`
+ * to `--file FILE`.
+ */
 function withRecordFile(args: readonly string[], isCommand: (name: string) => boolean): string[] {
   const isValue = (at: number): boolean => NAMING_FLAGS.includes(args[at - 1] ?? "");
   const command = args.findIndex((word, at) => isCommand(word) && !isValue(at));
@@ -139,7 +142,7 @@ export async function runCommandLine(
       const stateRoot = resolveStateRoot(processContext.environment);
       const password = await resolvePassword(program.opts<RawGlobalOptions>().user, processContext);
       const context = { ...processContext, options, printer, stateRoot, password };
-      // Not a note, which -q would hide.
+      // Use `printer.error`, because -q would hide a `printer.note`.
       const warn = (text: string): void => printer.error(`warning: ${visibleText(text)}\n`);
       exitCode = (await withOwnConnections(() => body(context), warn)) ?? exitCode;
     },
@@ -149,7 +152,7 @@ export async function runCommandLine(
     .exitOverride()
     .configureOutput({
       writeOut: (text) => void processContext.stdout.write(wrapHelp(hints.rewriteHelp(text))),
-      // Errors are printed below, once, in the form that was asked for.
+      // Errors are printed once by `reportFailure`, in the requested output format.
       writeErr: () => undefined,
       outputError: () => undefined,
     })

@@ -5,8 +5,8 @@ import { Dialer } from "@quorate/wire/net";
 import { connectionSettings, warnOfMixedClusters, markClusterSlow } from "./connection-settings.ts";
 
 /**
- * Creates every client of this process. It has the credentials of the command's target, unless
- * `options` has `credentials` of its own.
+ * Creates a client; all clients of the CLI come from here. It uses the credentials resolved for the
+ * command's target cluster, unless `options` has its own `credentials`.
  */
 export function connect(options: QuorateClientOptions): QuorateClient {
   const settings = options.credentials === undefined ? connectionSettings() : {};
@@ -25,5 +25,8 @@ class TargetDialer extends Dialer {
   }
 }
 
-/** For connections that need no client. They have the credentials of the command's target. */
+/**
+ * Opens raw connections, without a client, using the credentials resolved for the command's target
+ * cluster.
+ */
 export const dialer: Dialer = new TargetDialer();

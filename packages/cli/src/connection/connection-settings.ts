@@ -4,7 +4,10 @@ import type { SecurityOptions } from "@quorate/client/lib";
 import { pacedMs } from "@quorate/wire";
 import type { InitOptions } from "@quorate/wire/founding";
 
-/** The credentials of a command's connections. `credentials` is always set, or QUORATE_CREDENTIALS would apply. */
+/**
+ * The credentials of a command's connections. `credentials` is always set, so that the client
+ * library never falls back to QUORATE_CREDENTIALS.
+ */
 export type ConnectionSettings = SecurityOptions & Required<Pick<SecurityOptions, "credentials">>;
 
 export type Timeout = Pick<InitOptions, "timeoutMs" | "extraMs">;
@@ -17,10 +20,13 @@ interface CommandState {
 
 const PLAINTEXT: ConnectionSettings = { credentials: false };
 
-/** Tests run several commands in one process at the same time. */
+/** The state is kept per command, because tests run several commands concurrently in one process. */
 const commandStorage = new AsyncLocalStorage<CommandState>();
 
-/** For callbacks that have lost their command's context, such as the terminal's. */
+/**
+ * The most recent command's state: the fallback for callbacks that run outside a command's async
+ * context, such as terminal input handlers.
+ */
 let latest: CommandState = { settings: PLAINTEXT };
 
 /** Runs a command, whose connections are plaintext until it calls {@link connectWith}. */
@@ -37,7 +43,10 @@ export async function withOwnConnections<T>(
   }
 }
 
-/** Sets the credentials of the running command's later connections. Choosing a target does this. */
+/**
+ * Sets the credentials of the running command's later connections. Called when the command resolves
+ * its target cluster.
+ */
 export function connectWith(settings: ConnectionSettings): void {
   (commandStorage.getStore() ?? latest).settings = settings;
 }
@@ -46,7 +55,10 @@ export function connectionSettings(): ConnectionSettings {
   return (commandStorage.getStore() ?? latest).settings;
 }
 
-/** Records that the running command's cluster is slow, as its folder or a node's hello has shown. */
+/**
+ * Records that the command's cluster runs in slow mode (`quorate up --slow`), as shown by its local
+ * settings or by a node's handshake.
+ */
 export function markClusterSlow(): void {
   (commandStorage.getStore() ?? latest).isSlow = true;
 }
@@ -62,7 +74,10 @@ export function resolveTimeout(givenMs: number | null, usualMs: number): Timeout
   return { timeoutMs: usualMs, extraMs: () => scaleIfSlow(usualMs) - usualMs };
 }
 
-/** Warns once per command, however many clients and status queries it uses. */
+/**
+ * Warns that the endpoints lead to different clusters. Warns only once per command, however many
+ * clients and status queries it uses.
+ */
 export function warnOfMixedClusters(message: string): void {
   const state = commandStorage.getStore() ?? latest;
   state.warn?.(message);

@@ -6,8 +6,8 @@ import { ConnectionError } from "@quorate/wire/net";
 import { CommandError } from "../shell/errors.ts";
 
 /**
- * The prefix of hints that need the admin. Because a flag precedes the command, the caller's own
- * credentials are not added to them.
+ * The prefix of suggested commands that must be run as the admin. Hint rewriting normally adds the
+ * caller's own credentials to a suggestion, but skips one that has a flag before the command name.
  */
 const AS_ADMIN = "quorate --credentials CLUSTER-KEY-FILE";
 export const NEW_CREDENTIALS: string = `${AS_ADMIN} user credentials USER --out FILE`;

@@ -14,8 +14,9 @@ export function workingEndpoints({ report }: ClusterState): string[] {
 }
 
 /**
- * Followed addresses that neither reply nor belong to a member or a local node any more. Another
- * cluster may take them. An endpoint that the user gave stays, because it may be a load balancer.
+ * The addresses to unsubscribe from: they neither reply nor belong to a member or a local node any
+ * more, and another cluster may reuse them. An endpoint that the user gave is kept, because it may
+ * be a load balancer.
  */
 export function abandonedAddresses(state: ClusterState, given: readonly string[]): string[] {
   const { links, local, report } = state;

@@ -16,7 +16,10 @@ export function balancerLink({ links, local }: ClusterState): NodeLink | null {
   return streamed.find(({ verdict: linkState }) => linkState === "live") ?? streamed[0] ?? null;
 }
 
-/** What a failed connection shows about the node. Behind a balancer, never that it is down. */
+/**
+ * Adjusts a connection failure to what it actually proves about the node. Behind a balancer, a
+ * failure never proves that the node is down.
+ */
 export function knownProblem(
   state: ClusterState,
   link: NodeLink,

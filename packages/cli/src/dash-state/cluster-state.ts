@@ -26,13 +26,22 @@ export interface ClusterState {
   readonly connectingVoters: number;
   /** When a leader was last seen; initially the dashboard's start time. */
   readonly leaderSeenMs: number;
-  /** Since when a quorum has replied without knowing a leader; null if that is not so. */
+  /**
+   * The time since which a quorum of nodes has been replying without any of them knowing a leader;
+   * null otherwise.
+   */
   readonly electingSinceMs: number | null;
   /** The nodes that the current partition has left without a majority at any time. */
   readonly cutOff: readonly NodeId[];
-  /** Increases whenever the cluster's past is forgotten, because it may have been rebuilt. */
+  /**
+   * Increases whenever the dashboard discards what it knew, because the cluster may have been
+   * rebuilt (deleted and created again).
+   */
   readonly generation: number;
-  /** The voters' incarnations in the forgotten cluster, until a rebuild is confirmed or ruled out. */
+  /**
+   * Each voter's incarnation (data directory id) from before a suspected rebuild. Kept until the
+   * rebuild is confirmed or ruled out.
+   */
   readonly formerVoters: ReadonlyMap<NodeId, Incarnation | null> | null;
   readonly isNoLeaderReported: boolean;
   /** Whether there was a quorum at the last evaluation; null before the first. */

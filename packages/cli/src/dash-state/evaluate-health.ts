@@ -54,7 +54,8 @@ export function evaluateHealth(
  * Whether the input can change the health report. Most inputs are events and ticks, which cannot.
  */
 function affectsHealth(before: ClusterState, { links, local }: ClusterState): boolean {
-  // Any message from a stopped or paused node shows that its process is running again.
+  // While a local node is stopped or paused, every input matters: any message from that node shows
+  // that it is running again.
   if (local !== before.local || local.some(({ state }) => state !== "running")) return true;
   if (links === before.links) return false;
   const isUnchanged = (link: NodeLink): boolean => {
@@ -100,13 +101,17 @@ function trackPartition(state: ClusterState, before: ClusterState, atMs: number)
   if (isCut === isPartitioned(before)) return { ...state, cutOff };
   const text = isCut ? "was partitioned by an injected fault" : "is no longer partitioned";
   const line: FeedNote = { subject: null, severity: isCut ? "warning" : "good", text };
-  // The status that shows the end of a partition arrives after the events that it causes.
+  // The status that shows the end of a partition arrives after the events that the healing causes.
+  // Mark this line as their cause, so that the feed puts it first.
   const establishes = before.cutOff.map(OBSERVED.rejoined);
   const origin = { node: null, clusterId: state.report.clusterId, establishes };
   return { ...state, cutOff, feed: appendNote(state.feed, line, atMs, origin) };
 }
 
-/** A partition does not end because the dashboard is between two connections to a balancer. */
+/**
+ * Whether any link is cut. While the dashboard reconnects to a load balancer, it uses the last
+ * status, so that the partition does not appear to end.
+ */
 function isPartitioned(state: ClusterState): boolean {
   const { members, cuts } = state.report;
   const last = members.length === 0 ? (balancerLink(state)?.status ?? null) : null;
@@ -119,14 +124,16 @@ function trackQuorum(state: ClusterState, before: ClusterState, atMs: number): C
   const hasQuorum = together >= quorum;
   // While a node is still connecting, the count of reachable voters is not final.
   if (!hasAnyStatus(state) || connectingVoters > 0 || hasQuorum === hadQuorum) return state;
-  // A first connection can fail for reasons of the dashboard's own, such as a busy machine.
+  // At startup, do not report a missing quorum if a node knows a leader: the dashboard's first
+  // connections may have failed for local reasons, such as a busy machine.
   if (hadQuorum === null && !hasQuorum && knowsAnyLeader(report)) return state;
   const next = { ...state, hadQuorum: hasQuorum };
   if (hadQuorum === null && hasQuorum) return next;
   const line = quorumNote(state, hasQuorum);
   const agoMs = hasQuorum ? restartedAgoMs(state, before) : null;
   if (agoMs === null) return withNote(next, atMs, line);
-  // Restarted nodes elect a leader and commit before the dashboard has reconnected to them.
+  // Backdate the line, because restarted nodes elect a leader and commit before the dashboard has
+  // reconnected to them.
   const times = { sinceMs: atMs - agoMs, atMs };
   return { ...next, feed: insertNote(next.feed, line, { node: null, clusterId }, times) };
 }
@@ -153,7 +160,10 @@ function quorumNote(state: ClusterState, hasQuorum: boolean): FeedNote {
   };
 }
 
-/** The shortest uptime, if a node that has just begun to reply started after the leader was lost. */
+/**
+ * Estimates how long ago a restart restored the quorum, as the shortest uptime of any node. Null
+ * unless a node that has just begun to reply was started after the leader was lost.
+ */
 function restartedAgoMs(
   { report, clockMs, leaderSeenMs }: ClusterState,
   before: ClusterState,

@@ -4,8 +4,8 @@ import { inCausalOrder, type Origin } from "../cluster/events/causal-order.ts";
 import { causalLinks } from "../cluster/events/event-causes.ts";
 
 /**
- * Maximum number of lines. Old commit lines are evicted first, so that a night of writes does not
- * push out its one election.
+ * Maximum number of lines. Old commit lines are evicted first, so that hours of writes do not push
+ * out a rare event such as an election.
  */
 const FEED_MAX = 500;
 
@@ -31,8 +31,8 @@ export interface FeedLine extends FeedNote {
   /** Increases with each new line, and does not change when the line moves. */
   readonly number: number;
   /**
-   * When the dashboard received the event or, if that was earlier, one of its effects. For events
-   * from before it connected, the node's timestamp.
+   * The time shown: when the dashboard received the event, or one of its effects if that arrived
+   * first. For events from before the dashboard connected, the node's timestamp.
    */
   readonly atMs: number;
   /** When the dashboard received the event. */
@@ -59,7 +59,7 @@ function canStillMerge(line: FeedLine, atMs: number): boolean {
   return atMs - line.atMs < MERGE_WINDOW_MS;
 }
 
-/** Adds a node's events in front of their effects, and merges repeats into recent lines. */
+/** Adds a node's events, each before any lines that it caused, and merges repeats into recent lines. */
 export function appendNodeEvents(
   feed: readonly FeedLine[],
   reporter: Reporter,
@@ -72,7 +72,7 @@ export function appendNodeEvents(
     const range = committedRange(event);
     return range === null ? lines : appendCommitted(lines, range, line);
   }, feed);
-  // Commits, which are most events, have no effects in the feed.
+  // Skip the reordering for commits: they are most of the events, and cause no other lines.
   return events.every(({ kind }) => kind === "committed") ? extended : inCausalOrder(extended);
 }
 
@@ -100,8 +100,8 @@ export function insertPastEvents(
 }
 
 /**
- * Adds a note of the dashboard: at the end or, given its `origin`, in front of its effects. A
- * repeat within a second only increments the earlier line's "×n".
+ * Adds a line that the dashboard itself produced: at the end or, if `origin` is given, before the
+ * lines that it caused. A repeat within a second only increments the earlier line's "×n".
  */
 export function appendNote(
   feed: readonly FeedLine[],
@@ -137,7 +137,10 @@ function createLine(reporter: Reporter, event: NodeEvent, atMs: number): NewLine
   return { ...fresh, subject: reporter.node, severity, text, kind, origin };
 }
 
-/** A repeat is not merged across a different event of its subject: "lost, regained, lost". */
+/**
+ * Appends a line, or merges it into a recent identical one. It is not merged if its subject had a
+ * different event in between, so "lost, regained, lost" stays three lines.
+ */
 function appendLine(feed: readonly FeedLine[], line: NewLine): readonly FeedLine[] {
   const at = findRecent(
     feed,

@@ -3,7 +3,7 @@ import { balancerLink } from "./balancer.ts";
 import type { ClusterState } from "./cluster-state.ts";
 import type { NodeLink } from "./node-link.ts";
 
-/** Every link, by address. */
+/** The dashboard's connections to the nodes, by address. */
 type Links = ReadonlyMap<string, NodeLink>;
 
 /** Describes how contact with a node was lost, and which peer last heard from it. */

@@ -16,7 +16,8 @@ export interface LocalNode {
   /** Progress in loading its data, until it listens. Absent if it has reported none. */
   readonly starting?: StartProgress;
   /**
-   * The most recently started process. If absent or null, any process at its address is accepted.
+   * The most recently started process, used to check that a reply comes from this node. If absent
+   * or null, a reply from any process at the node's address is accepted.
    */
   readonly run?: KnownProcess["run"];
   /** When a command or a dashboard ended its last process with SIGKILL, if one did. */

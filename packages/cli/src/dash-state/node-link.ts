@@ -25,10 +25,10 @@ export interface NodeLink {
   readonly nodeId: NodeId | null;
   /** The last status received. It is kept after contact is lost. */
   readonly status: NodeStatus | null;
-  /** The endpoint that fetched `status`, because the address does not work from here. */
+  /** Set if `address` is not directly reachable: the endpoint through which `status` was fetched. */
   readonly via?: string | undefined;
   readonly verdict: LinkState;
-  /** When {@link linkState} began. */
+  /** When the link entered its current state, {@link verdict}. */
   readonly sinceMs: number;
   readonly problem: string | null;
   readonly lastMessageMs: number | null;

@@ -44,8 +44,8 @@ export function shownLinks({ links, local }: ObservedState): NodeLink[] {
 }
 
 /**
- * Decides from the last known statuses, so that a former member stays hidden while the cluster is
- * down.
+ * Whether the node has left the cluster. Uses the last known statuses, so that a former member
+ * stays hidden while the cluster is down.
  */
 function isFormerMember(link: NodeLink, all: readonly NodeLink[]): boolean {
   const statuses = all
@@ -56,7 +56,8 @@ function isFormerMember(link: NodeLink, all: readonly NodeLink[]): boolean {
         ? b.lastLogIndex - a.lastLogIndex
         : b.lastLogTerm - a.lastLogTerm,
     );
-  // The cluster of a node that has not replied is unknown, so any status may list it.
+  // If the node has never replied, its cluster is unknown, so look for it in every status's member
+  // list. Otherwise use only the most up-to-date status.
   const sources = link.status === null ? statuses : statuses.slice(0, 1);
   const members = sources.flatMap((status) => status.members);
   return (

@@ -1,8 +1,14 @@
-/* What the newest entries contain. Statuses give only their terms. Pure. */
+/*
+ * A cache of the contents of the newest log entries, since node statuses report only their terms.
+ * Pure.
+ */
 import type { DescribedEntry, LogIndex, NodeStatus } from "@quorate/wire";
 import { reportedTermAt } from "../cluster/health/node-health.ts";
 
-/** By index, in ascending order. An entry of another log is the same if its term is (Raft §5.3). */
+/**
+ * The leader's entries by index, in ascending order. They also describe any other node's entry with
+ * the same index and term (Raft §5.3).
+ */
 export type RecentEntries = ReadonlyMap<LogIndex, DescribedEntry>;
 
 /** As many as a wide screen shows. */

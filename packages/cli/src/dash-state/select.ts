@@ -143,10 +143,16 @@ function healthOf(state: ClusterState): Health {
   return isUndetermined ? "connecting" : report.health;
 }
 
-/** Long enough to leave an isolated node, and to query the members through another. */
+/**
+ * Long enough for the dashboard to reconnect from an isolated node to another node behind a load
+ * balancer, and to query the members through it.
+ */
 const CHANGE_NODE_MS = 5000;
 
-/** Behind a balancer, a quorum that has just vanished may only be hidden by an isolated node. */
+/**
+ * Whether an apparent loss of quorum is too recent to trust. Behind a balancer, the dashboard may
+ * merely be connected to an isolated node.
+ */
 function isChangingNode(state: ClusterState): boolean {
   const { timeline, clockMs, leaderSeenMs } = state;
   return (
@@ -212,12 +218,15 @@ function describeOutage(
   nowMs: number,
 ): Pick<NodeRow, "forMs" | "note"> {
   if (lost === null) return { forMs: null, note: null };
-  // A process is known to be paused or gone before its link notices.
+  // The link may still look live, because polling the local process detects a pause or exit sooner.
   const lostAtMs = lost.verdict === "live" ? lost.lastMessageMs : lost.lostAtMs;
   return { forMs: nowMs - (lostAtMs ?? lost.sinceMs), note: noteOf(state, lost, nowMs) };
 }
 
-/** The leader's matchIndex may be more recent than the node's last status. */
+/**
+ * How many entries a node is behind the leader. Also uses the leader's matchIndex, which may be
+ * more recent than the node's last status.
+ */
 function lagOf(
   status: NodeStatus | null,
   leader: NodeStatus | null,
@@ -256,7 +265,8 @@ function conditionOf(
         ? "connecting"
         : "lost";
     case "minority":
-      // The report ranks the partition above the role, but a second leader matters more here.
+      // The health report says "minority" for a cut-off leader. If a newer leader exists, showing
+      // the old one as stale is more informative.
       return node.role === "leader" && (leader?.term ?? 0) > (node.term ?? 0)
         ? "staleLeader"
         : "cutOff";
@@ -301,8 +311,9 @@ function scaleOf(state: ClusterState, leader: NodeStatus | null): LogScale {
 }
 
 /**
- * Statuses are sampled at different times, so a follower can report more than its leader's last
- * status has. Only the leader creates and commits entries of its term, so it has come as far.
+ * Advances a leader's last index and commit index to what its followers report. Statuses are
+ * sampled at different times, so a follower can appear ahead of its leader. Only the leader creates
+ * and commits entries of its term, so it must have got at least as far.
  */
 function withInferredProgress(status: NodeStatus, others: readonly NodeStatus[]): NodeStatus {
   const { role, clusterId, currentTerm: term } = status;

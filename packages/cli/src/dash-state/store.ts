@@ -23,7 +23,10 @@ import type { NodeUpdate } from "../cluster/observation/cluster-subscriber.ts";
 /** A live link without any message for this long is silent: three missed ticks of 500 ms. */
 const SILENT_AFTER_MS = 1_500;
 
-/** The clock advances every 250 ms, unless the dashboard itself is starved or suspended. */
+/**
+ * A gap this long between clock ticks, which normally come every 250 ms, means that the dashboard
+ * itself was starved or suspended.
+ */
 const STALLED_AFTER_MS = 750;
 
 /** What one link reported. */
@@ -33,7 +36,7 @@ export type LinkReport =
 
 /** Everything that can change a {@link ClusterState}. */
 export type DashInput =
-  /** Adds a link. Recordings store this name. */
+  /** Adds a link. The name "watch" cannot change, because it is stored in recordings. */
   | { readonly kind: "watch"; readonly address: string; readonly nodeId: NodeId | null }
   | { readonly kind: "forget"; readonly address: string }
   | { readonly kind: "link"; readonly address: string; readonly report: LinkReport }
@@ -188,7 +191,8 @@ function reportReconnect(
   if (before.status?.nodeId !== next.status?.nodeId) return updated;
   const restarted = before.status?.bootId !== next.status?.bootId;
   if (before.lostAtMs === null || !(restarted || isUnavailable(before.verdict))) return updated;
-  // A new process has been running since before the dashboard reconnected, and its events follow.
+  // After a restart, date the line from the process's start rather than from our reconnect, so that
+  // it precedes the new process's events.
   const { lostAtMs } = before;
   const startedMs = atMs - (next.status?.uptimeMs ?? 0);
   const backMs = restarted && startedMs > lostAtMs ? startedMs : atMs;
@@ -248,7 +252,8 @@ function endLink(
   };
   const updated = withLink(state, next);
   if (!changed || link.nodeId === null || !isUnavailable(linkState)) return updated;
-  // Peers notice a dead process before the dashboard has tried to reconnect.
+  // Peers report a dead process before the dashboard has tried to reconnect. Mark this line as the
+  // cause of their events, so that the feed puts it first.
   const origin =
     linkState === "refused"
       ? { ...reporterOf(link), establishes: [OBSERVED.down(link.nodeId)] }
@@ -292,7 +297,8 @@ function applyEvents(
 
 function advanceClock(state: ClusterState, atMs: number): ClusterState {
   let next = { ...state, clockMs: atMs };
-  // After a stall of this process, timers fire before the messages that wait in its sockets are read.
+  // Mark no node as silent right after this process has stalled: timers fire before the messages
+  // waiting in its sockets are read.
   const wasStalled = atMs - state.clockMs >= STALLED_AFTER_MS;
   for (const link of wasStalled ? [] : state.links.values()) {
     const lastMessageMs = link.lastMessageMs ?? link.sinceMs;
@@ -322,12 +328,14 @@ function withLink(state: ClusterState, link: NodeLink): ClusterState {
 }
 
 /**
- * Forgets the cluster's past if `status` shows that the node of `link` has a new data directory,
- * and no other node is still connected.
+ * Discards the recorded state if the cluster seems to have been rebuilt (deleted and created
+ * again): `status` shows that the node has a new data directory, and no other node is still
+ * connected.
  */
 function forgetIfRebuilt(state: ClusterState, link: NodeLink, status: NodeStatus): ClusterState {
   const links = [...state.links.values()];
-  // The new cluster may use other ports and, if it is local, be found first at a node of a new name.
+  // Also compare with the nodes that are down: the new cluster may use other ports and, if it is
+  // local, the first node to reply may have a new name.
   const isLocal = state.local.some(({ address }) => address === link.address);
   const old = [link, ...links.filter(({ verdict: linkState }) => linkState === "refused")]
     .flatMap((one) => one.status ?? [])
@@ -343,7 +351,8 @@ function forgetIfRebuilt(state: ClusterState, link: NodeLink, status: NodeStatus
   return {
     ...state,
     links: new Map(links.map((one) => [one.address, { ...one, status: null, lostAtMs: null }])),
-    // Terms and indexes start again, so the old lines must not order or absorb new ones.
+    // Terms and indexes restart in the new cluster, so new lines must not be causally ordered
+    // against old lines, or merged into them.
     feed: state.feed.map((line) => ({ ...line, origin: null, committed: null })),
     samples: [],
     entries: new Map(),
@@ -355,7 +364,10 @@ function forgetIfRebuilt(state: ClusterState, link: NodeLink, status: NodeStatus
   };
 }
 
-/** Notes the rebuild once most voters have new data directories. One alone may have lost its disk. */
+/**
+ * Reports the rebuild once most voters have new data directories. A single new directory may only
+ * mean that one node lost its disk.
+ */
 function reportRebuild(state: ClusterState, { clusterId }: NodeStatus, atMs: number): ClusterState {
   const { formerVoters, links } = state;
   if (formerVoters === null) return state;
@@ -366,7 +378,8 @@ function reportRebuild(state: ClusterState, { clusterId }: NodeStatus, atMs: num
   const renewed = new Set(
     statuses.map(({ nodeId }) => nodeId).filter((id) => formerVoters.has(id)),
   );
-  // The new cluster may be smaller than the old one.
+  // A leader with a new data directory also proves the rebuild, because the new cluster may be
+  // smaller than the old one.
   const hasLeader = statuses.some(
     ({ role, nodeId }) => role === "leader" && (formerVoters.get(nodeId) ?? null) !== null,
   );

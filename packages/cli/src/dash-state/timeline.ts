@@ -22,7 +22,10 @@ export interface LeaderPeriod {
 export interface Timeline {
   readonly rolePeriods: readonly RolePeriod[];
   readonly leaderPeriods: readonly LeaderPeriod[];
-  /** The first committed entry seen of each term. Nodes report only the tails of their logs. */
+  /**
+   * For each term, the first committed entry that was seen. It is remembered here, because nodes
+   * report only the tails of their logs.
+   */
   readonly termStarts: readonly { readonly index: LogIndex; readonly term: Term }[];
 }
 
@@ -30,7 +33,10 @@ export const EMPTY_TIMELINE: Timeline = { rolePeriods: [], leaderPeriods: [], te
 
 const CHANGES_MAX = 300;
 
-/** Unchanged lists keep their identity. */
+/**
+ * Adds the changes in `report`. Unchanged lists are returned as the same objects, so callers can
+ * compare them by reference.
+ */
 export function extendTimeline(before: Timeline, report: ClusterReport, atMs: number): Timeline {
   const { rolePeriods, leaderPeriods, termStarts } = before;
   if (rolePeriods.length === 0 && report.members.length === 0) return before;
@@ -60,7 +66,10 @@ const ROLE_EVENTS: ReadonlySet<FeedLine["kind"]> = new Set([
   "steppedDown",
 ]);
 
-/** A node's first role began before the dashboard opened. Its past events, if any, say when. */
+/**
+ * Backdates each node's first role period, which began before the dashboard opened, using the
+ * node's past events if there are any.
+ */
 export function withEarlierStarts(timeline: Timeline, feed: readonly FeedLine[]): Timeline {
   const rolePeriods = timeline.rolePeriods.map((period, _, all) => {
     if (period.term === null || all.find(({ id }) => id === period.id) !== period) return period;

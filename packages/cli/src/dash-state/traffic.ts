@@ -21,7 +21,10 @@ export interface TrafficSample {
   readonly atMs: number;
   readonly writesPerSecond: number | null;
   readonly readsPerSecond: number | null;
-  /** The leader's latencies. It keeps reporting old ones while idle; here they are null then. */
+  /**
+   * The leader's latencies. Null while there are no writes, although an idle leader keeps reporting
+   * its old values.
+   */
   readonly commitP50Ms: number | null;
   readonly commitP99Ms: number | null;
   readonly persistP50Ms: number | null;
@@ -59,7 +62,7 @@ function takeSample(
   const live = [...links].flatMap(({ verdict: linkState, status }) =>
     linkState === "live" ? (status ?? []) : [],
   );
-  // Behind a load balancer, one node reports on two links.
+  // Remove duplicates: behind a load balancer, the same node reports on two links.
   const statuses = live.filter(
     (status) => status === live.find(({ bootId }) => bootId === status.bootId),
   );
@@ -73,7 +76,8 @@ function takeSample(
     });
     const before = last?.counters.get(status.bootId);
     if (before !== undefined && seconds > 0) {
-      // Every node applies every write, but a node that is catching up does so in a burst.
+      // Prefer the leader's write rate. Every node applies every write, but one that is catching up
+      // does so in a burst.
       const applied = Math.max(0, status.writesApplied - before.writesApplied);
       if (leader === null || status === leader) writes = Math.max(writes ?? 0, applied / seconds);
       reads = (reads ?? 0) + Math.max(0, status.readsServed - before.readsServed) / seconds;

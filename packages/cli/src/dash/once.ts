@@ -19,7 +19,10 @@ const ONCE_WAIT_MS = 1_500;
 const ONCE_ROWS = 24;
 const PICTURE = { columns: 120, rows: 36 } as const;
 
-/** Nodes report no past traffic, so a picture's graphs need this long to be filled. */
+/**
+ * How long traffic is sampled to fill the graphs of an SVG picture, since nodes report no past
+ * traffic.
+ */
 const SAMPLING_MS = 6_000;
 
 const EXIT_UNREACHABLE = 4;
@@ -76,7 +79,10 @@ function sampledMs(samples: readonly TrafficSample[]): number {
   return first === undefined ? 0 : (samples.at(-1) ?? first).atMs - first.atMs;
 }
 
-/** Shortens the graphs' time axis to the sampled period, in even seconds so that its half is round. */
+/**
+ * Shortens the graphs' time axis to the sampled period. Uses an even number of seconds, so that the
+ * midpoint is a whole number.
+ */
 function withFilledGraphs(model: ScreenModel): ScreenModel {
   const { view } = model;
   const spanMs = 2000 * Math.floor(sampledMs(view.traffic.samples) / 2000);

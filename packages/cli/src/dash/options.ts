@@ -19,7 +19,7 @@ export interface DashOptions extends Pick<
   readonly once: boolean;
   /** With `once`: receives the frame as an SVG, and nothing is printed. */
   readonly savePicture?: (svg: string) => void;
-  /** With `once`: receives a note on what takes time. */
+  /** With `once`: receives progress messages during slow steps. */
   readonly onProgress?: (text: string) => void;
   /** With `savePicture` and `replay`: the picture is an animation of the last election. */
   readonly animate?: boolean;

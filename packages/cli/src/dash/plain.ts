@@ -12,9 +12,15 @@ export interface PlainLogOptions {
   readonly write: (line: string) => void;
 }
 
-/** A printed line cannot move, so each waits this long for its causes and repeats. */
+/**
+ * How long a line is held back before printing, so that its causes can be printed first and its
+ * repeats merged into it.
+ */
 const HOLD_MS = 1_000;
-/** How long a line waits for a cause that is known to be missing. A killed node never reports it. */
+/**
+ * How long a line is held back if an event that caused it is known to be missing. The wait is
+ * bounded, because a killed node never reports that event.
+ */
 const HOLD_MAX_MS = 5_000;
 
 /**
@@ -26,7 +32,7 @@ export class PlainLog {
   /** The numbers of the printed lines that are still in the feed. */
   #written: ReadonlySet<number> = new Set();
   #summary = "";
-  /** Summaries that wait for the events that led to them. */
+  /** Summaries that are held back until the events that led to them have been printed. */
   readonly #heldSummaries: { readonly atMs: number; readonly text: string }[] = [];
 
   constructor(options: PlainLogOptions) {

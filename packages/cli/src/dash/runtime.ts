@@ -39,7 +39,10 @@ export class DashRuntime {
   readonly #timers: NodeJS.Timeout[] = [];
   readonly #closed = new AbortController();
   readonly #quit: PromiseWithResolvers<ExitReason> = Promise.withResolvers<ExitReason>();
-  /** For the streams and for requests to a single node, which work whatever its cluster is. */
+  /**
+   * The client for status streams and single-node requests. These are not tied to one cluster, so
+   * this client is never replaced.
+   */
   #client: QuorateClient | null = null;
   #streams: ClusterSubscriber | null = null;
   #load: DemoLoad | null = null;
@@ -97,7 +100,8 @@ export class DashRuntime {
       this.#includesPastEvents,
     );
     dashboard.onChange(() => void this.#lookUp());
-    // Without keys, nobody can ask for an election later.
+    // Collect elections for replay only in the interactive dashboard, where the user can request
+    // one.
     if (this.#includesPastEvents && !this.#options.once) {
       dashboard.onChange(() => this.#episodes.observe());
     }
@@ -132,7 +136,10 @@ export class DashRuntime {
     await commandsEnded;
   }
 
-  /** On a slow cluster, a session's own entries would delay the write and crowd it out of sight. */
+  /**
+   * Writes a key. On a cluster in slow mode (`up --slow`) it uses no client session, whose extra
+   * log entries would delay the write and push it off the screen.
+   */
   async #write(key: string, value: string): Promise<StatusMessage> {
     if (!this.#traces.isFollowing) {
       return await writeKey(this.#requests.get(), key, value, this.#closed.signal);
@@ -150,7 +157,10 @@ export class DashRuntime {
     this.dashboard.animate(frameMs, this.#traces.isFollowing);
   }
 
-  /** Follows the local nodes, which a rebuild may have moved, and lets go of removed members. */
+  /**
+   * Subscribes to local nodes at new addresses, as after the cluster was recreated, and
+   * unsubscribes from removed members.
+   */
   async #followAddresses(): Promise<void> {
     const { dashboard } = this;
     await dashboard.tasks.refreshLocal();
@@ -169,7 +179,8 @@ export class DashRuntime {
   }
 
   /**
-   * Fetches the page's data at once after a key press. Refreshes use at most a tenth of the time.
+   * Fetches the current page's data, immediately after a key press. Between refreshes it pauses ten
+   * times as long as the last fetch took.
    */
   async #lookUp(): Promise<void> {
     const { ui, cluster } = this.dashboard;
@@ -187,8 +198,9 @@ export class DashRuntime {
     const { selected, lookups } = this.dashboard.model();
     if (selected === null) return;
     this.#lookup.isInFlight = true;
-    // History is read from the newest state. After that, the lookup client could no longer read
-    // from a lagging node.
+    // Use the general client for history, which is read from the newest state. A client never reads
+    // older revisions than it has seen, so the lookup client could then no longer read from a
+    // lagging node.
     const client =
       ui.page === "history" ? this.#requests.get() : this.#lookupClient.clientFor(selected);
     const found = await lookUp(client, ui, selected, lookups);

@@ -1,7 +1,7 @@
 /*
- * The deployment files that run `quorate archive`. The archiver does not start until the operator
- * has added its credentials and its variables to its folder. It gets only those two files, and
- * never the cluster key.
+ * The deployment files that run `quorate archive`, the continuous backup. The archiver does not
+ * start until the operator has added a credentials file and an environment file to its folder. It
+ * gets only those two files, and never the cluster key.
  */
 import type { GeneratedFile } from "./deployment.ts";
 import { CONFIG_FOLDER, STATE_FOLDER } from "./deployment.ts";
@@ -26,7 +26,10 @@ function archiveCommand(expand: (variable: string) => string, credentials: strin
   return `quorate archive ${expand("ARCHIVE_TARGET")} --retention ${expand("ARCHIVE_RETENTION")} --http-listen ${expand("ARCHIVE_HTTP_LISTEN")} --credentials ${credentials}/${CREDENTIALS}`;
 }
 
-/** For `sh -c`. The image's QUORATE_CONFIG names a file that only the nodes have. */
+/**
+ * The container's script, for `sh -c`. It clears the image's QUORATE_CONFIG, which names a file
+ * that only the nodes have.
+ */
 const CONTAINER_SCRIPT = `set -ae; QUORATE_CONFIG=; . ${INSTALLED_FOLDER}/${VARIABLES}; ${SHELL_DEFAULTS}; exec ${archiveCommand((variable) => `"$${variable}"`, INSTALLED_FOLDER)}`;
 
 export const ARCHIVER_GITIGNORE: GeneratedFile = {
@@ -99,8 +102,8 @@ export const ARCHIVER_SERVICE: string = `  # The continuous backup. It starts on
 `;
 
 /**
- * The archiver's labels differ from the nodes', so that their Services, disruption budget and
- * rollout do not select it.
+ * The archiver's Kubernetes manifests. Its labels differ from the nodes', so that their Services,
+ * disruption budget and rollout do not select it.
  */
 export function archiverManifests(
   clusterId: string,

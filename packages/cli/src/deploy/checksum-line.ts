@@ -23,7 +23,10 @@ export function recordedChecksum(text: string): string | null {
   return LINE.exec(text)?.[1] ?? null;
 }
 
-/** JSON has no comments, so it gets a field, which its reader must ignore. */
+/**
+ * Returns the file's text with a checksum comment. JSON has no comments, so it gets a `__comment`
+ * field, which its reader must ignore.
+ */
 export function withChecksum({ path, text }: GeneratedFile): string {
   const line = `${LABEL} ${computeChecksum(text)}`;
   return path.endsWith(".json")

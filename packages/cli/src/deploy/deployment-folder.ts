@@ -27,7 +27,10 @@ export interface WrittenFile {
   readonly newPath?: string;
 }
 
-/** The folder of `quorate new`. It may be left from an earlier run, finished or not. */
+/**
+ * The folder that `quorate new` writes its files to. It may exist from an earlier run, finished or
+ * not.
+ */
 export class DeploymentFolder {
   readonly path: string;
   /** The contents of its configuration file. Null if it has none yet. */
@@ -43,7 +46,8 @@ export class DeploymentFolder {
     if (key !== null) this.#requireCluster(KEY_FILE, this.#clusterOfKey(key));
     if (this.settings === null) return;
     this.#requireCluster(CONFIG_FILE, this.settings["cluster-id"]);
-    // The key is written first, so it was removed, or the folder came from version control.
+    // The key is written before the configuration. So a missing key was deleted, or the folder came
+    // from version control.
     if (key === null) {
       throw new CommandError("localConflict", `${path} has a configuration, but no ${KEY_FILE}`, {
         why: ["a new key would not fit a cluster that was started with the old one"],
@@ -68,7 +72,10 @@ export class DeploymentFolder {
     return `${stats?.uid ?? process.geteuid?.() ?? 0}:${stats?.gid ?? process.getegid?.() ?? 0}`;
   }
 
-  /** Without the byte-order mark and the CR LF that an editor or a checkout may have added. */
+  /**
+   * Returns a file's text, or null if it is missing. Strips the byte-order mark and normalizes the
+   * CR LF that an editor or a checkout may have added.
+   */
   read(name: string): string | null {
     const path = join(this.path, name);
     const bytes = withFileErrorsOrNull(path, "read", () => readFileSync(path));
@@ -107,7 +114,10 @@ export class DeploymentFolder {
     return isSame ? { path: CONFIG_FILE, outcome: "kept" } : this.#replace(CONFIG_FILE, text);
   }
 
-  /** Whether the file was edited, and the edit started from another generated text or overrides a flag. */
+  /**
+   * Whether the user's edits conflict with the newly generated `file`: they are based on a
+   * different generated text, or they override a command-line flag.
+   */
   conflictsWith(file: GeneratedFile): boolean {
     const old = this.read(file.path);
     if (old === null || file.belongsToUser === true) return false;

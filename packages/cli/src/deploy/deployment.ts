@@ -25,7 +25,10 @@ export interface Deployment {
   readonly nodes: readonly PlannedNode[];
   /** The port of etcd's API, or null for none. Nodes that share a host count up from it. */
   readonly etcdPort: number | null;
-  /** The nodes that keep a systemd unit with their name, even if they no longer share a host. */
+  /**
+   * The nodes whose systemd unit has the node's name in it, as is needed on a shared host. They
+   * keep that unit even if they no longer share a host.
+   */
   readonly namedUnits?: ReadonlySet<NodeId>;
 }
 
@@ -34,8 +37,9 @@ export interface GeneratedFile {
   readonly path: string;
   readonly text: string;
   /**
-   * Whether it must agree with the nodes and the image for the printed steps to be safe. If such a file
-   * was edited and its generated text changes, `--update` stops. Any other gets a warning.
+   * Whether the file must match the node list and the image for the printed deployment steps to be
+   * safe. If the user has edited a file and its generated text changes, `--update` stops if this is
+   * true, and otherwise only warns.
    */
   readonly mustBeCurrent: boolean;
   /** Whether an edited text overrides a flag of this command. That is a conflict even if `text` is unchanged. */

@@ -84,7 +84,8 @@ function normalizeAddress(text: string): Address | null {
   if (address === null) return null;
   const { host, port } = address;
   if (isIP(host) === 6) {
-    // A zone names an interface of one machine, and means nothing on the others.
+    // Rejects an IPv6 zone (`%eth0`): it names an interface of one machine, and means nothing on
+    // the others.
     const short = URL.parse(`tcp://[${host}]`)?.hostname.slice(1, -1);
     return short === undefined ? null : { host: short, port };
   }
@@ -116,7 +117,10 @@ function rejectMixedLoopback(nodes: readonly PlannedNode[]): void {
   });
 }
 
-/** What makes this layout less safe than its size suggests. */
+/**
+ * Warnings about node counts and shared hosts that make the cluster less fault-tolerant than its
+ * size suggests.
+ */
 export function layoutWarnings(nodes: readonly PlannedNode[]): string[] {
   const count = nodes.length;
   const warnings: string[] = [];

@@ -17,11 +17,17 @@ import { CommandError } from "../shell/errors.ts";
 import type { GeneratedFile } from "./deployment.ts";
 import { CONFIG_FILE, CONFIG_FOLDER, DEFAULT_PORT, HTTP_PORT, STATE_FOLDER } from "./deployment.ts";
 
-/** The build context. It is a folder of its own, so that the key never reaches a builder. */
+/**
+ * The Docker build context. It is a folder of its own, so that the cluster key is never sent to an
+ * image builder.
+ */
 export const IMAGE_FOLDER = "image";
 export const TARBALL: string = `${IMAGE_FOLDER}/quorate.tgz`;
 
-/** Below the volume's root, which may belong to another user or hold lost+found. */
+/**
+ * A subdirectory of the volume, because the volume's root may belong to another user or hold
+ * lost+found.
+ */
 export const CONTAINER_DATA_DIRECTORY: string = `${STATE_FOLDER}/data`;
 
 /** The user `node` of the base image. */
@@ -48,10 +54,9 @@ ENTRYPOINT ["quorated"]
 };
 
 /**
- * Packs the package that this command runs from, so that the image has the same version and its
- * build needs no registry but that of the base image. A different package that was there is
- * kept as `FILE.old`, because going back needs it.
- *
+ * Packs the npm package that this command runs from, so that the image has the same version and its
+ * build needs no registry but that of the base image. An existing, different tarball is kept as
+ * `FILE.old`, because a rollback needs it.
  * @throws CommandError `failed`.
  */
 export async function packThisPackage(folder: string): Promise<void> {

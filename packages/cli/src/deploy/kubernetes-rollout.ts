@@ -4,7 +4,10 @@ import { type KubernetesTarget, OVERLAY_FILE, ROLLOUT_FILE } from "./kubernetes.
 import { quoteForShell } from "../shell/shell-word.ts";
 import { IMAGE_FOLDER } from "./image.ts";
 
-/** The script's functions. Those that `await` calls run without `set -e`, so they chain their commands. */
+/**
+ * The rollout script's shell functions. `set -e` has no effect in those that the script's `await`
+ * function calls, so they chain their commands with `&&`.
+ */
 const FUNCTIONS = String.raw`kube() { kubectl -n "$namespace" "$@"; }
 field() { kube get "$1" -o "jsonpath=$2"; }
 admin() { kube exec "service/$name" -c quorate -- quorate "$@"; }
@@ -155,8 +158,9 @@ interface RolloutTarget extends KubernetesTarget {
 }
 
 /**
- * Commands that start the pods, or that bring those in `running` up to date. Surplus members must have left.
- * Comments are for the user to act on before any command.
+ * Shell commands that start the pods, or that update those in `running`. The nodes of pods that
+ * will be removed must already have left the cluster. Lines that start with `#` are instructions
+ * for the user to follow before running any command.
  */
 export function podCommands(
   { clusterId, nodes }: Deployment,
@@ -171,7 +175,8 @@ export function podCommands(
       ? `docker push ${quoteForShell(image)}`
       : `# run the docker build below and load ${image} into the cluster, or name a registry: --update --image REGISTRY/${image}`,
   ];
-  // The guard is optional, because it needs administrator rights and a recent Kubernetes version.
+  // The admission policies may fail to apply, because they need administrator rights and a recent
+  // Kubernetes version. That is only a warning.
   const guard = `{ kubectl apply -f ${file(GUARD_FILE)} || echo 'warning: nothing guards against kubectl scale'; }`;
   if (running.length === 0) {
     return [
@@ -180,7 +185,7 @@ export function podCommands(
       `${kubectl} create secret generic ${clusterId} --from-file=${file(KEY_FILE)}`,
       `kubectl apply -k ${quoteForShell(folder)}`,
       guard,
-      // No pod is ready before `init`.
+      // Wait for Running rather than Ready, because no pod is ready before `quorate init`.
       `${kubectl} wait statefulset/${clusterId} --for=jsonpath='{.status.replicas}'=${nodes.length}`,
       `${kubectl} wait pod -l app.kubernetes.io/name=quorate,app.kubernetes.io/instance=${clusterId} --for=jsonpath='{.status.phase}'=Running --timeout=5m`,
     ];

@@ -19,12 +19,12 @@ export const KUBERNETES_FILE = "kubernetes.yaml";
 export const OVERLAY_FILE = "kustomization.yaml";
 export const ROLLOUT_FILE = "rollout.sh";
 
-/** What the base sets, and the overlay offers to change. */
+/** The defaults in the Kustomize base, which the user can change in the overlay. */
 const POD_DEFAULTS = { memory: "1Gi", storage: "10Gi" } as const;
 
 const CLIENT_SUFFIX = "-client";
 
-/** A StatefulSet's name gets a suffix of 11 characters in a label, which holds 63. */
+/** At most 52 characters: Kubernetes appends 11 to a StatefulSet's name in a label, which holds 63. */
 const SET_NAME = /^[a-z](?:[a-z\d-]{0,50}[a-z\d])?$/u;
 const NAMESPACE = /^[a-z\d](?:[a-z\d-]{0,61}[a-z\d])?$/u;
 
@@ -183,15 +183,18 @@ spec:
     - { name: quorate, port: ${DEFAULT_PORT} }${etcd}`;
 }
 
-/** Without the list of nodes, because adding or removing one needs no restart of the others. */
+/**
+ * A hash of the settings, which marks the pods as outdated when it changes. It omits the list of
+ * nodes, because adding or removing one needs no restart of the others.
+ */
 function settingsDigest(settings: Readonly<Record<string, unknown>>): string {
   const text = JSON.stringify({ ...settings, "initial-cluster": undefined });
   return createHash("sha256").update(text).digest("hex").slice(0, 16);
 }
 
 /**
- * The names in the `tls-names` setting, and those of the client Service. None with an external CA,
- * with which that setting is rejected.
+ * The extra host names for a node's certificate: those in the `tls-names` setting, and those of the
+ * client Service. Empty with an external CA, because nodes then reject that setting.
  */
 function tlsNames(
   settings: Readonly<Record<string, unknown>>,

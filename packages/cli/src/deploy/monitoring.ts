@@ -9,7 +9,7 @@ import type { Deployment, GeneratedFile, PlannedNode } from "./deployment.ts";
 import { hostOf } from "./host-list.ts";
 import { packageRoot } from "./image.ts";
 
-/** In the package, and in a deployment's folder. */
+/** The folder of the monitoring files, both in the npm package and in a generated deployment. */
 const FOLDER = "monitoring";
 
 /** The package's alert rules and dashboard, and a configuration of Prometheus that uses the rules. */

@@ -71,9 +71,15 @@ export interface Request extends EtcdFlags {
 export interface Platform {
   readonly deployment: Deployment;
   readonly dataDirectory: string;
-  /** Its files, besides the key and `configuration`. */
+  /**
+   * The platform's files to generate, besides the cluster key and the configuration file, whose
+   * text is `configuration`.
+   */
   readonly files: (configuration: string) => GeneratedFile[];
-  /** Commands that start the nodes which are not in `running`, and those that moved. */
+  /**
+   * Shell commands that start the nodes that are not in `running`, and those whose address has
+   * changed.
+   */
   readonly start: (running: readonly PlannedNode[]) => string[];
   /** Commands that restart a running node with changed files. None if `start` does that. */
   readonly restart: (node: PlannedNode) => string[];
@@ -81,13 +87,13 @@ export interface Platform {
   readonly moved?: readonly PlannedNode[];
   /** The command that stops a removed node. Absent if `start` does that. */
   readonly stop?: (node: PlannedNode) => string;
-  /** The URLs of etcd's API. Empty without it. */
+  /** The URLs of the etcd API. Empty if that API is disabled. */
   readonly etcdEndpoints: readonly string[];
   /** Runs the command `quorate` as the admin. */
   readonly admin: string;
   /**
-   * The commands that wait for health in an update. Used where `admin` may run the CLI of 0.2.0,
-   * whose wait never ends while the store is nearly full.
+   * The commands that wait for a healthy cluster during an update. Set where `admin` may run the
+   * CLI of release 0.2.0, whose wait never ends while the store is nearly full.
    */
   readonly waitInUpdate?: readonly string[];
   /** What the user should know about this folder, once it is written. */
@@ -104,7 +110,8 @@ export function detectPlatform(folder: DeploymentFolder): PlatformName | null {
   const hasContainerData = folder.settings["data-dir"] === CONTAINER_DATA_DIRECTORY;
   const hasUnit = folder.read("quorate.service") !== null;
   if (hasUnit || (!hasContainerData && folder.read(DOCKERFILE.path) === null)) return "hosts";
-  // The user has deleted the file, to have it written again.
+  // The user has deleted the Compose or Kubernetes file to have it regenerated, so infer the
+  // platform from the addresses.
   return folder.nodes.some(({ address }) => address.includes(".svc")) ? "kubernetes" : "compose";
 }
 
@@ -203,7 +210,8 @@ function kubernetes(request: Request, folder: DeploymentFolder): Platform {
   const image = request.image ?? before.image ?? `quorate:${SOFTWARE_VERSION}`;
   const nodes = planPods(clusterId, namespace, nodeCount(request, folder));
   const deployment = { clusterId, nodes, etcdPort: containerEtcdPort(request, folder) };
-  // An earlier run may have put the image in the manifest already.
+  // `hasNewImage` follows the flag, not the manifest: an earlier run may have put the new image
+  // there already.
   const target = {
     namespace,
     image,
@@ -235,12 +243,15 @@ function kubernetes(request: Request, folder: DeploymentFolder): Platform {
     etcdEndpoints: etcdUrls(deployment, () => deployment.etcdPort),
     // kubectl prefers a pod that is ready.
     admin: `kubectl -n ${namespace} exec service/${clusterId} -- quorate`,
-    // The rollout script ends with that wait.
+    // The rollout script already ends by waiting for a healthy cluster.
     waitInUpdate: [],
   };
 }
 
-/** For an existing folder, whose manifest had the image `before`. */
+/**
+ * Warns if the pods of an existing deployment will not be upgraded. `before` is the image in its
+ * current manifest.
+ */
 function imageWarnings({ image, update }: Request, before: string | null): string[] {
   if (before === null) return [];
   if (image === undefined || update !== true) {
@@ -282,7 +293,10 @@ function configuredEtcdPort({ settings }: DeploymentFolder): number | null {
   return typeof listen === "string" ? (parseAddress(listen)?.port ?? Number(listen)) : null;
 }
 
-/** The port of etcd's API, or null for none. A folder that has the API keeps it. */
+/**
+ * The port of the etcd API, or null if it is disabled. An existing deployment that has the API
+ * keeps its port.
+ */
 function chooseEtcdPort(flags: EtcdFlags, folder: DeploymentFolder): number | null {
   const before = configuredEtcdPort(folder);
   if (before !== null && (flags.etcdPort ?? before) !== before) {
@@ -301,7 +315,7 @@ function etcdUrls({ nodes }: Deployment, portAt: (node: PlannedNode) => number |
   });
 }
 
-/** The nodes of a deployment on hosts whose address is new. */
+/** The nodes that an update of a systemd deployment adds, or moves to a new address. */
 interface HostChanges {
   readonly added: readonly PlannedNode[];
   /** Moved nodes that may still be serving. They restart one at a time. */
@@ -344,8 +358,8 @@ function outageWarnings({ atOnce }: HostChanges): string[] {
 }
 
 /**
- * A unit's name is also that of its data directory, so a node must keep its unit, and no other may take it.
- *
+ * A systemd unit's name is also the name of its data directory, so a node must keep its unit, and
+ * no other node may take that unit over.
  * @throws CommandError `localConflict`.
  */
 function rejectUnitChanges(before: Deployment, after: Deployment): void {

@@ -8,7 +8,7 @@ import { HTTP_PORT } from "./deployment.ts";
 import { hostOf } from "./host-list.ts";
 import { httpPortOf } from "./systemd.ts";
 
-/** What the files of a folder were written from. */
+/** The inputs from which a deployment folder's files were generated. */
 interface GeneratorInputs {
   readonly deployment: Deployment;
   readonly settings: Readonly<Record<string, unknown>>;
@@ -112,7 +112,10 @@ function manifestParts(text: string, { deployment, settings }: GeneratorInputs):
   ];
 }
 
-/** A setting that only the ConfigMap has would be lost when that is written again. */
+/**
+ * Whether the configuration file has every setting of the ConfigMap. Any other setting is a user's
+ * edit, which regenerating the ConfigMap would lose.
+ */
 function isSubsetOfSettings(configMapJson: string, settings: GeneratorInputs["settings"]): boolean {
   try {
     const entries = Object.entries(JSON.parse(configMapJson) as object);

@@ -1,20 +1,23 @@
 import { CONFIG_FILE, CONFIG_FOLDER, KEY_FILE } from "./deployment.ts";
 
 /**
- * Replaces `StateDirectory`, with which systemd renames the directory to or from `/var/lib/private`.
- * That fails on a mount point, and the next start can then get an empty directory. The runtime
- * directory supplies the user id, because a minimal host cannot resolve a dynamic user's name.
+ * An `ExecStartPre` line that prepares the data directory. It is used instead of `StateDirectory`,
+ * with which systemd renames the directory to or from `/var/lib/private`. That rename fails on a
+ * mount point, and the next start can then get an empty directory. The owner is copied from the
+ * runtime directory, because a minimal host cannot resolve a dynamic user's name.
  */
 function prepareData(unit: string): string {
   const old = `private/${unit}`;
   const steps = [
     "cd /var/lib",
-    // A broken link may lead to a disk that is not mounted. Only the one that systemd made can go.
+    // A dangling symlink may point to a disk that is not mounted. Only the symlink that systemd
+    // created is safe to remove.
     `for path in private ${old} ${unit}`,
     "do if [ -e $$path ] || [ ! -L $$path ]; then continue; fi",
     `if [ "$$(readlink $$path)" = ${old} ]; then rm $$path; continue; fi`,
     'echo "error: /var/lib/$$path is a link to a missing directory: mount its disk"; exit 1; done',
-    // The unit retries while the operator moves the files, so it has to wait for the last one.
+    // systemd keeps retrying the start while the operator moves the data, so fail until the last
+    // file has left the old directory.
     `if [ ! ${old} -ef ${unit} ] && ls -A ${old} 2>/dev/null | grep -qvx lost+found`,
     `then echo "error: the data is still in /var/lib/${old}: move all its files to /var/lib/${unit}, or elsewhere if they are outdated or already copied"; exit 1; fi`,
     `mkdir -p ${unit}`,

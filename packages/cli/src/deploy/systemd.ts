@@ -16,8 +16,9 @@ export function portOf({ address }: PlannedNode): number {
 }
 
 /**
- * The name of a node's systemd unit. A node that is alone on its host can use the shared unit,
- * because it finds its name from the host's addresses.
+ * The name of a node's systemd unit. A node that is alone on its host can use the unit file that
+ * all such hosts share, `quorate.service`, because it derives its node name from the host's
+ * addresses.
  */
 export function unitName(node: PlannedNode, { nodes, namedUnits }: Deployment): string {
   const isAlone = nodes.every(
@@ -27,9 +28,10 @@ export function unitName(node: PlannedNode, { nodes, namedUnits }: Deployment): 
 }
 
 /**
- * The nodes to which an earlier run gave a unit with their name. That includes a name that is used
- * again, because the next run could not tell the old file from a new one. The file of a node that is
- * alone on its host does not count if 0.2.0 wrote it: that release went on with the shared unit.
+ * The nodes for which an earlier run generated a unit `quorate-NAME.service`. That includes a new
+ * node that reuses such a name, because the next run could not tell the old unit file from a new
+ * one. A file that release 0.2.0 wrote does not count for a node that is now alone on its host:
+ * that release switched such a node to `quorate.service`.
  */
 export function findNamedUnits(
   earlier: Deployment,
@@ -88,9 +90,10 @@ export function httpPortOf(node: PlannedNode, deployment: Deployment): number {
 export type OwnEtcdPorts = ReadonlyMap<string, number>;
 
 /**
- * A node keeps the port that its unit has, so that it stays the same when other nodes come and go.
- *
- * @throws CommandError `usage` if a node that is alone on its host needs the port for something else.
+ * Assigns the etcd API ports. A node keeps the port in its existing unit file, so that it stays the
+ * same when other nodes are added or removed.
+ * @throws CommandError `usage` if a node that is alone on its host needs the port for something
+ * else.
  */
 export function ownEtcdPorts(
   deployment: Deployment,
@@ -126,7 +129,10 @@ function etcdFlag({ name }: PlannedNode, etcdPorts: OwnEtcdPorts): string {
   return etcdPorts.has(name) ? ` --etcd-listen ${etcdPorts.get(name)}` : "";
 }
 
-/** With `addsEtcd`, the units that lack their port for etcd's API are written again. */
+/**
+ * The systemd unit files. With `addsEtcd` (the etcd API is being enabled), the per-node units must
+ * be regenerated, to get their etcd ports.
+ */
 export function unitFiles(
   deployment: Deployment,
   etcdPorts: OwnEtcdPorts,
@@ -149,7 +155,7 @@ interface Hosts {
   readonly folder: string;
 }
 
-/** Nothing supervises a node on this machine, so its user must stop it. */
+/** A node on a loopback address does not run under systemd, so the user is asked to stop it. */
 function stopByHand({ name }: PlannedNode): string {
   return `echo 'Stop the process of ${name} from another terminal, then press Enter.' && read -r reply`;
 }

@@ -27,8 +27,8 @@ export interface GlobalOptions {
   /** From `--timeout` or QUORATE_TIMEOUT; null: not given. */
   readonly givenTimeoutMs: number | null;
   /**
-   * `givenTimeoutMs`, or the default. The default grows once the cluster is known to be slow, so
-   * read this just before use.
+   * `givenTimeoutMs`, or the default. The default grows once the cluster turns out to run in slow
+   * mode (`--slow`), so read this just before use.
    */
   readonly timeoutMs: number;
   readonly output: OutputFormat;

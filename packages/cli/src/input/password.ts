@@ -28,7 +28,7 @@ export async function askSecret(
   }
 }
 
-/** Where a user's name and password are given. */
+/** The flag that gives the user's name, and the environment variable that gives the password. */
 type PasswordNames = Readonly<Record<"flag" | "variable", string>>;
 
 const DEFAULT_NAMES: PasswordNames = { flag: "--user", variable: "QUORATE_PASSWORD" };

@@ -1,7 +1,7 @@
 import { type Command, Option } from "commander";
 
 import { wholeNumberArgument } from "./command-line.ts";
-import { parseTime } from "./typed-time.ts";
+import { parseTime } from "./parse-time.ts";
 
 /**
  * Selects an earlier state of the store. At most one flag is set, and the state includes the

@@ -9,8 +9,9 @@ import { RecordText } from "./record-text.ts";
 export const ARGUMENT_HELP = "for a typed application: the argument, as JSON";
 
 /**
- * Joins a name and its JSON argument. A typed application accepts this text form, so the CLI need
- * not know whether the application is typed.
+ * Joins the name of a command or query and its JSON argument. A typed application (a user's state
+ * machine with named commands) accepts this text form, so the CLI need not know whether the
+ * application is typed.
  */
 export function joinCall(name: string, json: string | undefined): string {
   if (json === undefined) return name;
@@ -53,7 +54,8 @@ function toJson(result: unknown): string | undefined {
   try {
     return JSON.stringify(result, replaceForJson);
   } catch {
-    // JSON has no cycles, but the command has been applied, so this must not fail.
+    // The result may have cycles, which JSON cannot represent. The command has already been
+    // applied, so printing must not fail.
     return JSON.stringify(inspect(result));
   }
 }

@@ -1,8 +1,8 @@
 import type { Keys, QuorateClient } from "@quorate/client/lib";
 
 /**
- * Half of the most keys that one request may delete while the cluster has a member of an older
- * version.
+ * The keys deleted per request: half the limit that applies while the cluster has a member of an
+ * older version.
  */
 const BATCH_KEYS = 10_000;
 
@@ -19,7 +19,8 @@ export async function deleteInParts(
   let deleted = 0;
   let firstRevision: number | null = null;
   for (;;) {
-    // Read again for each batch: the deletes may cause an older revision to be compacted.
+    // Find each batch at the current revision, because the deletes may cause an older revision to
+    // be compacted.
     const batch = await firstKeys(client, keys);
     const change = await client.deleteRange(batch ?? keys);
     deleted += change.deleted;

@@ -85,7 +85,8 @@ export function describeKey(key: Uint8Array): string {
 /** Formats a key as arguments for a suggested command, with any flag that it needs. */
 export function formatKeyArguments(key: Uint8Array): string {
   const text = textOfBytes(key);
-  // An argument cannot contain NUL, and hints must not treat a stored key as a command.
+  // An argument cannot contain NUL. A key that contains "quorate " is encoded too, so that the
+  // hint's formatter does not mistake it for a command.
   if (key.includes(0) || text.includes("quorate ")) {
     return `--key-base64 ${Buffer.from(key).toString("base64")}`;
   }

@@ -29,7 +29,10 @@ export function holderTtlOption(): Option {
     .argParser(leaseTtlArgument);
 }
 
-/** The value of {@link holderTtlOption}. Its default outlasts a failover. */
+/**
+ * The TTL from {@link holderTtlOption}, or a default that is long enough for the lease to survive a
+ * leader failover.
+ */
 export function holderTtlMs(given: number | null): number {
   return given ?? scaleIfSlow(10_000);
 }

@@ -6,12 +6,16 @@ import type { CommandContext } from "../input/context.ts";
 import { sendRequest } from "../target/request.ts";
 import { scaleIfSlow } from "../connection/connection-settings.ts";
 
-/** A leader checks the size of its history four times a second. */
+/**
+ * Long enough for two of the leader's checks, four per second, of whether old key versions must be
+ * compacted.
+ */
 const COMPACTION_WAIT_MS = 600;
 
 /**
- * Whether the revision that would undo a write is compacted right away: to free space for this
- * write or others, to stay within `history-bytes`, or because the leader runs 0.2.
+ * Whether `revision`, which is needed to undo a write, is compacted right after that write. That
+ * happens to free space for writes, to stay within the setting `history-bytes`, or because the
+ * leader runs release 0.2.
  */
 export async function isSoonCompacted(
   context: CommandContext,
@@ -24,6 +28,6 @@ export async function isSoonCompacted(
       () => false,
       (error: unknown) => error instanceof RequestError && error.code === "compacted",
     );
-  // The write has succeeded, so no other failure may reach the user.
+  // The write has succeeded, so a failure of this probe must not be reported as an error.
   return sendRequest(context, { isWrite: false }, probe).catch(() => false);
 }

@@ -82,7 +82,8 @@ export async function readTransaction(
   if (mustReachEnd) await reader.expectEnd();
   const transaction = { compare: conditions, success, failure };
   rejectNoEffect(transaction, separatorLine);
-  // etcdctl needs an empty line after the third part, so its scripts have one.
+  // An empty success part may be a stray empty line, unless the input also ends with one. Scripts
+  // for etcdctl do, because it needs an empty line after the third part.
   if (success.length === 0 && failure.length > 0 && !isClosed) {
     throw extraEmptyLineError(separatorLine);
   }

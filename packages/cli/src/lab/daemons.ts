@@ -11,7 +11,7 @@ import { childDaemonProgram, daemonEnvironment } from "../local-cluster/processe
 import { runLabProgram } from "../process/lab-program.ts";
 import { ChildDaemon } from "../process/child-daemon.ts";
 
-/** The nodes that a story starts with: n1, n2, … */
+/** The cluster that a story (a scripted Raft lesson) starts with. Its nodes are n1, n2, … */
 export interface ClusterSetup {
   readonly voters: number;
   /** Extra nodes that run and wait to be added to the cluster. */
@@ -20,7 +20,10 @@ export interface ClusterSetup {
   readonly prepared?: {
     readonly currentTerm: Term;
     readonly logs: readonly (readonly Term[])[];
-    /** This entry is so large that it is replicated without those after it. */
+    /**
+     * The index of an entry that is made so large that it is replicated without the entries after
+     * it.
+     */
     readonly largeIndex?: LogIndex;
   };
   /** Gets a ten-minute election timeout, so that it stays leader while it is partitioned. */
@@ -28,9 +31,10 @@ export interface ClusterSetup {
   /** Runs at the speed of `quorate up --slow`. */
   readonly isSlow?: boolean;
   /**
-   * Keeps pre-votes and real election timeouts even in the animated player, and says whether it
-   * draws the pre-votes. For a story that is about pre-votes, or that relies on a timeout, such as
-   * that of a leader without a majority or of a snapshot transfer.
+   * If set, pre-votes and real election timeouts stay enabled even when the story is animated. The
+   * value says whether the animation draws the pre-votes. For a story that is about pre-votes, or
+   * that relies on a timeout, such as that of a leader without a majority or of a snapshot
+   * transfer.
    */
   readonly preVotes?: "shown" | "hidden";
   /**
@@ -46,8 +50,8 @@ const NODES_MAX = 9;
 /** Longer than the default, so that a busy machine causes no unscripted election. */
 const ELECTION_TIMEOUT_MS = 750;
 /**
- * A heartbeat resends an unanswered probe, so the interval is long enough for the reply to arrive
- * first.
+ * A heartbeat resends an unanswered AppendEntries probe. The interval is long enough for the reply
+ * to arrive first, which avoids such duplicates.
  */
 const PLAIN_FLAGS = ["--plain-elections", "--heartbeat-ms", "400"];
 const LONG_ELECTION_TIMEOUT_MS = 600_000;
@@ -81,7 +85,10 @@ export class Daemons {
     process.once("exit", this.#discard);
   }
 
-  /** A closed terminal exits the process without disposing, and a paused node cannot notice that. */
+  /**
+   * Kills the nodes and deletes their data. It also runs on exit: closing the terminal ends this
+   * process without disposing, and a paused node cannot notice that its parent is gone.
+   */
   readonly #discard = (): void => {
     for (const id of this.up) this.processOf(id).signal("SIGKILL");
     rmSync(this.#folder, { recursive: true, force: true, maxRetries: 3 });
@@ -116,7 +123,7 @@ export class Daemons {
     return daemon;
   }
 
-  /** Whether the node has recorded that a recovery replaced its lineage. */
+  /** Whether the node has recorded that a recovered cluster has superseded its own. */
   isReplaced(id: NodeId): boolean {
     return existsSync(join(this.#directoryOf(id), REPLACED_FILE));
   }
@@ -179,7 +186,8 @@ export class Daemons {
       stdio: ["ignore", "ignore", "pipe", "ipc"],
       onError: (text) => (this.lastError = `${id}: ${text.trim()}`),
       onEnd: (end, isExpected) => {
-        // Any other exit code is the node's own failure.
+        // Exit code 0 or a signal means that someone stopped the node. Any other exit code is the
+        // node's own failure.
         if (!isExpected && (end === 0 || typeof end === "string")) this.#killed.resolve(id);
       },
     });

@@ -9,7 +9,10 @@ import { cutsBetween, type LinkCut, rulesAt } from "../cluster/health/link-cuts.
 import type { ClusterSetup, Daemons } from "./daemons.ts";
 import type { NodeLogView } from "./log-picture.ts";
 
-/** By default, a gate drops every message of that type that the node sends. */
+/**
+ * A gate is an injected fault that filters messages. By default, it drops every message of the
+ * given type that the node sends.
+ */
 export type GateOptions = Partial<Gate> & Pick<Gate, "message">;
 
 export type ObservedNode = NodeStatus & { readonly entries: readonly DescribedEntry[] };
@@ -22,14 +25,14 @@ interface Polling {
 /** Timeout for a step that normally takes a second or two. */
 const STEP_TIMEOUT_MS = 30_000;
 const POLLING: Polling = { timeoutMs: STEP_TIMEOUT_MS, intervalMs: 40 };
-/** Nobody scripts the elections of slow nodes, so one may take many rounds. */
+/** For slow mode, in which elections follow real random timeouts and may take many rounds. */
 const SLOW_POLLING: Polling = { timeoutMs: 180_000, intervalMs: 200 };
 const ENTRIES_FETCHED = 16;
 
 /**
- * Observes and controls a story's cluster. Elections are scripted: a gate (a message filter) drops
- * each node's pre-votes until the story lets that node campaign. With plain elections, which have
- * no pre-votes, the story expires the node's election timer instead.
+ * Observes and controls the cluster of a story (a scripted Raft lesson). Elections are scripted: a
+ * gate (a message filter) drops each node's pre-votes until the story lets that node campaign. With
+ * plain elections, which have no pre-votes, the story expires the node's election timer instead.
  */
 export class LabCluster {
   readonly daemons: Daemons;
@@ -148,7 +151,10 @@ export class LabCluster {
     return this.letCampaign(id);
   }
 
-  /** Ends the election timeout of `id`. It sends its requests only once, so it must be connected. */
+  /**
+   * Expires the election timer of `id`. Waits for its peer connections first, because it sends its
+   * vote requests only once.
+   */
   async timeOut(id: NodeId): Promise<void> {
     await this.until(`${id} is connected`, () =>
       this.nodes.every(({ nodeId, peers }) =>

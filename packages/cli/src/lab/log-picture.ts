@@ -1,7 +1,7 @@
 import type { DescribedEntry, LogIndex, NodeStatus } from "@quorate/wire";
 import { fit, head, widthOf } from "../dash/text/format.ts";
 
-/** One node at one point in a story. For a node that is down, its last known state. */
+/** One node's state at one point in a lab scenario. For a node that is down, its last known state. */
 export interface NodeLogView extends Pick<
   NodeStatus,
   "nodeId" | "role" | "currentTerm" | "leaderId" | "commitIndex"
@@ -13,7 +13,10 @@ export interface NodeLogView extends Pick<
   readonly entries: readonly DescribedEntry[];
 }
 
-/** How the text of a prepared entry begins. */
+/**
+ * The text prefix of the entries with which a scenario prefills the logs. They are drawn as only
+ * their term.
+ */
 const TERM_ONLY = "put log=";
 
 /** Patterns that can appear in a picture, and their explanations for a newcomer. */
@@ -86,7 +89,7 @@ function formatCell({ entries, commitIndex }: NodeLogView, index: number): strin
 }
 
 function entryLabel({ kind, text }: DescribedEntry): string {
-  // A prepared entry shows only its term, as in the paper's figures.
+  // A prefilled entry shows only its term, as in the Raft paper's figures.
   if (text.startsWith(TERM_ONLY)) return "";
   if (text.startsWith("put ")) return `:${head(text.slice(4), LABEL_MAX_COLUMNS)}`;
   return { noop: ":no-op", joint: ":old+new", members: ":members" }[kind] ?? ":*";

@@ -19,7 +19,7 @@ export interface Passage {
   readonly text: string;
 }
 
-/** Receives a story's narration. */
+/** Receives the narration of a story (a scripted Raft lesson). */
 export interface NarrationSink {
   write(passage: Passage): void;
   /** The story does not advance until this resolves. */

@@ -26,7 +26,7 @@ export interface Story {
 export interface Simulation {
   readonly name: string;
   readonly rule: "with-rule" | "without-rule";
-  /** One for each of its scenes. */
+  /** One caption for each of the simulation's two phases. */
   readonly captions: readonly [string, string];
 }
 
@@ -65,20 +65,23 @@ export class StoryRunner extends LabCluster {
     return Promise.resolve();
   }
 
-  /** Sets the player's text for what happens next. */
+  /** Sets the animation's caption for what happens next. A no-op in text mode. */
   caption(_text: string, _options?: CaptionOptions): Promise<void> {
     return Promise.resolve();
   }
 
-  /** The player leaves out everything up to the next caption. */
+  /** Omits everything up to the next caption from the animation. A no-op in text mode. */
   skip(): Promise<void> {
     return Promise.resolve();
   }
 
-  /** The player forgets the old logs, whose indexes and terms a recovery uses again. */
+  /**
+   * Call after a recovery from a lost quorum. The animation discards the old logs, because the
+   * recovered cluster reuses their indexes and terms.
+   */
   newLineage(): void {}
 
-  /** The player draws a client's request to `id` that will be in no trace. */
+  /** Makes the animation draw a client's request to `id` that will not appear in any node's trace. */
   showRequest(_id: NodeId, _label: string): Promise<void> {
     return Promise.resolve();
   }
@@ -136,7 +139,7 @@ export class StoryRunner extends LabCluster {
     this.#narration.write({ kind: "check", text: claim });
   }
 
-  /** Returns the two scenes of the run. */
+  /** Runs the simulation, and returns the nodes' states after each of its two phases. */
   simulate({ name, rule }: Simulation): Promise<[NodeLogView[], NodeLogView[]]> {
     return runLabProgram("simulate", name, rule);
   }

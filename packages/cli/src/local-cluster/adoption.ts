@@ -9,7 +9,10 @@ import { wasStartedIn } from "./processes/process-folder.ts";
 import { observeProcess } from "../process/process-identity.ts";
 import type { RunFile } from "./folders/run-file.ts";
 
-/** A node that was started, or that was found running without a `run.json`. */
+/**
+ * A node that was started, or adopted: found running without a `run.json`, the file that records
+ * its process.
+ */
 export interface LaunchedNode {
   readonly id: NodeId;
   readonly run: RunFile;
@@ -41,8 +44,8 @@ async function findUnrecorded(
   await client.close();
   const observed = status === null ? null : observeProcess(status.pid);
   if (status === null || observed === null) return null;
-  // The same cluster may be running from another folder: this one may be a copy of an unknown
-  // original.
+  // Do not adopt a process that runs from another folder. This cluster's folder may be an
+  // undetected copy of that one, with the same ids.
   if (wasStartedIn(status.pid, dirname(node.dataDirectory)) === false) return null;
   return {
     pid: status.pid,
@@ -58,9 +61,8 @@ async function findUnrecorded(
 /**
  * Finds running processes of `nodes` that appear to be down only because their `run.json` is
  * missing, and writes that file. The caller must hold the cluster's lock.
- *
- * @throws CommandError `localConflict` for a copy of a cluster: any node that replies belongs to
- *   the original.
+ * @throws CommandError `localConflict` if the cluster's folder is a copy of another folder: any
+ * node that replies belongs to the original.
  */
 export async function adoptUnrecorded(
   cluster: LocalCluster,

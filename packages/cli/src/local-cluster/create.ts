@@ -48,7 +48,7 @@ export interface PortCheck {
   readonly existing: LocalCluster | null;
   /** Ports that count as free, because their nodes are about to stop. */
   readonly freed?: readonly number[];
-  /** The other ports that a new cluster needs. */
+  /** The HTTP and etcd ports that a new cluster also needs. */
   readonly sidePorts?: readonly number[];
 }
 
@@ -92,7 +92,8 @@ async function portConflictRemedies(
   const free = await findFreeBasePort(LOCAL_HOST, ports.length, (ports[0] ?? 0) + 100, reserved);
   const elsewhere = free === null ? [] : [`--base-port ${free}`];
   if (existing === null) {
-    // A whole command would lack the user's other flags, such as --secure and --from.
+    // Suggest only the flag, because a whole command would lack the user's other flags, such as
+    // --secure and --from.
     return [...elsewhere.map((port) => `repeat this command with ${port}`), "quorate ps -a"];
   }
   const { clusters } = openAllClusters(stateRoot);
@@ -152,14 +153,13 @@ function newNodes(nodeCount: number, basePort: number): LocalNode[] {
 export interface ClusterPlan {
   readonly nodes: LocalNode[];
   readonly offsets: PortOffsets;
-  /** Its folder in the state root. */
+  /** The cluster's folder in the state root, the directory of all local clusters. */
   readonly clusterFolder: string;
   readonly directory: string;
 }
 
 /**
- * Changes nothing.
- *
+ * Chooses the ports and folders of a new cluster, without creating anything.
  * @param freed Ports that count as free, because their nodes are about to stop.
  * @throws CommandError if an argument is invalid, or a port is in use.
  */
@@ -244,8 +244,8 @@ function rebuildCluster(stateRoot: string, name: string, directory: string): Loc
 
 /**
  * The cluster that `up` should restart, or null to create one. The caller must hold its lock.
- *
- * @throws CommandError `localConflict` if it conflicts with the requested options, or is a copy.
+ * @throws CommandError `localConflict` if it conflicts with the requested options, or if its folder
+ * is a copy of another cluster's.
  */
 export function openForUp(
   stateRoot: string,

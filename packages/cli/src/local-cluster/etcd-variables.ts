@@ -11,7 +11,7 @@ export function etcdctlExport(file: ClusterFile): string | null {
   return exportCommand(etcdEndpointsOf(file), keyPathOf(file));
 }
 
-/** Like {@link etcdctlExport}, for any cluster. */
+/** Like {@link etcdctlExport}, but also for a cluster that is not local. */
 export function exportCommand(endpoints: readonly string[], keyPath: string | null): string | null {
   if (endpoints.length === 0) return null;
   // The cluster key is a PEM file that begins with the admin's certificate and ends with its key.

@@ -85,9 +85,8 @@ export class LocalCluster {
   /**
    * Call before starting or changing anything. Records the cluster's new location if it was moved,
    * and restores missing `run.json` files. The caller must hold the cluster's lock.
-   *
-   * @throws CommandError `localConflict` for a copy, whose processes would fork the cluster's
-   *   lineage.
+   * @throws CommandError `localConflict` if this folder is a copy: running it would create two
+   * diverging clusters with the same id.
    */
   claim(): void {
     this.rejectCopy();
@@ -108,8 +107,8 @@ export class LocalCluster {
   }
 
   /**
-   * Checked before anything is deleted, because a user who removes a symlink means only the link.
-   *
+   * Call before deleting anything: a user who names a symlink may mean to remove only the link, not
+   * the cluster.
    * @throws CommandError `usage` if the cluster was opened through a symlink.
    */
   rejectLink(): void {

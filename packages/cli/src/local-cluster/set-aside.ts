@@ -38,16 +38,20 @@ export function findSetAside(stateRoot: string, name: string): SetAsideCluster |
   return { clusterFolder, file: { ...stored, directory }, location };
 }
 
-/** Whether the cluster that has taken its place has finished its restore. */
+/** Whether the cluster that replaces the set-aside one has finished its restore. */
 export function isSuperseded({ clusterFolder, file }: SetAsideCluster): boolean {
-  // A description that is rebuilt from the nodes' logs would not show an unfinished restore.
+  // Read only `cluster.json`: a description that is rebuilt from the nodes' logs would not show an
+  // unfinished restore.
   const current = readStoredCluster(clusterFolder, file.name);
   return (
     current !== null && current.clusterId !== file.clusterId && current.restoreFrom === undefined
   );
 }
 
-/** Its processes must have exited, and the caller must hold its lock. */
+/**
+ * Moves the cluster into `before-restore`. Its processes must have exited, and the caller must hold
+ * its lock.
+ */
 export function setAside(cluster: LocalCluster): void {
   // This writes a missing `cluster.json`, and records the new location of a cluster that was moved.
   if (cluster.location.kind === "own") cluster.claim();
@@ -61,7 +65,7 @@ export function setAside(cluster: LocalCluster): void {
   }
 }
 
-/** Any cluster that had taken its place must have been deleted. */
+/** Undoes {@link setAside}. Any cluster that had taken the old one's place must have been deleted. */
 export function putBack(old: SetAsideCluster): void {
   const paths = pathsToMove(old).toReversed();
   for (const path of paths.filter((one) => exists(setAsidePath(one)))) {
@@ -86,7 +90,7 @@ export function deleteSetAside(old: SetAsideCluster): string[] {
   return kept;
 }
 
-/** The folder that holds its nodes. */
+/** The folder that holds the set-aside cluster's nodes. */
 export function setAsideFolder({ file }: SetAsideCluster): string {
   return join(file.directory, SET_ASIDE_FOLDER);
 }
@@ -124,7 +128,7 @@ function exists(path: string): boolean {
   return withFileErrorsOrNull(path, "accessed", () => lstatSync(path)) !== null;
 }
 
-/** Frees a path without deleting any file. */
+/** Frees a path by renaming what is there, so that no file is deleted. */
 function vacate(path: string): void {
   if (basename(path) === "nodes" && removeIfEmpty(path)) return;
   move(path, `${path}.left-${Date.now()}`);

@@ -15,7 +15,7 @@ const FLAGS: Readonly<Record<SidePort, string>> = {
   etcdPortOffset: "--etcd-base-port",
 };
 
-/** What `up` was asked for. Whatever is absent stays as it is. */
+/** The ports that the flags of `quorate up` request. An absent field keeps the current setting. */
 export interface RequestedPorts {
   /** The first node's port for metrics and probes. */
   readonly httpPort?: number | undefined;
@@ -40,7 +40,7 @@ export function sidePortsOf(file: ClusterFile): RequestedPorts {
   };
 }
 
-/** Fills in the ports that `requested` leaves open. */
+/** Takes the ports that `requested` does not specify from `before`. */
 export function mergePorts(before: RequestedPorts, requested: RequestedPorts): RequestedPorts {
   const { httpPort = before.httpPort, etcd = before.etcd } = requested;
   return { httpPort, etcd: etcd === true ? (before.etcd ?? true) : etcd };

@@ -7,9 +7,12 @@ export type EventsByNode = ReadonlyMap<NodeId, readonly TraceEvent[]>;
 
 export interface OrderedEvent {
   readonly event: TraceEvent;
-  /** On a common clock. It never decreases. */
+  /**
+   * The event's time, corrected for clock skew between the nodes. It never decreases along the
+   * order.
+   */
   readonly atMs: number;
-  /** The other end of the same message, if a trace shows it. */
+  /** For a send, the matching receipt, and vice versa. Null if no trace shows it. */
   partner: OrderedEvent | null;
 }
 
@@ -49,7 +52,8 @@ export function causalOrder(
         ? tieBreakRank(one, order) - tieBreakRank(other, order)
         : timeOf(one) - timeOf(other),
     );
-    // If no event is ready, one is a duplicate, or was sent before its sender's trace begins.
+    // If no event is ready, some receipt has no matching send: its message was duplicated, or was
+    // sent before the sender's trace begins.
     const event =
       heads.find(isReady) ?? heads.find((one) => wasSent(channels.get(one))) ?? heads[0];
     if (event === undefined) return { order, shifts };
@@ -62,7 +66,10 @@ export function causalOrder(
   }
 }
 
-/** Within one millisecond, a node finishes what an input made it do before another node acts. */
+/**
+ * Orders events with equal timestamps: a node finishes handling its current input before another
+ * node acts.
+ */
 function tieBreakRank({ nodeId, fact }: TraceEvent, order: readonly OrderedEvent[]): number {
   return nodeId === order.at(-1)?.event.nodeId && fact.kind !== "receive" ? 0 : 1;
 }
@@ -127,7 +134,7 @@ function clockShifts(
   channels: ReadonlySet<Channel>,
   records: readonly NodeRecord[],
 ): Map<NodeId, number> {
-  // Retries can be told apart only if none was lost.
+  // Identical retries can be paired with their receipts only if none of them was lost.
   const trips = [...channels].flatMap(({ sends, receipts }) => {
     const [[send], [receipt]] = [sends, receipts];
     const isPaired =

@@ -8,12 +8,15 @@ import { parseNodeId, type TraceLine } from "./trace-page.ts";
 import { TraceReader } from "./trace-reader.ts";
 
 /**
- * Smaller clock skews are ignored, because a recording has a page's read time only to within a
- * quarter of a second.
+ * Smaller clock skews are ignored. Skew is estimated from the time at which a trace page was read,
+ * and a recording has that time only to within a quarter of a second.
  */
 const SKEW_MIN_MS = 500;
 const SPANS_MAX = 64;
-/** Several times the largest cluster, for members that come and go. */
+/**
+ * The most nodes whose traces are kept: several times the largest cluster, to allow for membership
+ * changes.
+ */
 const NODES_MAX = 64;
 
 /** Reads the pages of all nodes' traces, and retains a bounded part of them. */
@@ -22,7 +25,10 @@ export class ClusterTraces implements Traces {
   readonly #nodes = new Map<NodeId, TracedNode>();
   readonly #eventsMax: number;
 
-  /** @param eventsMax - how many `events` each record keeps. They make reading much slower. */
+  /**
+   * @param eventsMax - how many detailed events to keep per node. Collecting them makes reading
+   * much slower.
+   */
   constructor(eventsMax = 0) {
     this.#eventsMax = eventsMax;
   }

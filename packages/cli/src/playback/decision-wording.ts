@@ -3,7 +3,10 @@ import type { NodeId, PreVote, RequestVote } from "@quorate/wire";
 import { formatList } from "../output/format-list.ts";
 import type { TransitionFact } from "./trace-event.ts";
 
-/** The state of a Raft core that has reported a decision, and has not acted on it yet. */
+/**
+ * The state of a node's Raft core after it has reported a decision, such as to campaign or to
+ * refuse a vote, and before it acts on it.
+ */
 export interface DecisionContext {
   readonly id: NodeId;
   readonly view: ReturnType<RaftCore["view"]>;
@@ -11,7 +14,7 @@ export interface DecisionContext {
   readonly hasPreVotes: boolean;
   /** The voters that support its campaign. */
   readonly supporters: readonly NodeId[];
-  /** The node that its current input is about. */
+  /** The peer that the core's current input is from or about. */
   readonly peer: NodeId;
 }
 

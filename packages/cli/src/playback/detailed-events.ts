@@ -3,20 +3,29 @@ import type { NodeSnapshot } from "./episode.ts";
 import { captureDetail } from "./node-detail.ts";
 import { isMessageEvent, type Message, type TraceEvent } from "./trace-event.ts";
 
-/** All of one node's latest events. Each has the node's whole state, so any may be left out. */
+/**
+ * One node's latest trace events, unfiltered. Each carries the node's whole state, so a consumer
+ * can skip any of them.
+ */
 export class DetailedEvents {
   events: TraceEvent[] = [];
   readonly #max: number;
   readonly #lastMessages = new Map<string, Message>();
   readonly #clientReads = new Set<number>();
-  /** How many of the last events come from the replay and are not yet confirmed by recorded effects. */
+  /**
+   * How many of the last events were derived by replaying the trace on a Raft core, and have not
+   * yet been checked against the outputs that the node recorded.
+   */
   #unconfirmedCount = 0;
 
   constructor(max: number) {
     this.#max = max;
   }
 
-  /** @param core - null once the replay has diverged */
+  /**
+   * @param core - the Raft core that replays the trace; null once its outputs have differed from
+   * the recorded ones
+   */
   add(event: TraceEvent, core: RaftCore | null): void {
     const { fact } = event;
     if (fact.kind === "read") this.#clientReads.add(fact.requestId);

@@ -14,11 +14,14 @@ import { Coverage } from "./trace-gaps.ts";
 const RESULT_WINDOW_MS = 1000;
 /** A pause of this length, with no message in flight, separates two attempts. */
 const QUIET_MS = 50;
-/** Without a quorum, rounds repeat indefinitely. The first and the last steps tell the story. */
+/**
+ * Without a quorum, election rounds repeat indefinitely, so only this many of the first and the
+ * last steps are shown.
+ */
 const FIRST_STEPS = 40;
 const LAST_STEPS = 120;
 
-/** Every round between the leader of one term and the next leader. */
+/** All rounds of voting between one leader and the next. */
 export interface Election {
   /** The last earlier term that is known to have had a leader, or 0. */
   readonly afterTerm: number;
@@ -45,7 +48,10 @@ export function findElections({ records }: Traces): Election[] {
   }));
 }
 
-/** Null if no trace shows a campaign. `atMs` is on the nodes' clocks. */
+/**
+ * Builds the steps that replay an election. Null if no trace shows a campaign. The result's `atMs`
+ * is on the nodes' clocks.
+ */
 export function electionEpisode(
   traces: Traces,
   election: Election,
@@ -93,8 +99,9 @@ function isCampaign({ fact }: TraceEvent): boolean {
 }
 
 /**
- * Sender and receiver may retain different messages of a new leader's stream. An unmatched send
- * gets a step only if no other such message used that link, and alone it never proves a loss.
+ * Whether to omit an AppendEntries or reply whose receipt is in no trace. Sender and receiver may
+ * retain different ones of a new leader's messages, so a missing receipt does not prove a loss. The
+ * send gets a step only if no other message of its type is shown on that link.
  */
 function isRepetition(
   { message, receipt, from, to }: Delivery,

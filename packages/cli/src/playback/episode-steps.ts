@@ -12,11 +12,17 @@ export interface EventStep {
   readonly ordered: OrderedEvent;
   readonly step: Step;
   readonly alike?: FoldRule | undefined;
-  /** When folded, it has no step, and its change shows in the previous step of its node. */
+  /**
+   * If set, this step is omitted when similar steps are folded (merged), and its state change
+   * appears in its node's previous step.
+   */
   readonly isImplied?: boolean;
 }
 
-/** Steps of the same `kind` differ only in one node, and can be folded into one. */
+/**
+ * How to fold (merge) steps. Steps of the same `kind` differ only in the node `nodeId`, and can be
+ * shown as one.
+ */
 export interface FoldRule {
   readonly kind: string;
   readonly nodeId: NodeId;

@@ -10,12 +10,18 @@ import type { NodeId } from "@quorate/wire";
 import type { NodeHealth } from "../cluster/health/node-health.ts";
 import type { NodeLink } from "../dash-state/node-link.ts";
 
-/** An episode takes up to 100 KB, and usually a tenth of that. */
+/**
+ * These limits bound memory use. An episode (an election or a write, as steps to replay) takes up
+ * to 100 KB, and usually a tenth of that.
+ */
 const ELECTIONS_MAX = 100;
 const WRITES_MAX = 400;
 
 const OUTAGES_MAX = 300;
-/** A kill is recorded once the process is gone, which may be after the election that it caused. */
+/**
+ * An outage that starts this soon after an election still counts for it: a kill is recorded only
+ * once the process is gone, which may be after the election that it caused.
+ */
 const SLACK_MS = 500;
 /** How long a killed process may take to exit. Meanwhile it can accept a connection and drop it. */
 const EXIT_MAX_MS = 5000;
@@ -28,7 +34,10 @@ const CONDITIONS: Partial<Readonly<Record<NodeHealth, Unavailability["condition"
   unreachable: "unreachable",
 };
 
-/** The dashboard notices an outage first, and learns its cause from the local processes later. */
+/**
+ * Maps a symptom to the cause that may replace it. The dashboard notices an outage first, and
+ * learns its cause from the local processes later.
+ */
 const CAUSES: Partial<Readonly<Record<Unavailability["condition"], Unavailability["condition"]>>> =
   {
     down: "killed",
@@ -49,7 +58,7 @@ export class EpisodeStore {
   #writes: Episode[] = [];
   /** Elections up to this term are final, and are not built again. */
   #settledTerm = 0;
-  /** The cuts that the nodes reported when the leader of each recent term appeared. */
+  /** The cut network links that the nodes reported when the leader of each recent term appeared. */
   #cuts: { readonly term: number; readonly cuts: readonly LinkCut[] }[] = [];
 
   /** Oldest first. */
@@ -63,7 +72,8 @@ export class EpisodeStore {
     const { leader, cuts } = cluster.report;
     const term = leader?.term ?? 0;
     if (term <= (this.#cuts.at(-1)?.term ?? 0)) return;
-    // The first leader may have been elected long before these cuts.
+    // Record no cuts for the first leader that is seen: it may have been elected long before they
+    // were made.
     const termCuts = { term, cuts: this.#cuts.length === 0 ? [] : cuts };
     this.#cuts = [...this.#cuts.slice(-ELECTIONS_MAX), termCuts];
   }
@@ -136,7 +146,10 @@ export class EpisodeStore {
   }
 }
 
-/** When the dashboard saw the previous leader go. Only older elections rely on the nodes' clocks. */
+/**
+ * When the election began: when the dashboard saw the previous leader disappear. Elections that it
+ * did not observe use `tracedMs`, from the nodes' clocks.
+ */
 function electionStartMs(
   { term }: Election,
   leaders: readonly LeaderPeriod[],
@@ -215,7 +228,8 @@ export class Outages {
       const tookPart =
         episode.steps.some(({ message }) => message?.from === id) &&
         episode.steps.some(({ states }) => states.has(id));
-      // A lost leader may have returned in time to take part.
+      // The old leader may have come back in time to take part, so its outage counts even if it
+      // ended during the election.
       const overlaps = fromMs <= atMs + SLACK_MS && toMs >= (isLost ? episode.atMs : atMs);
       if (overlaps && (isLost || !tookPart)) absences.set(id, absence);
     }

@@ -1,10 +1,13 @@
 import type { NodeId, NodeStatus, Role } from "@quorate/wire";
 
-/** Where episodes come from: a live cluster or a recording. */
+/**
+ * Provides episodes (an election or a write, as steps to replay) from a live cluster or a
+ * recording.
+ */
 export interface EpisodeSource {
   /**
-   * The latest one at or before `atMs` (the dashboard's clock); otherwise a sentence that says why
-   * there is none.
+   * The latest episode at or before `atMs` (the dashboard's clock); otherwise a sentence that says
+   * why there is none.
    */
   find(kind: Episode["kind"], atMs: number): Promise<Episode | string>;
 }
@@ -21,7 +24,10 @@ export interface Episode {
   readonly nodes: readonly NodeId[];
   /** Never empty. */
   readonly steps: readonly Step[];
-  /** The same in fewer steps: one for a broadcast or a round of pre-votes, none for a dead node. */
+  /**
+   * A shorter version of `steps`. A broadcast or a round of pre-votes is folded (merged) into one
+   * step, and messages to dead nodes are omitted.
+   */
   readonly foldedSteps?: readonly Step[];
   /** If `steps` are the folded ones: the episode with all steps. */
   readonly unfolded?: Episode;
@@ -48,14 +54,14 @@ export interface Gap {
 export interface Step {
   /** One plain sentence. */
   readonly sentence: string;
-  /** The node whose trace shows it. */
+  /** The node whose trace shows the step. */
   readonly nodeId: NodeId;
-  /** Since the first step, as far as the traces tell. It never decreases. */
+  /** The time since the first step, as far as the traces tell. It never decreases. */
   readonly offsetMs: number | null;
   readonly message: StepMessage | null;
   /** All messages of a folded step, of which `message` is the first. */
   readonly messages?: readonly StepMessage[];
-  /** After the step. A node without a trace is absent. */
+  /** The nodes' states after the step. A node without a trace is absent. */
   readonly states: ReadonlyMap<NodeId, NodeSnapshot>;
   /** Only on the first step: the states before it. */
   readonly statesBefore?: ReadonlyMap<NodeId, NodeSnapshot>;

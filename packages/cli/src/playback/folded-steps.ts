@@ -33,11 +33,14 @@ export function dropUnansweredSends(all: readonly EventStep[], coverage: Coverag
 
 interface Group {
   readonly members: [EventStep, ...EventStep[]];
-  /** The members that change their nodes' states. */
+  /** The steps of the group that change their nodes' states. */
   readonly changes: EventStep[];
 }
 
-/** One step for each group of `all`, which are some of the steps of `order`. */
+/**
+ * Groups the steps `all`, and returns one step per group. `order` has all events, including those
+ * without a step.
+ */
 export function foldSteps(
   order: readonly OrderedEvent[],
   all: readonly EventStep[],
@@ -64,7 +67,10 @@ export function foldSteps(
 function groupSteps(order: readonly OrderedEvent[], all: readonly EventStep[]): Group[] {
   const stepsByEvent = Map.groupBy(all, ({ ordered }) => ordered);
   const groups: Group[] = [];
-  /** The last groups in which each node took part, and in which it changed. */
+  /**
+   * For each node, the index of the last group in which it took part, and of the last in which its
+   * state changed.
+   */
   const positions = new Map<NodeId, { acted: number; changed: number; state: unknown }>();
   const sentAfter = new Map<OrderedEvent | null, number>();
   for (const ordered of order) {

@@ -20,7 +20,10 @@ export interface LogEnd {
   readonly lastApplied: number;
 }
 
-/** The rest of a node's state, which only the live view needs. */
+/**
+ * The parts of a node's state that only the dashboard's live view needs, in addition to those in
+ * `NodeSnapshot`.
+ */
 export interface NodeDetail extends LogEnd {
   readonly leaderId: NodeId | null;
   /**
@@ -31,7 +34,7 @@ export interface NodeDetail extends LogEnd {
   readonly durableIndex: number;
   readonly configuration: Configuration;
   readonly configurationIndex: number;
-  /** Empty unless it leads. */
+  /** The replication progress of each peer. Empty unless the node is the leader. */
   readonly peers: ReturnType<RaftCore["view"]>["peers"];
   /** Null unless a read from a client or a follower is waiting for a confirmation round. */
   readonly round: ReadRound | null;
@@ -74,7 +77,8 @@ function pendingReadRound(core: RaftCore, clientReads: ReadonlySet<number>): Rea
       .filter((one) => one.from !== null || clientReads.has(one.requestId))
       .map((one) => one.requestId);
   const [requestIds, next] = [externalReadIds(roundInFlight.reads), externalReadIds(waitingReads)];
-  // The replies of this round prove nothing to a read that arrived after it began.
+  // A read that arrived after this round began must wait for the next round, so it has no
+  // confirmations yet.
   if (requestIds.length === 0) {
     return next.length === 0 ? null : { requestIds: next, confirmedBy: [] };
   }

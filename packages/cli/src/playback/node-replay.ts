@@ -20,8 +20,8 @@ export interface Decisions {
 }
 
 /**
- * The effects that are compared with the recording: those that playback shows, or that confirm a
- * decision. `dice` is a random draw.
+ * The kinds of effects (outputs of the Raft core) that are compared with the recorded ones: those
+ * that playback shows, or that confirm a decision. `dice` is a random draw.
  */
 const COMPARED_EFFECTS: ReadonlySet<unknown> = new Set(["dice", "send", "store", "apply", "state"]);
 
@@ -33,9 +33,10 @@ const TRANSITION_BY_ROLE = {
 } as const;
 
 /**
- * A node's state between the rows of its trace, and the reasons for its decisions. A trace has
- * neither, so the real core replays it. The node may have run another version: once the core's
- * effects differ from the recorded ones, the state comes from those alone, and there are no reasons.
+ * Reconstructs a node's state after each row of its trace, and the reasons for its decisions. A
+ * trace records neither, so its inputs are replayed on a real Raft core. If the node ran another
+ * version, the replay may diverge: the core's effects differ from the recorded ones. From then on,
+ * the state is derived from the recorded effects alone, and no reasons are known.
  */
 export class NodeReplay {
   readonly id: NodeId;
@@ -115,12 +116,15 @@ export class NodeReplay {
     this.state = { ...this.state, commitIndex: Math.max(this.state.commitIndex, index) };
   }
 
-  /** Whether the log has this entry. Without a core, it is assumed to. */
+  /** Whether the log has this entry. Assumed to be true once the replay has diverged. */
   hasEntry(index: number, term: number): boolean {
     return this.core === null || this.core.termAt(index) === term;
   }
 
-  /** A leader's commit index advances with {@link applied}, where a step explains it. */
+  /**
+   * Captures the core's state. A leader's commit index is held back until {@link applied}, so that
+   * it changes in the playback step that explains the commit.
+   */
   #snapshot(core: RaftCore): NodeSnapshot {
     return captureState(this.id, core, (core.role === "leader" ? this.state : core).commitIndex);
   }

@@ -7,7 +7,7 @@ import { isTransition } from "./trace-event.ts";
 interface Round {
   readonly opening: string;
   readonly term: number;
-  /** How often its node has asked. */
+  /** How many times the pre-candidate has sent its requests. */
   tries: number;
   /** The latest request to each node. */
   readonly requests: Map<NodeId, EventStep>;

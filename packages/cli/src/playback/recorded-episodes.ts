@@ -5,10 +5,13 @@ import { EpisodeStore } from "./episode-store.ts";
 
 /** The recorder reads every node's trace four times a second. */
 const WRITE_INTERVAL_MS = 250;
-/** By then the recorder has read every node's part of an election. */
+/** This long after a change of leader, the recorder has read every node's trace of the election. */
 const SETTLING_MS = 2000;
 
-/** The episodes of a recording, collected while it is read. Pass it to `readRecording`. */
+/**
+ * Collects episodes (an election or a write, as steps to replay) while a recording is read. Pass it
+ * to `readRecording`.
+ */
 export class RecordedEpisodes implements EpisodeSource {
   readonly #traces = new ClusterTraces();
   readonly #store = new EpisodeStore();

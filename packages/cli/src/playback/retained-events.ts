@@ -10,7 +10,10 @@ export const WRITE_EVENTS_MAX = 4000;
 /** How many of a new leader's probes for a matching entry are retained, per follower. */
 const PROBES_MAX = 3;
 
-/** The events of one node that an episode may need. The oldest are evicted. */
+/**
+ * Keeps those of a node's trace events that are needed to replay an election or a write. The oldest
+ * are evicted.
+ */
 export class RetainedEvents {
   elections: TraceEvent[] = [];
   writes: TraceEvent[] = [];
@@ -22,8 +25,8 @@ export class RetainedEvents {
   #settledTerm = 0;
   #joinedTerm = 0;
   /**
-   * How many of the last election events come from the replay and are not yet confirmed by recorded
-   * effects.
+   * How many of the last election events were derived by replaying the trace on a Raft core, and
+   * have not yet been checked against the outputs that the node recorded.
    */
   #unconfirmedCount = 0;
 
@@ -68,7 +71,8 @@ export class RetainedEvents {
 
   /** The term of the election that a message belongs to; null if it is routine. */
   electionTermFor({ kind, peer, message }: MessageFact, node: NodeReplay): number | null {
-    // Without a core, a leader's first message precedes the record of its term.
+    // Once the replay has diverged, the node's term is updated only after a new leader's first
+    // message, so consider the message's term too.
     const term = Math.max(node.state.term, message.type === "AppendEntries" ? message.term : 0);
     this.#enterTerm(term);
     switch (message.type) {
@@ -129,7 +133,8 @@ export class RetainedEvents {
   #isFirstExchange(link: string, message: Message, node: NodeReplay): boolean {
     if (message.type === "AppendEntries") {
       const isFirst = this.#isNew(`first ${link}`, 0, 1);
-      // A trace that starts in the middle of a term has missed the first one.
+      // The follower already has an entry of this term, so this is not the leader's first message,
+      // even if the trace starts with it.
       if (message.prevLogTerm === message.term) return false;
       const hasNoop = message.lastTerm === message.term;
       return (hasNoop && this.#isNew(`noop ${link}`, message.prevLogIndex, PROBES_MAX)) || isFirst;

@@ -44,11 +44,14 @@ export type Fact =
   /** The trace begins, with a new process or after a gap. */
   | { readonly kind: "start" }
   | { readonly kind: "snapshot"; readonly index: number; readonly from: NodeId | null }
-  /** A client's read. Those that a node makes for itself have neither of these facts. */
+  /** A client's read. A node's internal reads produce neither `read` nor `readDone`. */
   | { readonly kind: "read"; readonly requestId: number }
   | { readonly kind: "readDone"; readonly requestId: number; readonly isConfirmed: boolean }
   | { readonly kind: "persisted"; readonly index: number }
-  /** `holders`: on a leader, the voters that are known to have stored up to each index. */
+  /**
+   * Entries were applied. On a leader, `holders` lists each voter with the last index that it is
+   * known to have stored.
+   */
   | {
       readonly kind: "apply";
       readonly firstIndex: number;
@@ -67,7 +70,10 @@ export interface TraceEvent<F extends Fact = Fact> {
   readonly before: NodeSnapshot;
   readonly after: NodeSnapshot;
   readonly configuration: Configuration;
-  /** Only in a {@link NodeRecord}'s `events`, and only while the replay agrees with the trace. */
+  /**
+   * More of the node's state. Set only in a {@link NodeRecord}'s `events`, and only while replaying
+   * the trace on a Raft core reproduces the recorded outputs.
+   */
   readonly detail?: NodeDetail | undefined;
   readonly detailBefore?: NodeDetail | undefined;
   /**

@@ -4,10 +4,16 @@ import type { Episode, Gap, NodeSnapshot } from "./episode.ts";
 import { WRITE_EVENTS_MAX } from "./retained-events.ts";
 import type { NodeRecord, Span, Traces } from "./trace-event.ts";
 
-/** A trace may be this much older or younger than an episode's ends, and still count as whole. */
+/**
+ * A trace may start this much after an episode (an election or a write to replay) starts, or end
+ * this much before it ends, and still count as covering it.
+ */
 const SLACK_MS = 15;
 
-/** A message that is missing from this much of its recipient's trace is drawn as lost. */
+/**
+ * A message is drawn as lost if its recipient's trace continues for this long after the send
+ * without showing it.
+ */
 const LOST_AFTER_MS = 100;
 
 /** Tells whose traces cover an episode. */
@@ -29,7 +35,10 @@ export class Coverage {
     this.#shifts = shifts;
   }
 
-  /** Whether the trace of `id` is unbroken between two times on the common clock. */
+  /**
+   * Whether the trace of `id` is unbroken between two times on the common clock, which is corrected
+   * for each node's skew.
+   */
   covers(id: NodeId, fromMs: number, toMs: number): boolean {
     const shift = this.#shifts.get(id) ?? 0;
     return this.#spansOf(id).some(
@@ -78,8 +87,9 @@ export class Coverage {
   }
 
   /**
-   * Messages may bound a clock's error on one side only, which misplaces a whole trace on the common
-   * clock. The times at which the traces were read are a second way to align them.
+   * Whether the trace of `id` covers the episode if the traces are aligned by the times at which
+   * they were read. This is a fallback: alignment by message times may bound a clock's skew on one
+   * side only, which misplaces a whole trace.
    */
   #coversOnReaderClock(id: NodeId): boolean {
     const ahead = new Map(this.#traces.records.map(({ nodeId, aheadMs }) => [nodeId, aheadMs]));
@@ -119,7 +129,8 @@ function stateAt({ elections, writes, spans }: NodeRecord, atMs: number): NodeSn
   const last =
     (write?.atMs ?? -Infinity) > (electionEvent?.atMs ?? -Infinity) ? write : electionEvent;
   const sinceMs = spans.findLast(({ fromMs }) => (fromMs ?? 0) <= atMs)?.fromMs ?? 0;
-  // A heartbeat ends a pre-vote without an event.
+  // A pre-candidate's state may be stale: a heartbeat makes it a follower again, and no event
+  // records that.
   if (last === undefined || last.atMs < sinceMs || last.after.role === "preCandidate") return null;
   return last.after;
 }

@@ -3,7 +3,7 @@ import type { NodeId, RaftMessage, Role } from "@quorate/wire";
 import { decodeBody, encodeFrame, FRAME_PREFIX_BYTES, isIdentifier } from "@quorate/wire";
 import { messageOf, type Row } from "@quorate/wire/trace";
 
-/** A `trace` line of a recording. It may come from any file, so each value is checked on use. */
+/** A `trace` line of a recording. The file is untrusted, so each value is validated on use. */
 export interface TraceLine {
   readonly version: unknown;
   readonly nodeId: NodeId;
@@ -11,7 +11,10 @@ export interface TraceLine {
   readonly rows: readonly Row[];
 }
 
-/** No node sends a longer log, and a replay holds every entry in memory. */
+/**
+ * The limit on a checkpoint's log. No real node reports a longer one, and a replay holds every
+ * entry in memory.
+ */
 const ENTRIES_MAX = 1_000_000;
 
 const ROLES: readonly Role[] = ["follower", "preCandidate", "candidate", "leader"];
@@ -37,7 +40,10 @@ export function parseRole(value: unknown): Role {
   return role;
 }
 
-/** Validates the values of a checkpoint that can reach the screen. The core takes them on trust. */
+/**
+ * Validates those values of a trace's checkpoint (a node's saved Raft state) that may be displayed.
+ * The Raft core loads them without checks.
+ */
 export function checkCheckpoint({ terms, image }: SavedCheckpoint): void {
   const { votedFor, leaderId } = image.plain;
   const [base, inLog] = image.configurations;
@@ -56,7 +62,8 @@ export function checkCheckpoint({ terms, image }: SavedCheckpoint): void {
 /** The message of a `send` or `receive` row, with the guarantees of the wire decoder. */
 export function checkedMessage(cells: Row): RaftMessage {
   const message = messageOf(cells);
-  // These two make up almost all of a busy trace, so they avoid the codec.
+  // AppendEntries and their replies make up almost all of a busy trace. For speed, they are checked
+  // by hand instead of being encoded and decoded.
   if (message.type === "AppendEntries") {
     const { term, prevLogIndex, prevLogTerm, leaderCommit } = message;
     for (const value of [term, prevLogIndex, prevLogTerm, leaderCommit]) parseUint(value);

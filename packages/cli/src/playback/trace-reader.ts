@@ -35,13 +35,13 @@ export class TraceReader {
   readonly #detailed: DetailedEvents | null;
   readonly #clock = new TraceClock();
   readonly #downPeers = new Set<NodeId>();
-  /** The reasons for refusals whose replies the trace has not shown yet. */
+  /** The reasons for refused votes, kept until the trace shows the reply being sent. */
   #refusals: { readonly key: string; readonly clause: string }[] = [];
-  /** Messages that leave once their batch is durable. */
+  /** Messages that are sent only once the disk write that they depend on is durable. */
   #deferred: (DeferredEnvelope & { readonly fact: MessageFact })[] = [];
   #durableSequence: number;
   #before: NodeSnapshot;
-  /** The term whose leader it has heard from since the last tick. */
+  /** The term whose leader the node has heard from since the last tick. */
   #leaderContactTerm: number | null = null;
   /** The last term whose first commit was noted. */
   #committedTerm: number;
@@ -234,7 +234,8 @@ export class TraceReader {
 
   #persisted(sequence: number, durableIndexBefore: number): void {
     const { core, state } = this.#node;
-    // Without a core, the log is known only as far as this batch.
+    // If the replay has diverged, there is no core. The known log then ends with this write, so its
+    // last index is the durable one.
     const index = parseUint(core?.durableIndex ?? state.lastIndex);
     if (index > durableIndexBefore) this.#addWriteEvent({ kind: "persisted", index });
     const waiting = this.#deferred;
@@ -265,7 +266,10 @@ export class TraceReader {
     this.#addTransition({ turn: "committed", term, sentence });
   }
 
-  /** Records a fact only among the detailed events, because no episode needs it. */
+  /**
+   * Records a fact only among the live view's detailed events, because replays of elections and
+   * writes do not need it.
+   */
   #addDetailEvent(fact: Fact, after = this.#node.state): void {
     if (this.#detailed !== null) this.#createEvent(fact, after.term, after);
   }
@@ -304,7 +308,8 @@ class TraceClock {
     this.nowMs = atMs;
     if (!isBeforeTick) return;
     if (this.#tickAtMs !== null && this.#ticks >= 10) {
-      // A pause of the process stretches one interval, and says nothing about the tick.
+      // Limit how fast the estimate grows: a pause of the process stretches one interval, although
+      // the tick length has not changed.
       const measured = (atMs - this.#tickAtMs) / this.#ticks;
       if (measured > 0) this.tickMs = Math.min(measured, 1.25 * this.tickMs);
     }

@@ -63,7 +63,10 @@ function describeMessage({ from, to, message }: Delivery, { index }: Write): str
   return `${from} sends entry ${index}${state} to ${to}${batchClause}`;
 }
 
-/** A message that is not known to have arrived stays a step of its own. */
+/**
+ * The rule for merging this message's step with similar ones. A message that is not known to have
+ * arrived is never merged.
+ */
 function messageFoldRule(ordered: OrderedEvent, write: Write): FoldRule | undefined {
   const delivery = toDelivery(ordered);
   if (delivery === null || delivery.receipt === null) return undefined;

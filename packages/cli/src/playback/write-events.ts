@@ -4,8 +4,8 @@ import type { MessageFact, Message, NodeRecord, TraceEvent } from "./trace-event
 import { isMessageEvent, messageKey } from "./trace-event.ts";
 
 /**
- * Writes this close to the last one are candidates too: traces are read at slightly different
- * times, so the very last write may be in only one.
+ * When choosing a write to replay, those this close to the last one are considered too: traces are
+ * read at slightly different times, so the very last write may be in only one trace.
  */
 const CANDIDATE_WINDOW_MS = 500;
 
@@ -103,7 +103,7 @@ export function eventsForWrite(
     ]),
   );
   const chosen = new Set<TraceEvent | undefined>();
-  /** The first such message that arrived, or else the first that was sent. */
+  /** Selects the first matching message that arrived, or else the first that was sent. */
   const choose = (from: NodeId, to: NodeId, matches: (message: Message) => boolean): void => {
     const messageEvents = (
       id: NodeId,

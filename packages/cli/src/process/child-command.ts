@@ -7,14 +7,18 @@ import { readdirSync, readFileSync } from "node:fs";
 import { CommandError } from "../shell/errors.ts";
 import type { Environment } from "../shell/environment.ts";
 
-/** Common signals that would kill this process, and leave its command running without the lock. */
+/**
+ * Common signals that would kill this process and leave the child command running, for example
+ * without the lock that `quorate lock` holds for it.
+ */
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGUSR2", "SIGALRM"] as const;
 const FROM_TERMINAL: ReadonlySet<string> = new Set(["SIGINT", "SIGQUIT"]);
 
 /** Interval between checks for whether the processes have exited. */
 const POLL_INTERVAL_MS = 50;
 /**
- * SIGKILL is repeated to catch newly forked processes, but not forever: another user's survive it.
+ * SIGKILL is repeated to catch newly forked processes, but not forever, because another user's
+ * processes cannot be killed.
  */
 const KILL_ROUNDS = 20;
 

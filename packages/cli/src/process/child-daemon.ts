@@ -59,7 +59,10 @@ export class ChildDaemon {
     return child;
   }
 
-  /** For a signal that ends it, see {@link end}. @throws Error if it is not running. */
+  /**
+   * Sends a signal. To terminate the process, use {@link end} instead. @throws Error if it is not
+   * running.
+   */
   signal(signal: NodeJS.Signals): void {
     if (this.#child === null) throw new Error(`${this.id} does not run`);
     // A child that could not be started has no process to signal.

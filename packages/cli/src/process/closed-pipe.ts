@@ -10,7 +10,10 @@ const WRITE_FILE = /^(?:export|snapshot save|user add|user credentials)$/u;
 /** Commands that run until they are stopped, so they cannot finish. */
 const UNTIL_STOPPED = /^(?:archive|lock|elect|lease keep-alive)$/u;
 
-/** Any other command finishes without its output, so that its exit code still reports the outcome. */
+/**
+ * A command that is not listed above runs to completion without its output, so that its exit code
+ * still reports the outcome.
+ */
 export function closedPipeActionOf(command: Command): ClosedPipeAction {
   const name = fullNameOf(command);
   if (ONLY_PRINT.test(name) || (name === "elect" && command.opts()["listen"] === true)) {

@@ -27,7 +27,8 @@ function observeLinux(pid: number): ProcessObservation | null {
   const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
   const state = fields[0];
   const startTicks = fields[19];
-  // The state is the main thread's. A thread that is still in a sync keeps the ports and locks.
+  // The state is only the main thread's, so check the thread count too. A thread that is still in
+  // fsync keeps the ports and locks held.
   const hasExited = (state === "Z" || state === "X") && Number(fields[17]) <= 1;
   if (startTicks === undefined || hasExited) return null;
   // Ticks count from boot, so include the boot id to distinguish processes across reboots.
@@ -35,10 +36,16 @@ function observeLinux(pid: number): ProcessObservation | null {
   return { startTime: `${systemBoot}/${startTicks}`, paused: state === "T" || state === "t" };
 }
 
-/** Ends a start time from `ps`. Versions up to 0.4 recorded local times, without a suffix. */
+/**
+ * The suffix of a start time that `ps` printed in UTC. Versions up to 0.4 recorded local times,
+ * without a suffix.
+ */
 const UTC = " UTC";
 
-/** `ps` prints local times by default, which change when a laptop travels. */
+/**
+ * `ps` prints local times by default, which change with the machine's time zone. `inUtc` avoids
+ * that.
+ */
 function observeWithPs(pid: number, inUtc: boolean): ProcessObservation | null {
   let text: string;
   try {

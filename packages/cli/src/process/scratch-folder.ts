@@ -9,14 +9,14 @@ import { observeProcess, pidNamespaceId } from "./process-identity.ts";
 const OWN_FILE = /^(?:backup|full\.snap(?:\.[\da-f]{8}\.partial)?)$/u;
 const TOUCH_EVERY_MS = 600_000;
 /**
- * Processes of other hosts and containers are invisible, so their folders count as abandoned only
- * at this age.
+ * Whether a process of another host or container is alive cannot be checked, so its folder counts
+ * as abandoned only after this long without being touched.
  */
 const ABANDONED_MS = 86_400_000;
 
 /**
- * Makes a private temporary folder, of which a process has one at a time. Also removes those of
- * killed processes, which hold a cluster's data.
+ * Makes a private temporary folder. A process may have only one at a time. Also removes the folders
+ * that killed processes have left, because they hold a cluster's data.
  */
 export async function makeScratchFolder(purpose: "archive" | "restore"): Promise<string> {
   const startTime = observeProcess(process.pid)?.startTime ?? "";
@@ -32,7 +32,8 @@ export async function makeScratchFolder(purpose: "archive" | "restore"): Promise
     await removeIfAbandoned(join(tmpdir(), name), isVisible && hasExited).catch(() => undefined);
   }
   const folder = await fs.mkdtemp(join(tmpdir(), `${prefix}-${ownNamespace}-${process.pid}-`));
-  // The timer ends once the caller has removed the folder.
+  // Touch the folder regularly, so that it does not look abandoned. The timer ends once the caller
+  // has removed the folder.
   const timer = setInterval(() => {
     fs.utimes(folder, new Date(), new Date()).catch(() => clearInterval(timer));
   }, TOUCH_EVERY_MS).unref();

@@ -26,7 +26,10 @@ type Fault = Pick<FaultSpan, "label" | "text"> & {
 /** Why and since when each missing node is missing, by address. */
 type Absences = Map<string, { readonly kind: FaultKind; readonly sinceMs: number }>;
 
-/** Nodes report one at a time, so a fault of several nodes passes through brief partial states. */
+/**
+ * Shorter intermediate states are ignored. Nodes report one at a time, so a fault of several nodes
+ * briefly appears on only some of them.
+ */
 const PARTIAL_MAX_MS = 250;
 
 /** Collects the faults that a recording shows. Spans of one kind never overlap. */
@@ -65,7 +68,8 @@ export class FaultSpans {
   #end(kind: FaultKind, next: Fault | null, atMs: number): number {
     const open = this.#open.get(kind);
     const lastEndMs = this.#ended.findLast((span) => span.kind === kind)?.toMs ?? -Infinity;
-    // Silence is noticed only after the election that it causes.
+    // Backdate the span to the node's last reply, because its silence is noticed only after the
+    // election that it causes.
     if (open === undefined) return Math.max(lastEndMs, next?.sinceMs ?? atMs);
     this.#open.delete(kind);
     const isTransition = next !== null || lastEndMs === open.fromMs;

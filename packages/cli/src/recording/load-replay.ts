@@ -6,7 +6,7 @@ import type { Input } from "../input/input-file.ts";
 import { readRecording, type RecordedState } from "./recording-file.ts";
 import { rejectTimePastEnd } from "./run-summary.ts";
 
-/** About 100 MB in memory. */
+/** The most moments (cluster states, each at one time) that are loaded: about 100 MB in memory. */
 const MOMENTS_MAX = 5000;
 
 /** Loads the moments around `wantedMs` after the start, or the last ones if it is Infinity. */

@@ -11,7 +11,10 @@ import { openPrivateFile } from "../shell/private-file.ts";
 import { RECORDING_VERSION } from "./recording-file.ts";
 
 const POLL_MS = 250;
-/** More pages than a node retains. Keeps a node that outpaces the reader from delaying shutdown. */
+/**
+ * The most trace pages to read after recording ends, which is more than a node retains. Keeps a
+ * node that outpaces the reader from delaying shutdown.
+ */
 const LAST_PAGES_MAX = 64;
 
 /**

@@ -88,7 +88,7 @@ export async function summarize(
   );
 }
 
-/** A node stopped replying when it was last heard from, not when its silence was noticed. */
+/** Moves the start of a node's outage back to its last reply, from when its silence was noticed. */
 function backdated(period: RolePeriod, { cluster }: RecordedState): RolePeriod {
   const lostAtMs = [...cluster.links.values()].find(({ nodeId }) => nodeId === period.id)?.lostAtMs;
   const previous = cluster.timeline.rolePeriods.findLast(
@@ -100,7 +100,10 @@ function backdated(period: RolePeriod, { cluster }: RecordedState): RolePeriod {
     : period;
 }
 
-/** An election cannot have happened later than one of a higher term. */
+/**
+ * Sorts elections by term, and caps each one's time, because it cannot have happened later than one
+ * of a higher term.
+ */
 function inTermOrder(elections: RunSummary["elections"]): RunSummary["elections"] {
   let latestMs = Infinity;
   return elections

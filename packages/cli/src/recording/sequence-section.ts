@@ -17,7 +17,10 @@ import { formatDuration } from "../shell/durations.ts";
 const ELECTIONS_MAX = 8;
 const STEPS_MAX = 150;
 
-/** In pixels. `character` is the average width of one, which SVG cannot measure in advance. */
+/**
+ * In pixels. `character` is the average width of a character, because SVG text cannot be measured
+ * in advance.
+ */
 const SIZE = {
   width: 972,
   gutter: 76,
@@ -45,7 +48,7 @@ const ROLE_COLOURS = {
 
 /**
  * The report's sequence diagrams: the last elections and the last write among `episodes`, which are
- * oldest first. Only the last of each kind is unfolded.
+ * oldest first. Only the last diagram of each kind is expanded when the page opens.
  */
 export function sequenceSection(episodes: readonly Episode[], startMs: number): string {
   const elections = episodes.filter(({ kind }) => kind === "election");

@@ -11,7 +11,10 @@ interface ResultOptions {
   readonly savedTo: string | null;
 }
 
-/** Prints the new cluster, where the old data is, and how to get back to full strength. */
+/**
+ * Prints the result of a recovery: the new cluster, where the old data is, and how to replace the
+ * lost members.
+ */
 export function printResult(
   printer: Printer,
   { plan, leader, copy }: RecoveryResult,

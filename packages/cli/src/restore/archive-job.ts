@@ -1,6 +1,6 @@
 /*
- * Runs an archive job in a helper process, which contains the store's code, and serves that
- * process's reads of the archive.
+ * Restores or checks an archive (a continuous backup) in a helper process, which contains the
+ * key-value store's code. This process reads the archive's files on the helper's behalf.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -93,7 +93,8 @@ class Reader {
       if (value instanceof Uint8Array) this.readBytes += value.length;
       return { id, value, hasFailed: false };
     } catch (error) {
-      // The credentials may cover only the path that the user has named.
+      // A denial outside the path that the user has named counts as a missing object, because the
+      // credentials may cover only that path.
       const isAbsent =
         isTargetFailure(error, "missing") || (isOutside && isTargetFailure(error, "denied"));
       // An unreachable bucket does not mean that the object is damaged, but a read error on a local

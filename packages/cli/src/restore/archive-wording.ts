@@ -1,4 +1,4 @@
-/* How restores and checks describe an archive. */
+/* The messages with which restores and checks describe an archive (a continuous backup). */
 import type {
   ArchivePoint,
   ArchiveProblem,
@@ -30,7 +30,10 @@ export function problemText(location: string, { name, what }: ArchiveProblem): s
   return `${pathIn(location, name)}: ${what}`;
 }
 
-/** The flags for the end of a span. Only its time includes what followed the last change of keys. */
+/**
+ * The flags that restore the end of an archived range. Only `--to` includes the changes of users
+ * and leases that followed the last change of a key.
+ */
 export function endFlags({ revision, timeMs }: ArchivePoint): string[] {
   return [
     `--to ${timeText(timeMs)}   (restores that point)`,

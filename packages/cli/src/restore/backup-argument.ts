@@ -16,11 +16,14 @@ import { restoreRefusedError, timeText } from "./archive-wording.ts";
 /** What `--from -` stands for. */
 export const STDIN_PATH = "/dev/stdin";
 
-/** The state that `--from` names. */
+/** The backup file, or the point in an archive (a continuous backup), that `--from` names. */
 export interface BackupArgument extends OpenedBackup {
   /** Absolute. */
   readonly path: string;
-  /** The flag that names the same state of an archive again, after a space. Otherwise empty. */
+  /**
+   * The `--to` or `--to-rev` flag, with a leading space, that selects the same point of the archive
+   * in a repeated command. Empty if neither was given.
+   */
   readonly pointFlag: string;
   /** Null for a backup file. */
   readonly archive: RestoredArchive | null;
@@ -67,7 +70,8 @@ function openArchive(
     });
     if (archive.kind !== "restored") throw restoreRefusedError(location, archive);
     const { revision, timeMs } = goal;
-    // "10m ago" would name another state the next time.
+    // Use the absolute time, because "10m ago" would select another state when the command is
+    // repeated.
     const timeFlag = timeMs === undefined ? "" : ` --to ${timeText(timeMs)}`;
     const pointFlag = revision === undefined ? timeFlag : ` --to-rev ${revision}`;
     const backup = await openFile(context, path);
@@ -121,7 +125,7 @@ async function withTemporaryFile<T>(what: string, open: (path: string) => Promis
   }
 }
 
-/** Returns other errors unchanged. */
+/** Turns a BackupError into a CommandError. Returns other errors unchanged. */
 export function unreadableBackup(path: string, error: unknown): unknown {
   if (!(error instanceof BackupError)) return error;
   return new CommandError("failed", `cannot restore ${path}: ${error.message}`, {

@@ -23,7 +23,10 @@ export function checkHasApp({ header, path }: BackupArgument, app: string | unde
   });
 }
 
-/** @throws CommandError `failed` if a new cluster without a key would refuse the backup. */
+/**
+ * @throws CommandError `failed` if the backup is from a cluster that requires TLS, and the new
+ * cluster is not secure.
+ */
 export function checkTlsRequirement({ header, path }: BackupArgument, isSecure: boolean): void {
   if (header.requiresTls !== true || isSecure) return;
   throw new CommandError("failed", `${path} is from a cluster that requires TLS`, {
@@ -36,7 +39,8 @@ export function checkTlsRequirement({ header, path }: BackupArgument, isSecure: 
 export function checkRestoreAllowed(cluster: LocalCluster, backup: BackupArgument | null): void {
   const { name, file } = cluster;
   const fresh = `quorate up --name ${name} --fresh${file.secure === true ? " --secure" : ""}`;
-  // Once one node has founded the cluster, the others follow by themselves.
+  // The backup is needed again only if no node has been initialized from it. Once one has, the
+  // others finish by themselves.
   if (file.restoreFrom !== undefined && backup === null && countInitializedNodes(file) === 0) {
     throw new CommandError("localConflict", `the restore of cluster "${name}" has not finished`, {
       why: ["nothing was started"],
@@ -59,7 +63,10 @@ export function checkRestoreAllowed(cluster: LocalCluster, backup: BackupArgumen
   );
 }
 
-/** With the backup on standard input, `--fresh` cannot ask for confirmation. */
+/**
+ * The flags to suggest for replacing the cluster. They include `-y` if the backup is on standard
+ * input, because `--fresh` then cannot prompt.
+ */
 function freshFlags({ file }: LocalCluster, { path }: BackupArgument): string {
   return `--fresh${path === STDIN_PATH ? " -y" : ""}${file.secure === true ? " --secure" : ""}`;
 }

@@ -33,7 +33,8 @@ export function withNextStep(
 ): unknown {
   if (!(error instanceof CommandError)) return error;
   return new CommandError(error.code, error.message, {
-    // Only three facts are shown, and the progress must be one of them.
+    // Only three `why` lines are shown, and the one that says how far the work got must be among
+    // them.
     why: [...error.why.slice(0, 2), next.why],
     try: [...error.remedies, ...next.try],
     cause: error.cause,

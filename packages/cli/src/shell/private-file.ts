@@ -41,7 +41,10 @@ export function writePrivateFile(path: string | Buffer, text: string): void {
   }
 }
 
-/** Sets the mode of an open regular file, whatever it had or the umask has left of it. */
+/**
+ * Makes an open regular file readable only by its owner, regardless of its previous mode and the
+ * umask.
+ */
 export function makePrivate(descriptor: number, isNew: boolean): void {
   try {
     fchmodSync(descriptor, PRIVATE_MODE);

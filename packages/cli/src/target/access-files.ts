@@ -87,7 +87,7 @@ export class AccessFiles {
     return null;
   }
 
-  /** @param cluster the target, if it is a local cluster. @throws CommandError `withUsageError`. */
+  /** @param cluster the target, if it is a local cluster. @throws CommandError `usage`. */
   accessTo(cluster: LocalCluster | null): Access {
     const config = this.#configFor(cluster);
     const origin = this.#chooseCredentials(cluster, config);
@@ -119,7 +119,10 @@ export class AccessFiles {
     return named === null || named === (read.clusterId ?? named) ? read : null;
   }
 
-  /** Flags come before variables, and credentials before a configuration's key. */
+  /**
+   * Flags take precedence over environment variables, and a credentials file over the cluster key
+   * that a configuration names.
+   */
   #chooseCredentials(
     cluster: LocalCluster | null,
     config: DaemonConfig | null,
@@ -206,7 +209,8 @@ function readSettings(file: FileOption): Readonly<Record<string, unknown>> {
     const settings = parseLenientJson(text);
     if (isObject(settings)) return settings;
   } catch {
-    // The parser's message quotes the file, which may be a wrong and secret one.
+    // Do not show the parser's message: it quotes the file, and the user may have named a file with
+    // secrets by mistake.
   }
   throw configError(file, "it does not contain a JSON object");
 }
@@ -237,10 +241,9 @@ function parseMembers(file: FileOption, value: unknown): ConfiguredMember[] {
 }
 
 /**
- * Reads the file of `--config`. As in the daemon, QUORATED_ variables override it, so that a command
- * in a node's container sees what the node sees.
- *
- * @throws CommandError `withUsageError`.
+ * Reads the file of `--config`. As in the daemon, QUORATED_ variables override it, so that a
+ * command in a node's container sees what the node sees.
+ * @throws CommandError `usage`.
  */
 function readDaemonConfig(file: FileOption, environment: Environment): DaemonConfig {
   const settings = readSettings(file);

@@ -59,7 +59,7 @@ export const MEMBER_HELP = "a node name, leader, follower or random";
 
 /**
  * Resolves each node name or selector to one member's id. `follower` and `random` pick a node that
- * is not otherwise named, so that `link n1 follower` has two ends.
+ * is not otherwise named, so that `link n1 follower` names two different nodes.
  */
 export function resolveMembers(
   names: readonly string[],
@@ -81,7 +81,7 @@ export function resolveMembers(
   });
 }
 
-/** A member that joined by itself has an id such as `n3.4fa21c`, and can be named as `n3`. */
+/** A member that joined through `auto-join` has an id such as `n3.4fa21c`, and can be named as `n3`. */
 function idOfName(name: string, ids: readonly NodeId[]): NodeId | undefined {
   if (ids.includes(name)) return name;
   const named = ids.filter((id) => nameOfMember(id) === name);
@@ -119,7 +119,7 @@ export async function resolveMember(
 ): Promise<NodeId> {
   if (!SELECTOR_KEYWORDS.includes(name)) {
     const target = resolveTarget(context);
-    // The nodes of a local cluster never join by themselves.
+    // The nodes of a local cluster never join automatically, so their ids are their names.
     if (target.cluster !== null) return name;
     const { members } = await observeCluster(target, context.options.timeoutMs);
     return (
@@ -169,7 +169,8 @@ export async function sendToNodes(
   const reports = reportsOf(observed, nodes);
   const direct = reports.filter((node) => balancerOf(node) === null);
   const outcomes = await requestEach(direct, (node) => send(client, node));
-  // One at a time, because the client has one connection to a balancer.
+  // Nodes behind a load balancer are contacted one at a time, because the client has only one
+  // connection to the balancer.
   for (const node of reports.filter((report) => !direct.includes(report))) {
     const connectAndSend = async (): Promise<unknown> =>
       send(client, { id: node.id, address: await routeToNode(client, node) });
@@ -178,7 +179,7 @@ export async function sendToNodes(
   return outcomes;
 }
 
-/** Replaces the cuts of these nodes. */
+/** Replaces the injected link cuts (network partitions) on these nodes. */
 export function sendCuts(
   observed: ObservedCluster,
   nodes: readonly NodeAddress[],

@@ -96,7 +96,7 @@ const FAILURES: Readonly<Record<RequestError["code"], Failure>> = {
   untrustedNode: BY_OUTCOME,
 };
 
-/** These take the place of the code's next steps. */
+/** Suggested next steps for specific error reasons. They replace those of the error's code. */
 const REMEDIES: { readonly [Reason in ErrorReason]?: readonly string[] } = {
   storeQuota: ["quorate del PREFIX --prefix"],
   tooManyLeases: ["quorate lease list", "quorate lease revoke ID"],
@@ -117,7 +117,8 @@ function isCausedByRequest({ code, outcome, reason }: RequestError): boolean {
 export function exitReasonOf(error: RequestError, isWrite: boolean): ExitReason {
   const { exit } = FAILURES[error.code];
   if (exit !== null) return exit;
-  // Even if no node can be reached any more: one may have received the write before it went down.
+  // The outcome is unknown even if no node can be reached any more: one may have received the write
+  // before it went down.
   if (isWrite && error.outcome === "unknown") return "outcomeUnknown";
   // A process that accepts connections but does not reply is running, though paused or stuck.
   if (error.code === "unreachable") return hasSilentNode(error) ? "notApplied" : "unreachable";

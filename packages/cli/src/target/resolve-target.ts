@@ -33,8 +33,8 @@ export function parseEndpoints(text: string, source: string): string[] {
 }
 
 /**
- * Makes hints name the cluster that the command acts on, unless it is the only cluster and has the
- * default name.
+ * Adds `--name` to suggested commands, unless the cluster is the only local one and has the default
+ * name.
  */
 export function nameInHints(context: CommandContext, name: string): void {
   const isDefault = name === CLUSTER_NAME_DEFAULT;
@@ -103,7 +103,10 @@ function findLocalCluster(context: CommandContext): LocalCluster | null {
   return cluster;
 }
 
-/** Whoever controls a local cluster's processes is its admin, whatever credentials are given. */
+/**
+ * Makes the command connect with the local cluster's key, whatever credentials are given: whoever
+ * controls its processes is its admin.
+ */
 export function connectAsOwner({ keyPath, file }: LocalCluster): void {
   if (file.slow === true) markClusterSlow();
   connectWith({ credentials: keyPath ?? false });

@@ -4,7 +4,10 @@ import type { Target } from "../cluster/target.ts";
 import { explainDenial } from "../connection/denial.ts";
 import { CommandError } from "../shell/errors.ts";
 
-/** The rule of the fallback target, used if none was given and there is no local cluster. */
+/**
+ * Explains, in messages, how the fallback endpoint was chosen: none was given, and there is no
+ * local cluster.
+ */
 export const DEFAULT_RULE = "the default: no --endpoints, no QUORATE_ENDPOINTS, no local cluster";
 
 /** Suggestions for a new user, who has probably not started a cluster yet. */

@@ -10,7 +10,10 @@ const LEADER_TIMEOUT_MS = 30_000;
 const STATUS_TIMEOUT_MS = 1000;
 const ROLES = ["leader", "follower"];
 
-/** The methods of `DaemonCluster`, whose comments describe them. */
+/**
+ * Injects faults into a test's cluster. It implements the methods of `DaemonCluster`, where they
+ * are documented.
+ */
 export class ClusterFaults {
   readonly #daemons: readonly TestDaemon[];
   readonly #client: QuorateClient;
@@ -158,7 +161,8 @@ export class ClusterFaults {
         const [outcome] = await setCuts(this.#client, [daemon], cuts, FAULTS_TTL_MAX_MS);
         const error = outcome?.error ?? null;
         if (error === null) return;
-        // A request to one node dials it only once, and a busy machine can stall a node for longer.
+        // Retry on connection errors: the client dials a specific node only once, and a busy
+        // machine can stall the node past that dial's timeout.
         const isSilent = error.attempts.every((one) => one.error instanceof ConnectionError);
         if (!isSilent || daemon.state !== "running" || performance.now() > deadlineMs) {
           throw new Error(
@@ -168,7 +172,8 @@ export class ClusterFaults {
         await sleep(POLL_MS);
       }
     };
-    // No retry may outlast this fault and undo the next one.
+    // Wait for every node even if one fails, so that a late retry cannot overwrite the next
+    // partition or heal.
     const results = await Promise.allSettled(daemons.map((daemon) => send(daemon)));
     for (const result of results) if (result.status === "rejected") throw result.reason;
   }

@@ -40,7 +40,8 @@ createInterface({ input: testSocket })
     const request = JSON.parse(line) as KeeperRequest;
     const { id, method } = request;
     const done = queue.then(() => run(request));
-    // The wait for a leader must not hold up the restart or heal that ends it.
+    // Calls run one at a time, except `leader`: it may be waiting for a later restart or heal,
+    // which it must not block.
     if (method !== "leader") queue = done.catch(() => undefined);
     done.then(
       (result) => send({ id, result }),
@@ -89,7 +90,8 @@ async function start(plan: ClusterPlan): Promise<KeptCluster> {
   const client = new QuorateClient({ endpoints, timeoutMs: START_TIMEOUT_MS, ...security });
   await Promise.all(daemons.map((daemon) => daemon.start(client)));
   if (restoreFrom !== undefined) await restore(restoreFrom, clusterId, nodes, security);
-  // Only a leader replies to this, and only once all of the store's features are enabled.
+  // A readiness check: only a leader replies to this request, and only once all of the store's
+  // features are enabled.
   await client.leases({ timeoutMs: START_TIMEOUT_MS });
   const scheme = settings["secure"] === true ? "https" : "http";
   const etcdEndpoints = nodes.flatMap(({ etcdAddress }) =>

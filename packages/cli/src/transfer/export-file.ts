@@ -52,7 +52,8 @@ export class ExportFile implements ExportSink {
     const file = await withExportErrors(name, () => followSymlinks(name));
     return withExportErrors(file, async () => {
       const partial = (await isRegularOrAbsent(file)) ? partialPath(file) : null;
-      // A new file, because others may have opened what an earlier run left.
+      // Always create a new file: another user may still have the one from an earlier run open, and
+      // could read the export through it.
       if (partial !== null) await rm(toFsPath(partial), { force: true });
       const handle = await open(toFsPath(partial ?? file), "w", PRIVATE_MODE);
       if (partial !== null) makePrivate(handle.fd, true);
@@ -123,7 +124,8 @@ async function followSymlinks(file: string): Promise<string> {
   const own = await lstat(path).catch(() => null);
   if (own?.isSymbolicLink() !== true || !(await isRegularOrAbsent(file))) return file;
   const folder = textOfBytes(await realpath(toFsPath(dirname(file)), "buffer"));
-  // The shell may have opened the file behind it for appending.
+  // Reject paths such as /dev/stdout: the shell may have opened the underlying file for appending,
+  // and the rename would replace it.
   if (/^\/proc\/.*\/fd$/u.test(folder)) {
     throw new CommandError("usage", `${file} is an open descriptor, whose file would be replaced`, {
       try: ["omit the file, to write to standard output"],

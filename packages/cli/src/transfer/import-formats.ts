@@ -14,7 +14,7 @@ export type ImportFormat = keyof typeof IMPORT_FORMATS;
 
 /** The keys of a file that is decoded as a whole. */
 export interface DecodedKeys {
-  /** Their `line` is their position in a JSON document. */
+  /** For a JSON document, a key's `line` is its position among the entries. */
   readonly keys: readonly NumberedKey[];
   /** What was decided or left out, for the user to check. */
   readonly notes: readonly string[];

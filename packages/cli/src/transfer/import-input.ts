@@ -52,7 +52,7 @@ export class ImportInput {
     return this.#source?.kind === "document" ? this.#source.format : "quorate";
   }
 
-  /** Whether `--from-line` can resume it. */
+  /** Whether the input is JSON lines, which `--from-line` can resume. */
   get hasLines(): boolean {
     return this.#source?.kind === "lines";
   }

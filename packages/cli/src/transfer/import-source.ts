@@ -82,11 +82,14 @@ function isExportLine(line: string): boolean {
   }
 }
 
-/** The first line that is not blank, if it could be one of an export, and the whole input again. */
+/**
+ * Returns the first non-blank line (null if it cannot be decoded or is too long for an export), and
+ * a stream that still yields the whole input.
+ */
 async function peek(input: Input): Promise<{ firstLine: string | null; all: Input }> {
   const rest = input[Symbol.asyncIterator]();
   const seen: (Uint8Array | string)[] = [];
-  // It has no `return`, so leaving a loop over it keeps the input open.
+  // This iterator has no `return` method, so breaking out of a loop over it keeps the input open.
   const recording: Input = {
     [Symbol.asyncIterator]: () => ({
       next: async () => {
@@ -112,14 +115,18 @@ async function peek(input: Input): Promise<{ firstLine: string | null; all: Inpu
       break;
     }
   } catch (error) {
-    // Reading it as a document reports a wrong encoding, and accepts a longer line.
+    // The input will be read again as one document, which reports a wrong encoding, and accepts
+    // longer lines.
     if (!(error instanceof EncodingError)) throw error;
   }
   rejectBinaryFile(seen);
   return { firstLine, all: all() };
 }
 
-/** Names such a file, because the advice for text in a wrong encoding would mislead. */
+/**
+ * Rejects a known binary format by name. Otherwise the user would get misleading advice about text
+ * encodings.
+ */
 function rejectBinaryFile(chunks: readonly (Uint8Array | string)[]): void {
   const start = Buffer.concat(
     chunks.filter((chunk) => typeof chunk !== "string"),

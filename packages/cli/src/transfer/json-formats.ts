@@ -144,7 +144,7 @@ export function decodeConsul(document: unknown): DecodedKeys {
     if (![0, "0"].includes((fields.get("flags") ?? 0) as number)) flagged += 1;
     scopes.add(JSON.stringify([fields.get("partition"), fields.get("namespace")]));
     const value = decodeBase64Field("value", fields.get("value") ?? "");
-    // A session holds its key as a lease does.
+    // A key that a Consul session holds is treated as a leased key.
     return checkedKey(
       decodeTextField("key", fields.get("key")),
       value,
@@ -190,7 +190,7 @@ export function decodePlainJson(text: string, flatten: boolean): DecodedKeys {
     let first = token;
     if (token === "}") {
       prefixes.pop();
-      // An empty object has no field that could stand for it.
+      // An empty object is stored as "{}", because flattening it would produce no key.
       if (previous === "{" && prefixes.length > 0) add(keys, prefix.slice(0, -1), "{}");
     } else if (token !== ",") {
       const name = prefix + String(JSON.parse(token));

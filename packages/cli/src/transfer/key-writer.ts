@@ -125,7 +125,10 @@ export class KeyWriter {
     }
   }
 
-  /** One lease that has ended fails the whole transaction, so it is repeated without those keys. */
+  /**
+   * A single expired lease fails the whole transaction, so it is retried without the keys of
+   * expired leases.
+   */
   async #writeUnexpired(keys: readonly NumberedKey[]): Promise<void> {
     try {
       const written = await this.#write(keys);

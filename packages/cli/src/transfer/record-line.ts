@@ -44,7 +44,10 @@ const IGNORED: ReadonlySet<string> = new Set([
   "version",
 ]);
 
-/** Fields that show a record of etcd or Consul, whose value is base64 although it is a string. */
+/**
+ * Fields that identify a record as etcd's or Consul's. Its value is then base64, although it looks
+ * like a plain string.
+ */
 const BASE64_FIELDS: ReadonlySet<string> = new Set(["flags", "create_revision", "mod_revision"]);
 const ORIGINAL_FILE_HINT = "import the file as etcdctl or consul wrote it, without jq";
 const JSON_FORMAT_HINT = "quorate import FILE --format json   (if each field is a key)";

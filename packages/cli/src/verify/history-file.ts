@@ -14,7 +14,10 @@ const BACKLOG_MAX_BYTES = 8 * 1024 * 1024;
 
 type OnOpen = (error: unknown, descriptor?: number) => void;
 
-/** For the stream, which reports a failure to open like any other. */
+/**
+ * Replaces `fs.open` for the write stream, to create a private file. A failure goes to the
+ * callback, so that the stream reports it like a write error.
+ */
 function open(path: string, _flags: string, _mode: number, done: OnOpen): void {
   try {
     process.nextTick(done, null, openPrivateFile(path));

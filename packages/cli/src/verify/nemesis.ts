@@ -111,7 +111,7 @@ export class Nemesis {
     const { target, dice, availability, onRecord } = this.#options;
     const context: FaultContext = { target, dice, signal };
     const beganMs = performance.now();
-    // A write may succeed again before the fault is confirmed.
+    // Start timing before the injection, because writes may resume before the fault is confirmed.
     const next = availability.nextFrom(beganMs);
     const event = await kind.inject(context).catch((error: unknown) => {
       next.cancel();

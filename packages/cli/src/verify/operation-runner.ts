@@ -57,7 +57,10 @@ type Write =
 /** Runs operations sequentially, and records the times and outcome of each. */
 export class OperationRunner {
   readonly #options: OperationRunnerOptions;
-  /** How many writes of this client have an unknown outcome. It gets a new name after each. */
+  /**
+   * How many of this client's writes have an unknown outcome. Such a write stays pending in the
+   * history forever, so the client continues under a new name after each.
+   */
   #unknownWrites = 0;
   readonly #clock = new OperationClock();
   #values = 0;

@@ -12,7 +12,10 @@ import {
   type WorkloadClient,
 } from "./operation-runner.ts";
 
-/** Turns that are overdue by more than this are skipped, so that no burst follows an outage. */
+/**
+ * The rate limiter drops operations that are overdue by more than this, so that no burst follows an
+ * outage.
+ */
 const CATCH_UP_MS = 100;
 
 const HOT_KEYS = 4;
@@ -21,11 +24,15 @@ const COUNTERS = 2;
 const CHAINS = 2;
 
 /**
- * Contended keys are replaced after this many uses, so that each key's history stays searchable.
+ * Contended keys are replaced after this many uses, so that each key's history stays short enough
+ * for the linearizability checker.
  */
 const USES_PER_GENERATION = 1500;
 
-/** Appends per chain before a new chain starts, to keep values short. */
+/**
+ * The most appends to a chain (a key whose value is a list) before a new one starts, to keep values
+ * short.
+ */
 export const CHAIN_LENGTH_MAX = 40;
 
 /** The fraction of reads and writes that go to the hot keys. */
@@ -68,7 +75,10 @@ export interface WorkloadCounts {
   readonly unknown: number;
 }
 
-/** A pause after a failure, because an election takes longer than a millisecond. */
+/**
+ * The longest pause after a failed operation. An immediate retry would only fail again while an
+ * election is in progress.
+ */
 const FAILURE_PAUSE_MS = 10;
 
 /**

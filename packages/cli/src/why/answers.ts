@@ -83,7 +83,8 @@ const ELECTING: Cause = {
 };
 
 /**
- * Events are fetched after waiting for unresponsive nodes, so they can be newer than the statuses.
+ * The leader's status, or null if there is none or its events show that it has stepped down. Events
+ * are fetched after waiting for unresponsive nodes, so they can be newer than the statuses.
  */
 function leaderIn({ report, events }: Evidence): NodeStatus | null {
   const last = events
@@ -338,7 +339,10 @@ function slowLinks(status: NodeStatus, voters: readonly NodeId[]): SlowCause[] {
   );
 }
 
-/** Asks each question in turn, from the most to the least serious, and answers the first that applies. */
+/**
+ * Checks for a missing leader, then for blocked writes, then for slowness, and explains the first
+ * problem found.
+ */
 export function diagnose(evidence: Evidence, nowMs: number): Answer {
   const blocked = [whyNoLeader(evidence), whyReadOnly(evidence)].find(({ isSo }) => isSo);
   if (blocked !== undefined) return blocked;

@@ -6,7 +6,7 @@ import { countElections, type Election } from "./elections.ts";
 /** Measurements of one node, in ms. Null means that a value could not be measured. */
 export interface NodeTiming extends Omit<Measurement, "wallMs"> {
   readonly status: NodeStatus;
-  /** To the slowest of its peers. */
+  /** The round trip time to the slowest of the node's peers. */
   readonly roundTripMs: number | null;
   /** How far its clock is ahead of this machine's, and the error bound. */
   readonly clock: { readonly aheadMs: number; readonly errorMs: number } | null;
@@ -55,7 +55,10 @@ function raiseTimeoutAdvice(timeoutMs: number): string {
   return `start every node with --election-timeout-ms ${100 * Math.ceil(timeoutMs / 100)}`;
 }
 
-/** The advice if a delay of this kind is injected, which no setting should be tuned for. Else null. */
+/**
+ * If a delay of this kind was injected as a fault, the advice to remove it rather than to tune a
+ * setting. Otherwise null.
+ */
 function injectedDelayAdvice(nodes: readonly NodeTiming[], kind: "disk" | "link"): string | null {
   const isInjected = nodes
     .flatMap(({ status }) => status.aimedFaults ?? [])
@@ -136,7 +139,10 @@ function checkSettings(nodes: readonly NodeTiming[]): TimingCheck {
   };
 }
 
-/** States the spread of the clocks as measured, but advises only on what the error cannot explain. */
+/**
+ * Reports the measured clock skew, but gives advice only if it exceeds the limit even after
+ * subtracting the measurement error.
+ */
 function checkClocks(nodes: readonly NodeTiming[]): TimingCheck {
   const name = "clocks";
   const clocks = nodes.flatMap(({ clock }) => clock ?? []);

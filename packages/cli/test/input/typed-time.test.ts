@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { afterEach, test } from "node:test";
 
-import { formatTime, parseTime } from "../../src/input/typed-time.ts";
+import { formatTime, parseTime } from "../../src/input/parse-time.ts";
 import { CommandError } from "../../src/shell/errors.ts";
 
 const NOW_MS = Date.parse("2026-11-20T15:00:00Z");

@@ -24,7 +24,7 @@ import { RequestError } from "../runtime/request-error.ts";
 import { limitsLeft, toRequestOptions } from "../store/call-scope.ts";
 import { isUnbounded, type Keys, keysArgument } from "../values/keys.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
-import type { Fields } from "../arguments/misreadings.ts";
+import type { Fields } from "../arguments/option-rules.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
 /** One change of users, roles or security settings, for {@link Auth.change}. */
@@ -95,7 +95,11 @@ export class Auth {
     });
   }
 
-  /** Applies `changes` in order, in one log entry: all of them take effect, or none. Unlike {@link deleteUser} and {@link revokeCertificate}, it adds no change and checks no serial. */
+  /**
+   * Applies `changes` in order, in one log entry: all of them take effect, or none. Unlike
+   * {@link deleteUser}, it does not delete a user's own role with the user, and unlike
+   * {@link revokeCertificate}, it does not check that a serial number is known.
+   */
   change(
     changes: readonly AuthChange[],
     options: OrDefault<AuthChangeOptions> = {},
@@ -227,7 +231,8 @@ export class Auth {
       const client = await this.#findPlaintextClient(limits);
       if (client !== null) {
         const who = `plaintext clients, such as ${client}: give them credentials`;
-        // Programs written for 0.3 know no `force`, and rely on the change.
+        // Without `force`, only warn: programs written for release 0.3 do not pass that option, and
+        // expect the change to succeed.
         if (passed.get("force") === false) {
           throw invalidError(`requiring TLS would lock out ${who}, or pass force`);
         }
@@ -238,7 +243,10 @@ export class Auth {
     return await this.#calls.call(0, limits, request);
   }
 
-  /** The leader checks the members, but does not know their clients. */
+  /**
+   * Finds a client that is connected without TLS, by asking every node. The leader checks that the
+   * members are ready for TLS, but does not know their clients.
+   */
   async #findPlaintextClient({ timeoutMs, signal }: RequestLimits): Promise<string | null> {
     const limits = { timeoutMs: Math.min(timeoutMs / 3, STATUS_TIMEOUT_MS), signal };
     const { statuses } = await surveyNodes(this.#calls, limits, "status");
@@ -297,7 +305,7 @@ function parseChange(fields: Fields): AccessChange {
 function parseName(field: string, name: unknown): string {
   if (typeof name === "string" && isAccessName(name)) return name;
   const expected = "1 to 64 characters (A-Z a-z 0-9 . _ - @), starting with a letter or digit";
-  // As in etcdctl, a password may follow a colon.
+  // Redact what follows a colon: it may be a password, as in etcdctl's `user:password`.
   throw invalidArgument(
     field,
     typeof name === "string" ? name.replace(/:.*/su, ":…") : name,

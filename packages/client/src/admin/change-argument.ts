@@ -9,7 +9,7 @@ import { endpointArgument } from "../arguments/endpoint-argument.ts";
 import { CHANGE_RULES } from "../arguments/foreign-options.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { PASS_AS_OPTION, rejectMisplaced } from "../arguments/misplaced-options.ts";
-import { type Fields, enforceOptionRules } from "../arguments/misreadings.ts";
+import { type Fields, enforceOptionRules } from "../arguments/option-rules.ts";
 
 const KINDS = '"add", "promote", "remove", "replace" or "updateAddress"';
 const RULES_MAX = 1024;

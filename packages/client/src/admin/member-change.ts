@@ -13,9 +13,10 @@ interface Nodes {
 }
 
 /**
- * Waits for C_new to commit. The leader replies as soon as C_old,new commits, but a departing member
- * may be stopped only after C_new (Raft §6). Resolves with whether that member has left. It has not if
- * its replacement must first catch up, or if `limits` or the client end first.
+ * Waits for C_new to commit. The leader replies as soon as C_old,new commits, but a departing
+ * member may be stopped only after C_new (Raft §6). Resolves with true once that member has left.
+ * Resolves with false if its replacement must first catch up, the wait times out or is canceled, or
+ * the client is closed.
  */
 export async function untilNewMembers(
   calls: ClientCalls,

@@ -28,7 +28,7 @@ export interface HandlerContext {
 
 /** The types of one command or query. */
 export interface CallSignature<Name = string, Input = unknown, Result = unknown> {
-  /** What the caller names. */
+  /** The name of the command or query. */
   readonly name: Name;
   /** What the caller passes. */
   readonly input: Input;

@@ -42,14 +42,20 @@ const INPUT_MAX_DEPTH = 64;
 const INPUT_MAX_VALUES = 1_000_000;
 const REASON_MAX_UNITS = 1000;
 
-/** Runs a declaration's handlers on one member. No call throws, whatever its bytes or its handler do. */
+/**
+ * Runs the command and query handlers of a `defineApplication` state machine on one member. A
+ * malformed call or a throwing handler produces an error reply, never an exception.
+ */
 export class DeclaredApplication implements TypedApplication {
   readonly answersQueries = true;
   readonly hashVersion: number;
   readonly #declaration: Declaration;
   readonly #declaredFields: readonly string[];
   readonly #failures = new FailureLog();
-  /** Fields from a snapshot that only another version declares. They are kept, but not hashed. */
+  /**
+   * State fields from a snapshot that only another version of the application declares. They are
+   * kept, but not hashed.
+   */
   #otherFields: readonly string[] = [];
   #state: State;
 
@@ -82,7 +88,8 @@ export class DeclaredApplication implements TypedApplication {
     this.#state = state;
     this.#otherFields = savedFields.filter((field) => !this.#declaredFields.includes(field));
     if (this.#declaredFields.every((field) => savedFields.includes(field))) return;
-    // A member that replays the whole log has this version's new fields, in their declared places.
+    // The snapshot lacks fields that this version declares. Add them in declaration order, so that
+    // the state equals that of a member which replayed the whole log.
     const initial = Object.entries(unpackData(this.#declaration.initialState) as State);
     const kept = initial.filter(([key]) => Object.hasOwn(state, key) || !savedFields.includes(key));
     const merged = { ...Object.fromEntries(kept), ...state };
@@ -115,7 +122,10 @@ export class DeclaredApplication implements TypedApplication {
     return encodeTypedReply("invalid", `the call of "${readCallName(command)}" is not valid`);
   }
 
-  /** Returns the reply if the name or the argument is invalid. */
+  /**
+   * Looks up the call's handler and validates its argument. Returns an encoded error reply if the
+   * name or the argument is invalid.
+   */
   #check(kind: "command" | "query", call: Uint8Array): CheckedCall | Uint8Array {
     const name = readCallName(call);
     const handler = this.#declaration[kind].get(name);
@@ -131,7 +141,8 @@ export class DeclaredApplication implements TypedApplication {
         "schema",
         handler.check(limitInput(readCallInput(call, name))),
       );
-      // The output may share objects with the schema, such as a default.
+      // Deep-copy the validated input, because it may share objects with the schema, such as a
+      // default value.
       return { name, handler, input: unflatten(flatten(input)) };
     } catch (error) {
       return errorReply("invalid", `the argument of ${name} is not valid`, error);
@@ -187,8 +198,9 @@ function requireSynchronous(what: string, result: unknown): unknown {
 }
 
 /**
- * Schemas recurse. Deep input could overflow the stack on some members only, and shared references could
- * make a few bytes take for ever.
+ * Limits the depth and size of the input, because schemas validate recursively. Deep input could
+ * overflow the stack on some members only, and shared references could make a small input take
+ * practically forever to validate.
  */
 function limitInput(input: unknown): unknown {
   let count = 0;

@@ -4,8 +4,9 @@ import type { HandlerContext } from "./application-types.ts";
 const LINES_PER_MINUTE = 20;
 
 /**
- * Logs commands that failed other than by a `RefusalError`. Other members may have applied them,
- * and the client sees only the leader's reply.
+ * Logs the application's commands that failed on this member, except by a deliberate
+ * `RefusalError`. Otherwise a failure could go unnoticed: other members may have applied the
+ * command, and the client sees only the leader's reply.
  */
 export class FailureLog {
   #minute = 0;
@@ -14,7 +15,8 @@ export class FailureLog {
   note(reply: Uint8Array, { index, timeMs }: HandlerContext): void {
     const status = readReplyStatus(reply);
     if (status === "ok" || status === "refused") return;
-    // By the log's time, so that members report the same entries and their lines can be compared.
+    // Rate-limit by the entry's timestamp rather than the local clock, so that all members log the
+    // same entries and their output can be compared.
     const minute = Math.floor(timeMs / 60_000);
     this.#count = minute === this.#minute ? this.#count + 1 : 1;
     this.#minute = minute;

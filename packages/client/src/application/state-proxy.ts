@@ -1,8 +1,8 @@
 import { checkDataKey, isScalar, notDataError } from "@quorate/wire";
 
-/** Receives everything that a handler does with the state. */
+/** Intercepts every read and write that an application's handler makes to the replicated state. */
 export interface StateAccess {
-  /** What the handler gets in place of a value of the state. */
+  /** Returns the view of a value of the state: the proxy or copy that the handler gets in its place. */
   view(value: unknown): unknown;
   /** The object behind a view. Any other value is returned as it is. */
   original(value: unknown): unknown;
@@ -22,7 +22,8 @@ export function createProxy(target: object, access: StateAccess): object {
   return new Proxy(proxyTarget, {
     get(_, key): unknown {
       if (Object.hasOwn(target, key)) return access.view(Reflect.get(target, key));
-      // Objects inherit nothing, or a caller's key such as "constructor" would lead out of the state.
+      // Hide the inherited properties of plain objects. Otherwise a client-supplied key such as
+      // "constructor" would reach objects outside the state.
       if (key === "__proto__" || !(isCollection || Array.isArray(target))) return undefined;
       methods ??= isCollection ? collectionMethods(target, access) : arrayMethods(target, access);
       if (Object.hasOwn(methods, key)) return methods[key];
@@ -85,7 +86,8 @@ function arrayMethods(array: unknown[], access: StateAccess): Methods {
     access.splice(array, start, 0, items);
     return array.length;
   };
-  // A handler may search for its own object, which it reads back as a view.
+  // Compare the objects behind the proxies: a handler may search for an object that it has stored,
+  // which it would read back as a proxy.
   const search =
     (method: "includes" | "indexOf" | "lastIndexOf") =>
     (item: unknown, ...from: [number?]) => {

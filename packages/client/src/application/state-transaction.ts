@@ -3,13 +3,15 @@ import { createProxy, type StateAccess } from "./state-proxy.ts";
 import { asEntries, UndoLog } from "./undo-log.ts";
 
 /**
- * One handler's access to the state. Its cost follows what the handler touches, not the state's size.
+ * One handler's access to an application's state, with rollback. Its cost depends on what the
+ * handler touches, not on the state's size.
  *
- * Between transactions, the state holds only objects that `unflatten` created and no other code refers
- * to. That is also what a snapshot restores, so no handler can tell whether its member has loaded one.
+ * Between transactions, the state holds only objects that `unflatten` created and no other code
+ * refers to. A snapshot restores the same kind of objects, so no handler can tell whether its
+ * member has loaded a snapshot.
  */
 export class StateTransaction implements StateAccess {
-  /** The state's object behind each view. */
+  /** Maps each view (the proxy or copy that the handler gets) to the object behind it. */
   readonly originals: Map<unknown, object> = new Map();
   readonly #views = new Map<unknown, object>();
   /**
@@ -17,11 +19,14 @@ export class StateTransaction implements StateAccess {
    * until it returns, since it may still change them.
    */
   readonly #foreign = new Set<unknown>();
-  /** Where those objects may be. */
+  /** The keys and array ranges of the state in which foreign objects may be stored. */
   readonly #writtenKeys: [container: object, key: unknown][] = [];
   readonly #writtenRanges = new Map<unknown[], [start: number, end: number]>();
   readonly #undo = new UndoLog();
-  /** Changes to foreign objects are undone even after a commit: one may be a constant of the module. */
+  /**
+   * Changes to foreign objects are undone even after a commit, because such an object may be a
+   * constant of the application's module.
+   */
   readonly #foreignUndos: UndoLog[] = [];
   #mode: "command" | "query" | "closed";
 
@@ -64,7 +69,7 @@ export class StateTransaction implements StateAccess {
       count,
       items.map((item) => this.#unwrap(item)),
     );
-    // Items that were written earlier have moved by no more than this.
+    // Widen the range of earlier writes by as much as this splice can have shifted them.
     let [from, to] = this.#writtenRanges.get(array) ?? [Infinity, -Infinity];
     [from, to] = [Math.max(0, from - removed.length), to + items.length];
     if (items.length > 0) [from, to] = [Math.min(from, start), Math.max(to, start + items.length)];
@@ -105,7 +110,8 @@ export class StateTransaction implements StateAccess {
         (written.get(container) ?? new Map<unknown, unknown>()).set(key, value),
       );
     }
-    // One copy of them all, so that an object in two places remains one object.
+    // Copy all foreign objects in one pass, so that an object that is stored in two places remains
+    // one object.
     const cells = flatten([...written.values()], {
       originals: this.originals,
       keepsOriginal: (original) => !this.#foreign.has(original),
@@ -127,13 +133,17 @@ export class StateTransaction implements StateAccess {
     this.#foreign.add(value);
     const view = isLeaf(value) ? value : createProxy(value, this.#foreignAccess(undo));
     this.#views.set(value, view);
-    // A date or bytes are changed directly, so their contents are recorded now.
+    // A Date or a byte array has no proxy to intercept changes, so save its contents for the undo
+    // now.
     if (isLeaf(value)) undo.overwrite(value, value);
     else this.originals.set(view, value);
     return view;
   }
 
-  /** Stores views as they are, because the handler can also read its own object directly. */
+  /**
+   * Access to a foreign object. Views that are stored in it are not unwrapped, because the handler
+   * can also read that object without a proxy.
+   */
   #foreignAccess(undo: UndoLog): StateAccess {
     return {
       view: (value) => this.#viewForeign(value),
@@ -152,7 +162,8 @@ export class StateTransaction implements StateAccess {
       try {
         undo.rollBack();
       } catch {
-        // The object is frozen. The state no longer refers to it.
+        // The object has been frozen, so it cannot be restored. That is harmless, because the state
+        // no longer refers to it.
       }
     }
   }

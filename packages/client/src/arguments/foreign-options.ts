@@ -1,9 +1,10 @@
 /*
- * What users of etcd3, etcdctl, Consul and ioredis write, and what to write instead. A name belongs
- * here only if ignoring it changes what the call does. Programs may pass their own properties beside
- * the options, so names such as `id`, `name`, `version` or `retries` do not.
+ * Rules that reject option names from etcd3, etcdctl, Consul and ioredis, and tell the caller what
+ * to use instead. A name belongs here only if silently ignoring it would change what the call does.
+ * Programs may pass their own properties beside the options, so generic names such as `id`, `name`,
+ * `version` or `retries` do not belong here.
  */
-import { ANY_VALUE, type Misreading, aliasRule, unsupported } from "./misreadings.ts";
+import { ANY_VALUE, type Misreading, aliasRule, unsupported } from "./option-rules.ts";
 
 const TTL_NAMES =
   "ttl ttlSeconds ttlSecs ttlSec ttlMillis timeToLive ex px exAt pxAt expire expires expiry " +
@@ -22,7 +23,10 @@ function aliasRules(
   return new Map(rows.map((row) => [row[0], aliasRule(...row)]));
 }
 
-/** Other names of an option, by that option. They apply to every call that has it. */
+/**
+ * For each of our options, the rule that rejects other clients' names for it. The rule applies to
+ * every call that has the option.
+ */
 export const ALIAS_RULES: ReadonlyMap<string, Misreading> = aliasRules(
   ["timeoutMs", "deadline deadlineMs timeoutMillis timeoutSeconds timeoutSecs commandTimeout"],
   ["signal", "abortSignal abortController"],

@@ -8,7 +8,10 @@ import { RequestError } from "../runtime/request-error.ts";
 type ValueCheck = (value: unknown, holder: object, name: string) => string | null;
 
 const EXPECTED_AWAIT = "the result of the promise (await it)";
-/** Any other kind of object keeps its content where `JSON.stringify` does not look. */
+/**
+ * The kinds of objects that JSON preserves. Others, such as a Map, would lose their content in
+ * `JSON.stringify`.
+ */
 const SERIALIZABLE_KINDS = /^\[object (?:Object|Array|Module|String|Number|Boolean)\]$/u;
 
 /**
@@ -27,7 +30,8 @@ export function losslessJson(value: unknown): string {
 /** Serializes as `JSON.stringify` does, but refuses promises. @throws RequestError `invalid`. */
 export function lenientJson(value: unknown): string {
   const text = serialize(value, null);
-  // A promise becomes `{}`. Other values are spared the slower pass.
+  // A promise serializes as `{}`, so the slower pass that detects promises is needed only if the
+  // text contains that.
   return text.includes("{}")
     ? serialize(value, (part) => (isPromise(part) ? EXPECTED_AWAIT : null))
     : text;
@@ -35,7 +39,7 @@ export function lenientJson(value: unknown): string {
 
 function isSerializable(part: unknown, holder: object, name: string): boolean {
   if (part === undefined) return !Array.isArray(holder);
-  // An invalid date has turned into null.
+  // An invalid Date serializes as null, so check the original value.
   if (part === null) return !isDate(Reflect.get(holder, name));
   if (typeof part === "object") {
     return SERIALIZABLE_KINDS.test(Object.prototype.toString.call(part));
@@ -48,7 +52,7 @@ function serialize(value: unknown, check: ValueCheck | null): string {
   try {
     text = JSON.stringify(value, check === null ? undefined : createReplacer(check));
   } catch (error) {
-    // Otherwise a bigint, or an object that contains itself.
+    // Any other error comes from a bigint or a circular reference, and is reported below.
     if (check !== null && error instanceof RequestError) throw error;
   }
   if (text === undefined) throw invalidArgument("value", value, "a JSON-serializable value");

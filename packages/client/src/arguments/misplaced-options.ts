@@ -1,11 +1,11 @@
 import { invalidArgument } from "./invalid-argument.ts";
-import { type Fields, unsupported } from "./misreadings.ts";
+import { type Fields, unsupported } from "./option-rules.ts";
 
 /**
- * Refuses the properties `names` of `fields`, which belong in the argument `other`. A program may
- * pass one object as both arguments.
- *
- * @throws RequestError `invalid`, which ends with `advice`.
+ * Rejects the properties `names` in `fields`, because they belong in the argument `other`. A
+ * property that `other` has with the same value is accepted, because a program may pass one object
+ * as both arguments.
+ * @throws RequestError `invalid`, whose message ends with `advice`.
  */
 export function rejectMisplaced(
   argument: string,
@@ -24,7 +24,7 @@ export function rejectMisplaced(
 /** The advice for an option that was passed inside another argument. */
 export const PASS_AS_OPTION = "pass it in the options, which are the next argument";
 
-/** For a method without options, to which a JavaScript program may pass some. */
+/** Rejects options that a JavaScript program passes to a method which takes none. */
 export function rejectOptions(options: unknown, advice: string): void {
   if (options === undefined || options === null) return;
   throw invalidArgument("options", options, `none; ${advice}`);

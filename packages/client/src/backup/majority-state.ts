@@ -28,7 +28,11 @@ export function classifyState(node: NodeStatus, statuses: readonly NodeStatus[])
   return differing.length > 0 || hasAlarm(node) ? "disputed" : "sound";
 }
 
-/** An idle cluster runs no checks, so its alarms may be out of date. But its hashes are comparable. */
+/**
+ * Whether two nodes' states differ. Prefers their hashes to their divergence alarms: an idle
+ * cluster runs no divergence checks, so its alarms may be out of date, but its hashes are
+ * comparable.
+ */
 function differ(a: NodeStatus, b: NodeStatus): boolean {
   if (isComparable(a, b)) {
     return a.stateHash !== b.stateHash || a.applicationHash !== b.applicationHash;

@@ -5,7 +5,10 @@ import { callRequest } from "../connection/call-request.ts";
 import type { ClientCalls } from "../connection/client-calls.ts";
 import { BackupSaver, type SaveBackupOptions } from "./save-backup.ts";
 
-/** Each client's calls. Log entries are an internal format, so the published API has no method for them. */
+/**
+ * Gives this module access to each client's request runner. Log entries are an internal format, so
+ * the public API has no method to read them.
+ */
 export const CALLS_BY_CLIENT: WeakMap<object, ClientCalls> = new WeakMap();
 
 export interface ReadEntriesOptions extends Partial<RequestLimits> {
@@ -30,7 +33,10 @@ export function readEntries(
   return calls.call(0, limits, { ...request, pinnedTo: endpoint, attemptBaseMs: calls.timeoutMs });
 }
 
-/** Saves a backup on which later entries can be replayed. A transaction's outcome can depend on old revisions. */
+/**
+ * Saves a backup that includes old revisions, so that later log entries can be replayed on it: a
+ * transaction's outcome can depend on old revisions.
+ */
 export function saveBackupWithHistory(
   client: object,
   file: string,

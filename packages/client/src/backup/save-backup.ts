@@ -32,7 +32,7 @@ const CLOSE_TIMEOUT_MS = 1000;
 export type BackupTarget = string | ((chunk: Uint8Array) => unknown);
 
 export interface BackupProgress {
-  /** A file is read back before it gets its name. */
+  /** `verifying`: the written file is being read back, before it is renamed to its final name. */
   readonly stage: "receiving" | "verifying";
   /** The node that sends the backup. If it fails, another one starts again from 0. */
   readonly endpoint: string;
@@ -58,12 +58,15 @@ const OPTIONS = [...LIMIT_OPTIONS, "consistency", "endpoint", "onProgress"];
 
 /** A backup starts again at most this many times, in case every attempt fails in the same way. */
 const RESTARTS_MAX = 2;
-/** A silent node delays the choice of another by this much. Each round waits longer. */
+/**
+ * The timeout for the nodes' statuses when choosing a source, and so the delay that an unresponsive
+ * node causes. It grows with each round.
+ */
 const STATUS_TIMEOUT_MS = 1000;
 const LAST_ROUND_MS = 250;
 const ROUND_PAUSE_MS = 100;
 
-/** No other node would answer differently. */
+/** Errors that are not retried, because no other node would answer differently. */
 const FINAL_CODES: ReadonlySet<ClientErrorCode> = new Set([
   "canceled",
   "closed",
@@ -82,7 +85,10 @@ export class BackupSaver {
   readonly #onProgress: (progress: BackupProgress) => void;
   /** Nodes whose transfer has failed. They are tried last. */
   readonly #failed: string[] = [];
-  /** Endpoints whose state was disputed at the last survey. */
+  /**
+   * Endpoints whose state differed from another node's at the last status poll, with no majority to
+   * show which is right.
+   */
   #disputed: readonly string[] = [];
   #transfer: BackupTransfer | null = null;
 
@@ -196,7 +202,8 @@ export class BackupSaver {
       const errors = [...refusals, ...failures];
       const final = errors.find(({ code }) => FINAL_CODES.has(code));
       if (final !== undefined) throw final;
-      // Every round would call an application's failing `save` again.
+      // `conflict` means that the application's `save` failed. Do not retry, because every round
+      // would call it again.
       const cannotSave = refusals.length > 0 && refusals.every(({ code }) => code === "conflict");
       const isPermanent =
         cannotSave || errors.every(({ code }) => ["notUpgraded", "untrustedNode"].includes(code));
@@ -244,15 +251,16 @@ function canceled(): RequestError {
 }
 
 interface BackupSources {
-  /** Endpoints of the client's own lineage, the most suitable first. */
+  /** Endpoints that belong to the client's own cluster, the most suitable first. */
   readonly endpoints: readonly string[];
   /** Why others gave no status. */
   readonly failures: readonly RequestError[];
 }
 
 /**
- * After a read barrier every node has the same state, so a follower spares the leader the work.
- * Without one, the node that has applied the most loses the least.
+ * Orders nodes by their suitability as the backup's source. For a linearizable backup every node
+ * has the same state, so a follower is preferred, to spare the leader. For a stale one, the node
+ * that has applied the most entries is preferred.
  */
 function compareSources(a: NodeStatus, b: NodeStatus, isStale: boolean): number {
   // Of two disputed states, prefer the leader's: its replies were the acknowledged ones.

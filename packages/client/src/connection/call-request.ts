@@ -30,7 +30,10 @@ export interface CallRequest<Result> {
    * only after that.
    */
   readonly holdMs?: () => number;
-  /** It is for an application, so the sessions of an older cluster do not deduplicate it. */
+  /**
+   * Set for a command of a user's state machine. The sessions of an older cluster do not
+   * deduplicate those.
+   */
   readonly isCommand?: true;
 }
 

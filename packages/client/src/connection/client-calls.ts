@@ -26,7 +26,10 @@ const DEADLINE_CHECK_MS = 250;
 export interface ClientCallsOptions {
   /** Default request timeout, in ms. */
   readonly timeoutMs: number;
-  /** Whether the program chose no timeout, so that a slow cluster gets a longer one. */
+  /**
+   * True if the program set no timeout. The default is then extended if the cluster runs in slow
+   * mode.
+   */
   readonly isPaced?: boolean;
   /** Whether writes use sessions. */
   readonly sessions: boolean;
@@ -36,15 +39,24 @@ export interface ClientCallsOptions {
 export interface ClientPart {
   /** The client was closed. */
   end(error: RequestError): void;
-  /** Present if it still needs the client in order to stop. Called before `end`. */
+  /** Present if the object needs an open client in order to stop. Called before `end`. */
   finish?(): Promise<void>;
-  /** Present if it expires. Ends it if its time is up, without waiting for its timer. */
+  /**
+   * Present if the object can expire. Ends it if its deadline has passed, without waiting for its
+   * timer.
+   */
   checkDeadline?(nowMs: number): void;
-  /** Present if it cannot outlive the cluster's lineage. */
+  /**
+   * Present if the object becomes invalid when the cluster's lineage changes, that is, when the
+   * cluster is rebuilt, restored or recovered.
+   */
   historyChanged?(error: RequestError): void;
 }
 
-/** How the parts of a key space make requests. A namespace adds its prefix at this boundary. */
+/**
+ * The interface through which reads, writes, leases and locks make requests. A namespace wraps it
+ * to add its key prefix.
+ */
 export type ClientCalls = Omit<CallRunner, "close" | "finishParts" | "historyChanged">;
 
 /**
@@ -202,7 +214,10 @@ export class CallRunner {
     this.context.inFlight.close("the client was closed");
   }
 
-  /** A signal that is derived from a lease's, as by `AbortSignal.any`, does not check the clock itself. */
+  /**
+   * Expires overdue leases before a write is sent. A lease's own signal checks the clock when it is
+   * read, but one derived from it, as by `AbortSignal.any`, does not.
+   */
   #checkDeadlines(): void {
     const nowMs = this.context.platform.stack.nowMs();
     if (nowMs - this.#checkedAtMs < DEADLINE_CHECK_MS) return;
@@ -321,7 +336,7 @@ export class CallRunner {
     if (spec.request.pinnedTo === null && this.context.nodes.isEmpty) {
       throw invalidArgument("endpoints", [], "at least one host:port");
     }
-    // A client that sends only pinned requests must not connect to other nodes.
+    // A client that only sends requests pinned to specific nodes must not connect to other nodes.
     if (spec.request.pinnedTo === null) this.context.members.start();
     const call = new Call(this.context, spec);
     call.start();
@@ -361,7 +376,10 @@ function sessionOf({ sessionId, ttlMs, coversCommands }: SessionReply): OpenedSe
   return { sessionId, ttlMs, coversCommands: coversCommands === true };
 }
 
-/** A command that the cluster cannot deduplicate yet. Its reply shows when the upgrade is finished. */
+/**
+ * Wraps an application's command for a cluster that is too old to deduplicate it. Once a reply
+ * shows that the cluster was upgraded, later commands use sessions.
+ */
 function withoutDeduplication<Result>(
   request: CallRequest<Result>,
   sessions: Sessions,

@@ -123,7 +123,10 @@ export interface FinishUpgradeOptions extends RequestOptions {
   readonly dryRun?: boolean;
 }
 
-/** The two data formats are equal if there was nothing to finish. */
+/**
+ * The cluster's data format versions before and after. They are equal if there was no upgrade to
+ * finish.
+ */
 export interface FinishUpgradeResult {
   readonly previousFormat: number;
   readonly format: number;

@@ -2,15 +2,21 @@ import type { StackTimer } from "@quorate/wire/net";
 import { addAbortListener, removeAbortListener } from "../runtime/abort-listeners.ts";
 import type { CallContext } from "./call.ts";
 
-/** A pause is usually at least this long, and at most twice as long. */
+/**
+ * The pause before retrying after an authentication or permission error is usually between this and
+ * twice this.
+ */
 const PAUSE_MIN_MS = 1000;
-/** Thousands of denied watches retry less often. */
+/**
+ * The pause grows by this much per waiting retry, so that thousands of denied watches retry less
+ * often.
+ */
 const PAUSE_MS_PER_RETRY = 2;
 const PAUSE_MAX_MS = 10_000;
 
 /**
- * A watch or an observer has no way to report a denial to its loop, so it fails after being denied
- * for this long.
+ * A watch or an election observer fails after being denied access for this long, because it has no
+ * other way to report that to the caller's `for await` loop.
  */
 export const DENIED_MAX_MS = 60_000;
 

@@ -10,9 +10,12 @@ import type { ClientPlatform } from "../runtime/client-platform.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import type { NodeLink } from "./node-link.ts";
 
-/** How long silent endpoints can delay a client's first request, from the first reply. */
+/**
+ * How long after the first reply the check waits for the remaining endpoints. This delays a
+ * client's first request.
+ */
 const WAIT_MS = 300;
-/** The same if most endpoints have replied, and agree. */
+/** The shorter wait that applies if most endpoints have replied, and belong to the same cluster. */
 const WAIT_FOR_MINORITY_MS = 100;
 
 export interface EndpointCheckOptions {
@@ -23,8 +26,9 @@ export interface EndpointCheckOptions {
 }
 
 /**
- * Compares the configured endpoints before the client's first request, so that the quickest one does
- * not choose the cluster. Once they have passed, another cluster only causes a warning (decision 0017).
+ * Checks that the configured endpoints all lead to one cluster before the client's first request,
+ * so that the quickest endpoint does not choose the cluster. Once the check has passed, finding
+ * another cluster only causes a warning (decision 0017).
  */
 export class EndpointCheck {
   readonly #options: EndpointCheckOptions;
@@ -36,8 +40,10 @@ export class EndpointCheck {
   #wasMixed = false;
   #hasWarned = false;
 
-  /** @param onResolved called if the endpoints pass after they had led to different clusters,
-   *   with those of the cluster to use. */
+  /**
+   * @param onResolved called if the check passes after the endpoints had led to different clusters.
+   * It gets the endpoints of the cluster to use.
+   */
   constructor(
     options: EndpointCheckOptions,
     configured: readonly NodeLink[],
@@ -52,7 +58,7 @@ export class EndpointCheck {
     return this.#hasPassed;
   }
 
-  /** Whether requests must wait for {@link evaluate}. */
+  /** Whether requests must still wait for {@link judge} to pass. */
   get isPending(): boolean {
     return !this.#hasPassed && this.#configured.length > 1;
   }
@@ -64,7 +70,8 @@ export class EndpointCheck {
 
   /** Records the status of a configured endpoint or of a voter's address. */
   note(link: NodeLink, status: NodeStatus): void {
-    // Older nodes have their origin only in the hello.
+    // Older nodes report their origin (the unique id from their cluster's creation) only in the
+    // handshake, not in their status.
     this.#statuses.set(link, { ...status, origin: link.nodeHello?.origin ?? null });
     if (this.#hasPassed) this.#warnOnce(this.#describeMixed());
   }
@@ -86,7 +93,8 @@ export class EndpointCheck {
       (link) =>
         this.#statuses.has(link) && (clusterId === null || link.nodeHello?.clusterId === clusterId),
     );
-    // Without any reply there is nothing to compare. Discovered members may reply alone, though.
+    // Without any reply there is nothing to compare. A reply from a discovered member is enough,
+    // even if no configured endpoint has replied.
     if (
       eligible.length === 0 &&
       [...this.#statuses.keys()].every(({ mismatch }) => mismatch !== null)
@@ -98,7 +106,8 @@ export class EndpointCheck {
     const candidates = groups.filter((group) => !isMisplacedGroup(group, groups.flat(), endpoints));
     const isMixed = candidates.length > 1;
     this.#wasMixed ||= groups.length > 1;
-    // A disagreement waits too, because the nodes of a new cluster learn its origin one by one.
+    // Keep waiting if the nodes disagree, too. That may be temporary, because the nodes of a new
+    // cluster learn its origin one by one.
     const isUndecided = isMixed || this.unheard.some(({ isUnreachable }) => !isUnreachable);
     if (this.isPending && isUndecided && !hasWaited && this.#mayKeepWaiting(eligible.length)) {
       return null;
@@ -124,7 +133,10 @@ export class EndpointCheck {
     );
   }
 
-  /** Empty if every node has proved that it has the client's lineage. */
+  /**
+   * Groups the nodes by cluster. Empty if every node has proved that it belongs to the client's
+   * cluster.
+   */
   #clustersAt(links: readonly NodeLink[]): (StatusAt & { isOwn: boolean })[][] {
     if (links.every(({ mismatch }) => mismatch === null)) return [];
     return distinctClusters(
@@ -148,7 +160,10 @@ export class EndpointCheck {
     );
   }
 
-  /** While the right cluster is down or slow, a wrong endpoint is the only one that replies. */
+  /**
+   * A warning if most endpoints are silent and are not members of the cluster that replied. The
+   * intended cluster may be down or slow, so that only a wrong endpoint replies.
+   */
   #describeSilentNonMembers(): string | null {
     for (const [{ endpoint, mismatch }, { members, replaces = [] }] of this.#statuses) {
       const addresses = new Set(members.map(({ address }) => address));
@@ -184,7 +199,8 @@ function isMisplacedGroup(
   endpoints: readonly string[],
 ): boolean {
   if (group.some(hasLeader)) return false;
-  // An endpoint that only they list suggests that their cluster is meant, and is mostly down.
+  // If a configured endpoint is a member only of this group's cluster, the user probably means that
+  // cluster, and most of it is down.
   const groupEndpoints = endpoints.filter((endpoint) =>
     group.some(({ status }) => hasMemberAt(status, endpoint)),
   );

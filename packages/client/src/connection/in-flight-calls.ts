@@ -17,7 +17,7 @@ export interface TimedCall extends Interruptible {
   readonly dueMs: number;
   /** Called once `dueMs` has passed. */
   wake(nowMs: number): void;
-  /** Fails the call, unless it is pinned to one node. */
+  /** The cluster was rebuilt or restored. Fails the call, unless it addresses one specific node. */
   historyChanged(why: string): void;
 }
 

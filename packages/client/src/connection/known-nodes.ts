@@ -23,12 +23,18 @@ export interface KnownNodesOptions extends LineageGuardOptions, EndpointCheckOpt
  */
 export class KnownNodes {
   readonly check: EndpointCheck;
-  /** Whether the latest hello came from a node with the setting `slow`. Undefined before the first. */
+  /**
+   * Whether the node of the latest handshake runs in slow mode (the setting `slow`). Undefined
+   * before the first handshake.
+   */
   isSlow: boolean | undefined = undefined;
   readonly #options: KnownNodesOptions;
   readonly #links: Map<string, NodeLink> = new Map();
   readonly #inOrder: NodeLink[] = [];
-  /** Only nodes of the client's lineage. */
+  /**
+   * Node ids by endpoint. Only for nodes of the client's lineage: its cluster, since the last
+   * creation, restore or recovery.
+   */
   readonly #nodeIds: Map<string, NodeId> = new Map();
   readonly #guard: LineageGuard;
   /** Connections whose node has been asked to prove its membership. */
@@ -40,7 +46,10 @@ export class KnownNodes {
   #forwardsTo: NodeId | null = null;
   /** The highest term known to have a leader. A leader of an earlier term is stale. */
   #leaderTerm: Term = 0;
-  /** The latest epoch of the nodes that `#leaderTerm` was learned from. */
+  /**
+   * The latest epoch number of the nodes that `#leaderTerm` was learned from. Each new leader
+   * commits an epoch, which reveals a rollback of the cluster's data.
+   */
   #leaderEpoch = 0;
   #roundRobinIndex = 0;
 
@@ -131,7 +140,10 @@ export class KnownNodes {
     return avoided;
   }
 
-  /** The caller reads from this endpoint explicitly, so it may decide the client's cluster. */
+  /**
+   * Lets `endpoint` determine which cluster the client is bound to, because the caller reads from
+   * it explicitly.
+   */
   trust(endpoint: string): void {
     if (this.#guard.trust(endpoint)) this.#onHello(this.link(endpoint));
   }
@@ -173,7 +185,11 @@ export class KnownNodes {
     else if (!this.#stillForwards(endpoint, status)) this.forgetLeader(endpoint);
   }
 
-  /** A rollback reuses terms. A high one from the lost branch must not make every later leader look stale. */
+  /**
+   * Tracks the highest leader term, starting over in a newer epoch. Terms are reused after a
+   * rollback, and a high term from the discarded history must not make every later leader look
+   * stale.
+   */
   #learnTerm({ nodeHello }: NodeLink, term: Term): void {
     const epoch = lastNumberOf(nodeHello?.epochs);
     if (epoch < this.#leaderEpoch) return;
@@ -181,7 +197,10 @@ export class KnownNodes {
     this.#leaderEpoch = epoch;
   }
 
-  /** Also redials the leader, so that the client returns to it once it can. */
+  /**
+   * Whether the follower at `endpoint` should keep forwarding to the leader. Also redials the
+   * leader, so that the client returns to it once it can.
+   */
   #stillForwards(endpoint: string, status: NodeStatus): boolean {
     if (this.#leader !== endpoint || this.#forwardsTo !== status.leaderId) return false;
     const direct = this.unreachedLeader(status);
@@ -218,7 +237,10 @@ export class KnownNodes {
     this.#forwardsTo = isUsable ? forwardsTo : null;
   }
 
-  /** An idle client would not notice that a voter's old address has stopped working. */
+  /**
+   * Records the voters' new addresses at once, because an idle client would not notice that an old
+   * one has stopped working.
+   */
   #learnAddressChanges(members: readonly MemberStatus[]): void {
     for (const { id, address } of members) {
       if (!this.#voters.some((voter) => voter.id === id && voter.address !== address)) continue;
@@ -252,7 +274,8 @@ export class KnownNodes {
       if (this.isSlow) this.#options.platform.onSlow?.();
     }
     this.#probeIfUnproven(link);
-    // Its status is needed for the warning, and the search that dialed it may be over.
+    // The warning about mixed clusters needs this node's status. Request it here, because the
+    // search that dialed the node may be over.
     if (link.mismatch?.kind === "foreign" && this.check.hasPassed) {
       this.#requestStatus(link, (status) => this.#recordForCheck(link, status));
     }
@@ -262,8 +285,10 @@ export class KnownNodes {
   }
 
   /**
-   * Without an origin, only the data directory of an accepted node can reveal a rebuild. So a voter is
-   * checked as soon as it is connected, although no request needs it yet.
+   * Requests the status of a voter that has not yet proved its membership, as soon as it connects.
+   * If the cluster has no origin (unique creation id), a rebuild shows only as a changed data
+   * directory of a node that was accepted earlier, so voters are checked before any request needs
+   * them.
    */
   #probeIfUnproven(link: NodeLink): void {
     const { nodeHello: hello, mismatch } = link;

@@ -16,7 +16,10 @@ export interface LineageGuardOptions {
   readonly endpoints: readonly string[];
   /** Null: adopt the first cluster that replies. */
   readonly clusterId: ClusterId | null;
-  /** Called when the client has switched to the lineage that replaced its own. */
+  /**
+   * Called when the client has switched to a new lineage: a rebuilt, restored or recovered cluster
+   * that has replaced its own.
+   */
   onLineageChanged(why: string): void;
 }
 
@@ -25,7 +28,7 @@ export interface ClusterView {
   links(): readonly NodeLink[];
   voters(): readonly MemberStatus[];
   voterLinks(): NodeLink[];
-  /** The node that an earlier hello or a member has placed at `endpoint`. */
+  /** The node that is expected at `endpoint`, according to an earlier handshake or a member list. */
   expectedNodeId(endpoint: string): NodeId | undefined;
   hasSeenLeader(): boolean;
   /** Whether the endpoints are still being compared, which will decide the lineage. */
@@ -37,17 +40,25 @@ export interface ClusterView {
 }
 
 /**
- * Decides which nodes belong to the client's lineage, and marks the links to all others with a mismatch.
- * Switches to another lineage once that has replaced the client's own (decisions 0017 and 0033).
+ * Decides which nodes belong to the client's lineage (one cluster's history since its creation,
+ * restore or recovery, identified by an id called the origin), and marks the links to all other
+ * nodes with a mismatch. Switches to another lineage once that has replaced the client's own
+ * (decisions 0017 and 0033).
  */
 export class LineageGuard {
   readonly #options: LineageGuardOptions;
   readonly #view: ClusterView;
-  /** Configured endpoints, which may decide the client's cluster. A mere status request gives no such right. */
+  /**
+   * The configured endpoints. They may determine which cluster the client is bound to, unlike an
+   * address that was only asked for its status.
+   */
   readonly #configured: ReadonlySet<string>;
-  /** Endpoints that the caller has read from explicitly. They may decide it too. */
+  /**
+   * Endpoints that the caller has read from explicitly. They may also determine the client's
+   * cluster.
+   */
   readonly #trusted = new Set<string>();
-  /** Boot ids of the nodes that were asked for a second hello. */
+  /** Boot ids of the nodes that were already redialed to get a fresh hello (handshake message). */
   readonly #reconnectedBootIds = new Set<string>();
   #lineage: PinnedLineage;
 
@@ -76,15 +87,17 @@ export class LineageGuard {
   }
 
   /**
-   * Rejects a node whose reply is from another branch of the lineage, which fails its store requests.
-   * The client has seen nothing of that branch, so it carries on in its own.
+   * Returns false for a reply from a history that has diverged from the client's, as after a
+   * rollback. The node is then rejected, which fails its pending key-value requests. The client has
+   * used no data from that history, so it continues with its own.
    */
   checkReply(link: NodeLink, reply: ClientReply, request: ClientRequest): boolean {
     const { nodeHello } = link;
     if (nodeHello === null || this.#lineage.admitsReply(nodeHello, reply)) return true;
     if (!isForStore(request)) return true;
     this.#check(link);
-    // The rest of its backlog is useless, and another process has probably taken the address.
+    // Reconnect: the remaining replies on this connection are useless, and another process has
+    // probably taken over the address.
     link.reconnect();
     return false;
   }
@@ -143,8 +156,9 @@ export class LineageGuard {
     }
     const found = lineage.compare(hello);
     if (found !== null || hasOwnMembers || lineage.recognizes(hello)) return found;
-    // Neither side has an origin to compare. A node of another cluster may have a member's name and
-    // address, so these suffice only for a node of 0.1, whose cluster may never get an origin.
+    // Neither the client nor the node has an origin to compare. A node of another cluster may have
+    // a member's name and address, so these are accepted as proof only for a node of release 0.1,
+    // whose cluster may never get an origin.
     const isOld = !hello.capabilities.includes(HISTORY_CAPABILITY);
     const isNamed = isOld && this.#view.expectedNodeId(endpoint) === hello.from;
     if ((isNamed || this.#trusted.has(endpoint)) && hello.origin === undefined) return null;
@@ -157,19 +171,24 @@ export class LineageGuard {
     );
   }
 
-  /** For a lineage without an origin: that of a new cluster, or of one that runs 0.1. */
+  /**
+   * Decides by a node's status whether to accept it. For a lineage without an origin: that of a new
+   * cluster, or of one that runs release 0.1.
+   */
   #proveByStatus(link: NodeLink, status: NodeStatus): void {
     const mayRepin = this.#lineage.isBlank && !this.#view.hasSeenLeader();
     if (
       link.mismatch?.kind === "unproven" &&
-      // A rebuilt cluster has the same members, so they count only if the node cannot list its peers.
+      // A rebuilt cluster has the same member list, so that list counts as proof only if the node's
+      // hello does not list its peers' data directories.
       link.nodeHello?.acquaintances === undefined &&
       this.#hasOwnMembers(status) &&
       !this.#looksRebuilt()
     ) {
       this.#check(link, true);
     } else if (mayRepin && status.leaderId !== null && this.#mayPinLineage(link.endpoint)) {
-      // The node that replied first may be waiting to join, or may have been removed long ago.
+      // Switch to this node's cluster, which has a leader. The node that replied first may be
+      // waiting to join, or may have been removed long ago.
       this.#repin(link);
     }
   }
@@ -190,8 +209,9 @@ export class LineageGuard {
   }
 
   /**
-   * One node of a successor is enough, even while the client's own lineage still has a quorum: its
-   * members stop as soon as they meet that node too.
+   * Switches to the node's lineage if that is a restore or recovery of the client's. One such node
+   * is enough, even while the old cluster still has a quorum, because the old members stop as soon
+   * as they meet that node.
    */
   #followSuccessor(link: NodeLink): void {
     const { nodeHello: hello, endpoint } = link;
@@ -199,7 +219,8 @@ export class LineageGuard {
     const mayPinLineage = this.#mayPinLineage(endpoint);
     if (!mayPinLineage && !this.#view.voterLinks().includes(link)) return;
     if (mayPinLineage && this.#lineage.revision === 0 && !this.#view.hasSeenLeader()) {
-      // A former member merely replied first.
+      // The client has used nothing of the old lineage, one of whose members merely replied first.
+      // Switch without reporting an error.
       this.#repin(link);
       return;
     }
@@ -217,7 +238,10 @@ export class LineageGuard {
     return 2 * shared.length > voters.length;
   }
 
-  /** A rebuilt cluster has the same members, so they prove nothing then. */
+  /**
+   * Whether the cluster seems to have been rebuilt: no accepted node is connected, and a voter has
+   * a new data directory. A matching member list then proves nothing.
+   */
   #looksRebuilt(): boolean {
     const isReplaced = ({ nodeHello }: NodeLink): boolean =>
       nodeHello !== null && this.#lineage.knewOtherDirectory(nodeHello);
@@ -248,7 +272,8 @@ export class LineageGuard {
       const isMember = members.some(({ id }) => id === hello.from);
       return isMember && next.compare(hello)?.kind !== "foreign";
     });
-    // Members reject a node that was restored alone, so if it has a leader, they all share its lineage.
+    // One `superseded` node is enough: members reject a node that was restored alone, so if it has
+    // a leader, they all share its lineage.
     if (found.kind === "superseded" || 2 * replacedLinks.length > voterLinks.length) {
       this.#follow(next, found.refusal.message);
     } else {

@@ -1,14 +1,20 @@
 import type { ConnectionError, NetworkStack } from "@quorate/wire/net";
 import type { ClientRequest, RequestId } from "@quorate/wire";
 
-/** A node closes a connection whose handshake takes longer. */
+/**
+ * The upper limit of the connect timeout, because a node closes a connection whose handshake takes
+ * longer.
+ */
 const CONNECT_MAX_MS = 5000;
 
 /** Adapts a client's timeouts for one node to the measured round trip time. */
 export class LinkTiming {
-  /** The limit of the next dial, including TLS and the hellos. */
+  /** The timeout of the next dial, including the TLS and protocol handshakes. */
   connectTimeoutMs: number;
-  /** The quickest exchange on the current connection. A stall can only make an exchange slower. */
+  /**
+   * The shortest round trip on the current connection. The minimum is used because stalls only ever
+   * lengthen a sample.
+   */
   roundTripMs = 0;
   readonly #stack: NetworkStack;
   readonly #baseMs: number;

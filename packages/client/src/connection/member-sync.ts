@@ -2,7 +2,10 @@ import type { NetworkStack, StackTimer } from "@quorate/wire/net";
 import type { NodeStatus } from "@quorate/wire";
 import type { KnownNodes } from "./known-nodes.ts";
 
-/** Far shorter than a rolling replacement of all members. */
+/**
+ * The refresh interval. It is far shorter than a rolling replacement of all members, so the client
+ * always knows a current one.
+ */
 const INTERVAL_MS = 5000;
 
 /**
@@ -38,7 +41,8 @@ export class MemberSync {
       const endpoint = this.#nodes.leader ?? this.#nodes.anyConnected();
       if (endpoint === null) this.#pollAll();
       else this.#poll(endpoint, () => this.#pollAll());
-      // An endpoint that was down at first may lead to another cluster.
+      // Also poll the configured endpoints that have not replied yet, to detect one that leads to
+      // another cluster.
       for (const link of this.#nodes.check.unheard) this.#poll(link.endpoint);
     });
     this.#timer.unref();

@@ -67,7 +67,10 @@ export interface LinkOptions {
   holdsLeases(): boolean;
   /** The node has sent its hello, or updated it. Called before any request is transmitted. */
   onHello(): void;
-  /** False if a reply to a store request is from another lineage. The link then has a mismatch. */
+  /**
+   * False if a reply to a key-value request comes from a history that has diverged from the
+   * client's. The link then has a `mismatch`.
+   */
   admitsReply(reply: ClientReply, request: ClientRequest): boolean;
   onLost(error: ConnectionError | null): void;
 }
@@ -120,7 +123,10 @@ export class NodeLink {
   #wasAccepted = false;
   /** The dial that made the current connection. */
   #lastDial: Dialing | null = null;
-  /** Types of request that have caused a renewal, and have not succeeded since. */
+  /**
+   * Types of request that have caused a reconnect to renew the credentials, and have not succeeded
+   * since.
+   */
   readonly #renewedFor: Set<ClientRequest["type"]> = new Set();
   /** The node no longer accepts the connection's credentials, but may accept a new connection's. */
   #isRenewing = false;
@@ -171,7 +177,8 @@ export class NodeLink {
     const wasUsable = this.#mismatch === null;
     this.#mismatch = mismatch;
     if (mismatch === null || !wasUsable) return;
-    // Their replies may be in the same read as the update that showed the mismatch.
+    // Fail requests in flight too: their replies may have arrived in the same socket read as the
+    // update that revealed the mismatch.
     const inFlight = this.#requests
       .values()
       .filter(({ sent, message }) => sent && isForStore(message));
@@ -358,7 +365,7 @@ export class NodeLink {
     try {
       // On a slow link, the large writes ahead of a keep-alive can take longer than its lease lasts.
       if (request.message.type === "LeaseKeepAlive") connection.sendUrgent(request.message);
-      // Keys and values are the client's own copies.
+      // No copy is needed for sending: the client has already copied the caller's keys and values.
       else connection.sendShared(request.message);
       request.sent = true;
       this.timing.sent(request.message);
@@ -369,7 +376,8 @@ export class NodeLink {
       const message = `the request cannot be sent: ${error.message}`;
       this.#options.stack.soon(() => this.#failUnsent(request, code, message));
     }
-    // The application may block the event loop before this turn ends, while the lease runs out.
+    // Flush a keep-alive at once. Otherwise the application could block the event loop before it is
+    // written, and the lease would expire.
     if (request.message.type === "LeaseKeepAlive") connection.flush();
   }
 
@@ -468,7 +476,7 @@ export class NodeLink {
     if (message.type !== "ErrorReply") {
       if (this.#renewedFor.size > 0) this.#renewedFor.delete(type);
     } else if (message.code === "unauthenticated" && this.#startRenewing(type)) {
-      // It fails with the connection, and is then sent again.
+      // The request stays pending. It fails when the connection is replaced, and is then retried.
       if (message.outcome === "notApplied") request.sent = false;
       else this.reconnect();
       return;
@@ -491,9 +499,12 @@ export class NodeLink {
     return this.#isRenewing;
   }
 
-  /** Waits for the replies in flight, so that closing makes no write's outcome unknown. */
+  /**
+   * Reconnects with new credentials once no reply is outstanding, so that closing leaves no write
+   * with an unknown outcome.
+   */
   #renewIfIdle(): void {
-    // A query may wait for long, and is safe to send again.
+    // Do not wait for queries: they can block for a long time, and are safe to resend.
     const requests = this.#requests.values().filter(({ message }) => message.type !== "Query");
     if (!requests.some(({ sent, message }) => sent && !isStream(message.type))) this.reconnect();
   }

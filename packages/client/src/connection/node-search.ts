@@ -37,12 +37,21 @@ const FORWARD_AFTER_MS = 300;
 /** How long other addresses get to connect before the search settles for the one that works. */
 const CONNECT_GRACE_MS = 100;
 
-/** Longer than an election. */
+/**
+ * After searching for this long, which is longer than an election, reconnect so that a load
+ * balancer can pick another node.
+ */
 const RECONNECT_AFTER_MS = 1000;
 
-/** After a refused login, which costs the node a password hash, or a refused certificate. */
+/**
+ * The pause after a refused login, which costs the node a password hash, or after a refused
+ * certificate.
+ */
 const DENIED_PAUSE_MS = 500;
-/** A single endpoint may be a load balancer, whose next connection may lead to a healthy node. */
+/**
+ * Attempts before a TLS rejection is final. A single endpoint may be a load balancer, whose next
+ * connection may lead to a healthy node.
+ */
 const BALANCER_TRIES = 3;
 
 /** A request that waits for a node. */
@@ -75,7 +84,10 @@ export class NodeSearch {
   readonly #waiters: Set<Waiter> = new Set();
   readonly #probes: Map<string, Probe> = new Map();
   readonly #log: AttemptLog = new AttemptLog();
-  /** Usable nodes that have replied while the endpoints are being compared, the quickest first. */
+  /**
+   * Statuses that are held back until the check that all endpoints lead to one cluster has
+   * finished, in order of arrival.
+   */
   readonly #deferredStatuses: Map<string, NodeStatus> = new Map();
   #startedAt = 0;
   #reconnectedAt = -Infinity;
@@ -188,7 +200,10 @@ export class NodeSearch {
     else this.#failWaiters(denied);
   }
 
-  /** Runs after every poll, so it needs no timer. */
+  /**
+   * Checks that all endpoints lead to one cluster, and then handles the deferred statuses. It runs
+   * after every poll, so it needs no timer.
+   */
   #checkEndpoints(): void {
     const refusal = this.#nodes.check.judge();
     if (refusal !== null) this.#failWaiters(refusal);
@@ -245,7 +260,8 @@ export class NodeSearch {
     if (refusal !== undefined) {
       const message = `${refusal.message}; ${refusal.remedy}`;
       const error = new ConnectionError("helloRefused", endpoint, { message, refusal });
-      // A node without data cannot show any lineage, and its status says why.
+      // A node without data cannot prove which cluster it belongs to. Report its status instead,
+      // which says why it is waiting.
       const isBlank = (status.waiting ?? null) !== null && refusal.code === "otherHistory";
       this.#logFailure(endpoint, isBlank ? notLeaderError(status) : error);
       return;

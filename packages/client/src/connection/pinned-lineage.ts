@@ -10,7 +10,10 @@ import {
   type OriginId,
 } from "@quorate/wire";
 
-/** Why a node does not belong to a client's lineage. */
+/**
+ * Why a node does not belong to a client's lineage. A lineage is one cluster's history since its
+ * creation, restore or recovery, and is identified by an id called the origin.
+ */
 export interface Mismatch {
   readonly refusal: HelloRefused;
   /**
@@ -39,21 +42,37 @@ export class PinnedLineage {
   endedBy: string | null = null;
   #clusterId: ClusterId | null;
   #origin: OriginId | null = null;
-  /** Consecutive. Every revision that the client has seen belongs to the last one, or to an earlier one. */
+  /**
+   * Consecutive epochs. Each new leader commits an epoch with a random id, which reveals a
+   * rollback. Every revision that the client has seen belongs to the last epoch here, or to an
+   * earlier one.
+   */
   #epochs: readonly Epoch[] = [];
   readonly #directories = new Map<NodeId, Directory>();
-  /** `id/incarnation` of each accepted node, and of each peer that one of them has admitted. */
+  /**
+   * `id/incarnation` of each accepted node, and of each peer that one of them has admitted. An
+   * incarnation is the random id of a data directory.
+   */
   readonly #knownIncarnations = new Set<string>();
-  /** By boot id, the last epoch of each node whose reply has shown that it is on another branch. */
+  /**
+   * By boot id, the last epoch of each node whose reply has shown that its history has diverged
+   * from the client's.
+   */
   readonly #forkedIn = new Map<string, number>();
-  /** The revision that each node must still reach: the client's, when it first met that boot. */
+  /**
+   * The revision that each node must reach before it is sent writes: the highest that the client
+   * had seen when it first met that node's current process.
+   */
   readonly #catchUpTo = new Map<NodeId, number>();
-  /** `cluster id/origin` of each lineage that one of the client's has replaced. */
+  /**
+   * `cluster id/origin` of each lineage that is known to have been replaced by a restore or
+   * recovery.
+   */
   readonly #replaced: Set<string>;
 
   /**
    * @param clusterId null: adopt the id of the first node that is accepted.
-   * @param previous the client's lineage so far. What was known to be replaced stays so.
+   * @param previous the client's previous lineage, whose list of replaced lineages is carried over.
    */
   constructor(clusterId: ClusterId | null, previous?: PinnedLineage) {
     this.#clusterId = clusterId;
@@ -91,8 +110,9 @@ export class PinnedLineage {
   }
 
   /**
-   * Whether a hello without a mismatch is proof enough. A matching cluster id is not: it is only a
-   * name. Without an origin, the proof is a data directory that both the client and the node know.
+   * Whether a hello without a mismatch proves that the node belongs to this lineage. A matching
+   * cluster id does not, because it is only a name. Without an origin, the proof is a data
+   * directory that both the client and the node know.
    */
   recognizes(node: Hello): boolean {
     if (this.isOpen || this.#origin !== null) return true;
@@ -157,13 +177,14 @@ export class PinnedLineage {
   }
 
   /**
-   * A node that was restored from a copy looks like one that lags, until its next epoch commits. A
-   * write that is sent before then would be applied in the forked lineage.
-   *
+   * Whether the node has caught up with the revisions that the client had seen. A node that was
+   * restored from an old copy of its data looks like one that lags, until its next epoch commits. A
+   * write that is sent before then would be applied to the rolled-back data.
    * @param node null: it is not connected, so it may have restarted.
    */
   mayWriteTo(node: Hello | null): boolean {
-    // Without epochs, no mismatch would end the wait for a restored cluster.
+    // Without epochs, allow the write: a restore would never be detected, so the wait for the node
+    // to catch up might never end.
     if (this.revision === 0 || this.#epochs.length === 0) return true;
     return node !== null && this.#catchUpTo.get(node.from) === 0;
   }
@@ -176,11 +197,12 @@ export class PinnedLineage {
       return mismatch("unproven", `${from} cannot show that it has this cluster's data`);
     }
     if (known.incarnation !== incarnation) {
-      // The client may have seen a lineage that had no origin yet, and learned the origin from its
-      // successor.
+      // The origins can match despite the new data directory: the client may have first seen a
+      // cluster without an origin, and then learned the origin of the cluster that replaced it.
       return mismatch(origin === this.#origin ? "superseded" : "foreign", otherDataMessage(node));
     }
-    // Epochs are better evidence: the boot seen earlier may have been a copy that the members refused.
+    // Prefer epochs to boot numbers: the process seen earlier may have run on a copy of the data
+    // directory, and been refused by the members.
     const hasEpochs = this.#epochs.length > 0 && lastNumberOf(node.epochs) > 0;
     if (hasEpochs || !isEarlierBoot(node, known)) return null;
     return mismatch("superseded", `${from} was restored from a copy of its data`);

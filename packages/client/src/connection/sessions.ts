@@ -59,10 +59,13 @@ const KEEP_ALIVE_FRACTION = 1 / 3;
  * wait for a slot, and closed when idle. Writes get slots in FIFO order.
  */
 export class Sessions {
-  /** Whether they deduplicate an application's commands, as the cluster last reported. */
+  /**
+   * Whether sessions also deduplicate the commands of a user's state machine, as the cluster last
+   * reported.
+   */
   coversCommands = false;
   readonly #options: SessionsOptions;
-  /** Oldest first. While writes wait, all of them are full. */
+  /** The open sessions, oldest first. While writes are waiting, none of them has a free slot. */
   #open: Session[] = [];
   #opening: SharedCall<void> | null = null;
   readonly #waiters: Set<Waiter> = new Set();
@@ -115,8 +118,8 @@ export class Sessions {
   }
 
   /**
-   * Drops the sessions without notifying the cluster, which no longer has the lineage that opened
-   * them.
+   * Drops the sessions without notifying the cluster, which has been rebuilt or restored and no
+   * longer knows them.
    */
   abandon({ message }: RequestError): void {
     this.#isClosed = true;
@@ -184,7 +187,8 @@ export class Sessions {
   }
 
   #add({ sessionId, ttlMs, coversCommands = false }: OpenedSession): void {
-    // The reply arrived just before the client closed. A keep-alive would throw from a timer.
+    // The client was closed just after the reply arrived. Do not start keep-alives, which would
+    // throw from their timer.
     if (this.#isClosed) return;
     this.coversCommands = coversCommands;
     const session = new Session(sessionId);
@@ -235,7 +239,7 @@ export class Session {
     return this.#lastSerial + 1 < this.#ackedBelow + WINDOW;
   }
 
-  /** Calls `keepAlive` periodically, with whether any write was in flight since the previous call. */
+  /** Calls `keep` periodically, with whether any write was in flight since the previous call. */
   startKeepAlive(stack: NetworkStack, intervalMs: number, keep: (wasUsed: boolean) => void): void {
     const firstUnanswered = this.#ackedBelow;
     this.#timer = afterLong(stack, intervalMs, () => {

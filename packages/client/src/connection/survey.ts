@@ -5,9 +5,9 @@ import { callRequest } from "./call-request.ts";
 import type { ClientCalls } from "./client-calls.ts";
 
 export interface Survey {
-  /** Only nodes of the client's own lineage. */
+  /** Only from nodes that belong to the client's own cluster. */
   readonly statuses: readonly (readonly [endpoint: string, status: NodeStatus])[];
-  /** Why others gave no status. */
+  /** The errors of the nodes that returned no status. */
   readonly failures: readonly RequestError[];
 }
 

@@ -102,7 +102,10 @@ export function traceConnection(
   publish(CONNECTION, { clientName, endpoint, state, code } satisfies ConnectionMessage);
 }
 
-/** In a microtask, so that a subscriber that calls the client never finds it in the middle of a step. */
+/**
+ * Publishes in a microtask, so that a subscriber that calls the client cannot re-enter it in the
+ * middle of a state change.
+ */
 function publish(to: Channel, message: object): void {
   if (!to.hasSubscribers) return;
   void Promise.resolve(Object.freeze(message)).then((sent) => to.publish(sent));

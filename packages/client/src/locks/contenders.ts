@@ -81,7 +81,10 @@ export class Contenders {
     return { revision, contenders: contenders.sort((a, b) => a.createRevision - b.createRevision) };
   }
 
-  /** Skips what cannot be a lease id, so that a million keys `name/2026-…` cost one page. */
+  /**
+   * The next key after `key` that could be a contender's. Skips suffixes that cannot be a lease id,
+   * so that a million keys `name/2026-…` cost one page.
+   */
   #nextPossibleKey(key: Uint8Array): Uint8Array {
     const rest = Buffer.from(key).toString("latin1", this.#prefix.length);
     const digits = ID_START.exec(rest)?.[0] ?? "";

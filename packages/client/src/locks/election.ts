@@ -159,7 +159,10 @@ export class ElectionObserver extends LoopStream<StoredRecord> {
   readonly #queue: Contenders;
   readonly #onDisconnect: (error: RequestError) => void;
   #yieldedRevision = 0;
-  /** A denial of the first read is final, like that of any request. */
+  /**
+   * Whether the first read has succeeded. Until then, a permission error is thrown instead of
+   * retried, as for any request.
+   */
   #hasStarted = false;
   #deniedSinceMs: number | null = null;
 
@@ -208,7 +211,8 @@ export class ElectionObserver extends LoopStream<StoredRecord> {
     const { leader, revision } = await readLeader(reads, queue, { timeoutMs: Infinity, signal });
     requireLineage();
     this.#hasStarted = true;
-    // Not `>`: a successor may have put its value before the previous leader's last one.
+    // Compare with `!==`, not `>`: the next leader may have written its value before the previous
+    // leader's last update.
     if (leader !== null && leader.modRevision !== this.#yieldedRevision) {
       this.#yieldedRevision = leader.modRevision;
       yield leader;

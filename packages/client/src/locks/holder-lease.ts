@@ -61,8 +61,8 @@ class SpareLeases {
   add(lease: ClientLease, ttlMs: number): void {
     const timer = this.#calls.context.platform.stack.after(REUSE_WINDOW_MS, () => {
       this.#spares.delete(spare);
-      // After a restore, this request would consume the `historyChanged` error that is meant for
-      // the application.
+      // Do not revoke a lease that has ended. After a restore of the cluster, that request would
+      // consume the `historyChanged` error that is meant for the application.
       if (!lease.signal.aborted) void lease[Symbol.asyncDispose]();
     });
     timer.unref();
@@ -136,8 +136,9 @@ export class HolderLease {
   }
 
   /**
-   * Makes `release` revoke the lease. The key is named after the lease, so a program that has seen
-   * the key may rely on it never coming back, or may have attached keys of its own.
+   * Makes `release` revoke the lease instead of reusing it. The lock's key contains the lease id,
+   * so a program that has seen the key may rely on it never reappearing, or may have attached its
+   * own keys to the lease.
    */
   preventReuse(): void {
     this.#mayReuse = false;
@@ -157,7 +158,7 @@ export class HolderLease {
 
   /** Like {@link revoke}, but retries through an outage, and never rejects. */
   async abandon(): Promise<void> {
-    // Then its revocation is already in flight.
+    // A lease that has timed out is already being revoked.
     if (this.hasTimedOut) return;
     await this.revoke().catch(() => this.#revokeOnceReachable());
   }
@@ -181,7 +182,7 @@ export class HolderLease {
       },
     );
     this.#released = released;
-    // Last, so that a listener which calls `release` joins this call.
+    // Abort last, so that a listener which calls `release` gets the promise of this call.
     this.#controller.abort(reason);
     return released;
   }

@@ -71,7 +71,8 @@ type AttemptBody<Result> = (attempt: Attempt, lease: HolderLease) => Promise<Res
 const FINAL_CODES: ReadonlySet<string> = new Set(["canceled", "closed", "historyChanged"]);
 
 /**
- * A lock that is released sooner needs no watch on its own key. The delayed watch misses nothing.
+ * The delay before a holder watches its own key for deletion, so that a briefly held lock needs no
+ * watch. The watch starts from an earlier revision, so it misses nothing.
  */
 const GUARD_DELAY_MS = 50;
 
@@ -92,7 +93,7 @@ export function acquire(deps: LockParts, options: AcquireOptions): Promise<Holde
 /** Null if this client would have to wait. Its key is gone by then, if it created one. */
 export async function tryAcquire(deps: LockParts, options: AcquireOptions): Promise<Holder | null> {
   const left = limitsLeft(deps.calls.context.platform.stack, options.limits);
-  // A read is enough to refuse, so polling a held lock writes nothing.
+  // Read first, so that polling a held lock causes no writes.
   const before = await WaitQueue.read(
     deps.reads,
     new Contenders(options.name),
@@ -188,7 +189,10 @@ async function runWithLimits<Result>(
   }
 }
 
-/** Whether the cluster was out of reach. A lease that somebody has revoked ends the wait instead. */
+/**
+ * Whether the error means that the cluster was unreachable, so that the acquisition can start
+ * again. A lease that somebody has revoked does not count.
+ */
 function isOutageError(error: unknown, lease: HolderLease | null): error is RequestError {
   if (!(error instanceof RequestError)) return false;
   if (error.code === "leaseNotFound") return lease?.hasTimedOut === true;

@@ -102,7 +102,10 @@ export function readStrictTtl(passed: PassedOptions): number {
   return ttlArgument(passed.get("ttlMs")) ?? TTL_MS;
 }
 
-/** For `lock` and `campaign`, which have accepted a TTL below the shortest lease since 0.1. */
+/**
+ * Accepts a TTL below the minimum lease TTL. For `lock` and `campaign`, which have done so since
+ * release 0.1.
+ */
 export function readLenientTtl(passed: PassedOptions): number {
   return passed.count("ttlMs", 1) ?? TTL_MS;
 }

@@ -1,8 +1,9 @@
 /*
- * Near the front of a queue, a client watches all of the name's keys. One ordered stream then shows
- * both that the older contenders have gone and that a waiter's own key is still there, so a handover
- * is one commit and no read. Further back, the client watches only keys ahead of it, so a release
- * notifies a bounded number of clients however many wait.
+ * Waits in the queue of a lock, an election or a semaphore. Near the front, a client watches all of
+ * the queue's keys. One ordered stream then shows both that the older contenders have gone and that
+ * a waiter's own key is still there, so passing the lock on takes one commit and no read. Further
+ * back, the client watches only keys ahead of it, so a release notifies a bounded number of clients
+ * however many wait.
  */
 import type { StackTimer } from "@quorate/wire/net";
 import { addAbortListener, removeAbortListener } from "../runtime/abort-listeners.ts";
@@ -18,7 +19,7 @@ import { untilWithdrawn } from "./withdrawal.ts";
 
 /** A client begins to watch all keys this many places before its turn, to be ready in time. */
 const NEAR_PLACES = 4;
-/** It stops if its next waiter is this far back. */
+/** A client stops watching all keys if its first waiter is this many places back. */
 const FAR_PLACES = 32;
 /**
  * A waiter far back in the queue needs one single-key watch per permit. Above this limit, clients
@@ -26,8 +27,9 @@ const FAR_PLACES = 32;
  */
 const SINGLE_WATCHES_MAX = 16;
 /**
- * The application's own keys under the name are in the watched range too. If they change by more than
- * this between two moves of the queue, they would delay a handover, and single keys are watched instead.
+ * The application's own keys under the lock's prefix are in the watched range too. If their events
+ * exceed this size between two changes of the queue, they would delay passing the lock on, so
+ * single keys are watched instead.
  */
 const NOISE_MAX_BYTES: number = 64 * 1024;
 const EVENT_OVERHEAD_BYTES = 256;
@@ -50,7 +52,7 @@ interface WatchedTicket extends Ticket {
 interface Waiter extends Ticket {
   /** Null once it has been called. */
   onUnwatched: WatchedTicket["onUnwatched"] | null;
-  /** Whether a queue has shown its key. */
+  /** Whether this waiter has already been checked against the queue. */
   isSeen: boolean;
   resolve(result: WaitResult): void;
   reject(error: unknown): void;
@@ -85,7 +87,10 @@ class QueueWatcher {
   #round: AbortController | null = null;
   /** The queue, while a watch keeps it current. */
   #followed: WaitQueue | null = null;
-  /** While single keys are watched: the token of the waiter that they are ahead of. Otherwise 0. */
+  /**
+   * While only single keys are watched: the token of the waiter whose predecessors they are.
+   * Otherwise 0.
+   */
   #parkedToken = 0;
   #isSettleDue = false;
   #leaderCheck: StackTimer | null = null;
@@ -128,7 +133,8 @@ class QueueWatcher {
       addAbortListener(signal, onAbort);
       if (signal.aborted) onAbort();
       else if (this.#round === null) void this.#run();
-      // The reply to its put was late, so it is ahead of the waiter whose predecessors are watched.
+      // This waiter is ahead of the one whose predecessors are watched, because the reply to its
+      // put was late. Read the queue again.
       else if (token < this.#parkedToken) this.#round.abort();
       else if (this.#parkedToken > 0) unwatch(waiter, token);
       else this.#settleSoon();
@@ -195,7 +201,10 @@ class QueueWatcher {
     }
   }
 
-  /** First applies all changes that have arrived: a later one may delete the waiter's own key. */
+  /**
+   * Resolves waiters only after all changes that have arrived are applied, because a later change
+   * may delete a waiter's own key.
+   */
   #settleSoon(): void {
     if (this.#followed === null || this.#isSettleDue) return;
     this.#isSettleDue = true;
@@ -232,7 +241,10 @@ class QueueWatcher {
     return limit <= SINGLE_WATCHES_MAX && queue.aheadOf(token, count).length === count;
   }
 
-  /** A deposed leader may be frozen or cut off, which its watches take seconds to notice. */
+  /**
+   * Restarts the watches when the Raft leader changes. The old leader may be frozen or cut off, and
+   * watches on it would take seconds to notice.
+   */
   #checkLeaderLater(watchedAt: string | null): void {
     const { nodes, platform } = this.#deps.calls.context;
     this.#leaderCheck = platform.stack.after(LEADER_CHECK_MS, () => {

@@ -6,12 +6,12 @@ import type { StoredRecord } from "../values/stored-record.ts";
 import type { WatchChange } from "../store/watch-options.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
-/** How many contenders have their turn at once. */
+/** How many contenders may hold the lock at once: 1, or a semaphore's limit. */
 export interface Admission {
   readonly limit: number;
   /**
-   * The value that all of a semaphore's keys have, which encodes its limit. A contender waits for
-   * every older one with another value, because that one uses another limit. Null: values do not
+   * The value of each of a semaphore's keys, which encodes its limit. A contender waits for every
+   * older contender whose value differs, because that one uses another limit. Null: values do not
    * matter.
    */
   readonly value: string | null;
@@ -34,7 +34,10 @@ export type WaitResult =
   | { readonly kind: "admitted" | "gone" }
   | { readonly kind: "disagrees"; readonly otherValue: string };
 
-/** The contenders of one name at one revision. A watch's changes move it to later revisions. */
+/**
+ * The contenders for one lock, election or semaphore at one revision. Applying a watch's changes
+ * advances it to later revisions.
+ */
 export class WaitQueue {
   #revision: number;
   readonly #contenders: Contenders;
@@ -42,7 +45,10 @@ export class WaitQueue {
   /** Oldest first. */
   #byKey = new Map<string, Contender>();
   #newestToken = 0;
-  /** The token of the newest contender that has its turn. Null: not computed since the last change. */
+  /**
+   * The token of the newest contender that is admitted as a holder. Null: not computed since the
+   * last change.
+   */
   #lastAdmitted: number | null = null;
 
   static async read(
@@ -128,7 +134,8 @@ export class WaitQueue {
     const value = this.#admission.value === null ? null : toLatin1(bytes);
     this.#byKey.set(toLatin1(key), { key, token, lease, value });
     if (this.#byKey.size === size) return false;
-    // An old key becomes a contender when it is attached to the lease that it is named after.
+    // Restore the order by token: an old key becomes a contender late if it is then attached to the
+    // lease that it is named after.
     if (token < this.#newestToken) {
       this.#byKey = new Map([...this.#byKey].sort(([, a], [, b]) => a.token - b.token));
     } else this.#newestToken = token;

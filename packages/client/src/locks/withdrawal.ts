@@ -1,4 +1,7 @@
-/* Watches on single contenders. A contender withdraws when its key is deleted or loses its lease. */
+/*
+ * Watches the keys of single contenders for a lock. A contender withdraws when its key is deleted
+ * or detached from its lease.
+ */
 import type { RequestError } from "../runtime/request-error.ts";
 import { isDenied } from "../security/denial.ts";
 import { isCompacted } from "./contenders.ts";
@@ -29,7 +32,8 @@ export async function monitorHolderKey(
       ({ revision } = now);
     }
   } catch (error) {
-    // A holder that may no longer see its key would not notice losing it.
+    // Give up the lock if access is denied: a holder that cannot watch its key would not notice
+    // losing it.
     if (isDenied(error)) await lease.lose(error);
     // Otherwise the lease has ended, or the client is overloaded. The lease's own checks continue.
     return;

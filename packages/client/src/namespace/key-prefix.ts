@@ -48,7 +48,7 @@ export class KeyPrefix {
     return key.subarray(this.bytes.byteLength);
   }
 
-  /** For a part of a range that {@link addToRange} returned. */
+  /** Removes the prefix from a range, which must lie within one that {@link addToRange} returned. */
   removeFromRange({ key, rangeEnd }: KeyRange): KeyRange {
     return {
       key: this.remove(key),

@@ -131,8 +131,8 @@ class PrefixedCalls implements ClientCalls {
   }
 
   /**
-   * The prefix can make a key too long. That must fail now: the request is built when a connection
-   * is ready, where nobody could catch the error.
+   * Builds the request once before sending, because the prefix can make a key too long. The real
+   * request is built only when a connection is ready, where nobody could catch that error.
    */
   #checked<Result>(request: CallRequest<Result>, send: () => Promise<Result>): Promise<Result> {
     return orRejected(() => {

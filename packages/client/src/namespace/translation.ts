@@ -40,7 +40,8 @@ const REQUESTS: Table<Extract<ClientRequest, { readonly type: CallType }>> = {
   Range: (range, prefix) => prefix.addToRange(range),
   History: (request, prefix) => ({
     ...prefix.addToRange(request),
-    // A cursor's key may be a bound, which is longer than any key.
+    // Bypasses the length check of `prefix.add`: a cursor's key may be a range bound, which can
+    // exceed the maximum key length.
     cursor: withKey(request.cursor, (key) => Buffer.concat([prefix.bytes, key])),
   }),
   Txn: (request, prefix) => {
@@ -71,7 +72,8 @@ const REPLIES: Table<ReplyTo<CallType>> = {
   TxnReply: ({ answer }, prefix) => ({ answer: removeFromAnswers(answer, prefix) }),
   LeaseTimeToLiveReply: ({ keys, hasMoreKeys = false }, prefix) => {
     const own = keys.filter((key) => prefix.has(key)).map((key) => prefix.remove(key));
-    // The keys are sorted, so the pages after a foreign key have none of the namespace.
+    // The keys are sorted, so once a key outside the namespace appears, later pages have no key of
+    // the namespace.
     return { keys: own, hasMoreKeys: hasMoreKeys && own.length === keys.length };
   },
 };

@@ -9,7 +9,10 @@ import { isDenied } from "../security/denial.ts";
 
 const BACKOFF_MIN_MS = 20;
 const BACKOFF_MAX_MS = 2000;
-/** Even the first attempt is repeated after these. Not after `historyChanged`: the caller must see it. */
+/**
+ * Errors that are retried even before the first success. `historyChanged` (the cluster was restored
+ * or recovered) is not among them, because the caller must see it.
+ */
 const ALWAYS_RETRIED_CODES: ReadonlySet<string> = new Set(["compacted", "leaseNotFound"]);
 
 export interface BackgroundTaskOptions<State> {
@@ -32,8 +35,9 @@ export interface Wait {
 }
 
 /**
- * The background work of a mirror or a registration. It starts the work again after each failure,
- * reports its state, and ends with the caller's signal or with the client.
+ * The background work of a mirror (a local copy of keys) or a service registration. It restarts the
+ * work after each failure, reports its state, and ends when the caller's signal aborts or the
+ * client closes.
  */
 export class BackgroundTask<State extends string> implements ClientPart {
   readonly #calls: ClientCalls;
@@ -45,7 +49,10 @@ export class BackgroundTask<State extends string> implements ClientPart {
   #cause: Error | null = null;
   #failures = 0;
   #hasStarted = false;
-  /** Notifications that wait until the caller has its result, which its listener may use. Then null. */
+  /**
+   * State notifications, deferred until the caller has received the mirror or registration, because
+   * its listener may use that object. Null once they are flushed.
+   */
   #deferredNotifications: (() => void)[] | null = [];
 
   /** @throws RequestError `closed`. */
@@ -62,12 +69,15 @@ export class BackgroundTask<State extends string> implements ClientPart {
     return this.#state;
   }
 
-  /** The latest failure, until the work recovers. After the end: why it ended, or null for `close`. */
+  /**
+   * The latest failure, until the work recovers. Once the task has ended: the reason, or null if
+   * the program closed it.
+   */
   get error(): Error | null {
     return this.#cause;
   }
 
-  /** Aborts at the end. */
+  /** Aborts when the task ends. */
   get signal(): AbortSignal {
     return this.#controller.signal;
   }
@@ -78,8 +88,8 @@ export class BackgroundTask<State extends string> implements ClientPart {
   }
 
   /**
-   * Repeats `work` until the end, and resolves when it first reports {@link succeeded}. A failure
-   * before that rejects, so that a program with wrong endpoints does not wait forever.
+   * Repeats `work` until the task ends, and resolves when the work first reports {@link succeeded}.
+   * A failure before that rejects, so that a program with wrong endpoints does not wait forever.
    */
   start(work: () => Promise<void>): Promise<void> {
     void this.#repeat(work);
@@ -108,7 +118,10 @@ export class BackgroundTask<State extends string> implements ClientPart {
     for (const check of this.#waits) check();
   }
 
-  /** Rejects with `timeout`, `canceled`, or the reason for the end. */
+  /**
+   * Resolves when `isDone` returns true. Rejects with `timeout`, `canceled`, or the error that
+   * ended the task.
+   */
   wait({ isDone, limits, goal, outcome }: Wait): Promise<void> {
     const { timeoutMs, signal } = limits;
     return new Promise((resolve, reject) => {
@@ -141,7 +154,10 @@ export class BackgroundTask<State extends string> implements ClientPart {
     });
   }
 
-  /** @param error null: the program has asked for the end. */
+  /**
+   * Ends the task.
+   * @param error the reason, or null if the program closed the task itself.
+   */
   end(error: Error | null): void {
     if (this.#state === "closed") return;
     this.#report("closed", error);
@@ -186,8 +202,8 @@ export class BackgroundTask<State extends string> implements ClientPart {
 
   #report(state: State | "closed", error: Error | null): void {
     if (this.#state === "closed") return;
-    // A restore voids the program's revisions, and a denial needs an operator. So both are reported
-    // even in the middle of an outage.
+    // A cluster restore invalidates the revisions that the program knows, and denied access needs
+    // an operator. So both are reported even during an outage, when the state does not change.
     const becomes = (test: typeof isRestore): boolean => test(error) && !test(this.#cause);
     const shouldNotify = state !== this.#state || becomes(isRestore) || becomes(isDenied);
     this.#state = state;

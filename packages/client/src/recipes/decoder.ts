@@ -63,10 +63,11 @@ export function validatorArgument<Value, Input>(
   if (validator === undefined || validator === null) return (value) => value as Value;
   // Some schemas are also functions, which return their errors instead of throwing them.
   if (isSchema(validator)) {
-    return (value) => mapMaybeAsync(validator["~standard"].validate(value), schemaValue);
+    return (value) => mapMaybeAsync(validator["~standard"].validate(value), unwrapSchemaResult);
   }
   if (typeof validator === "function") {
-    return (value) => mapMaybeAsync(validator(value), (result) => functionValue(value, result));
+    return (value) =>
+      mapMaybeAsync(validator(value), (result) => checkValidatorResult(value, result));
   }
   throw invalidArgument("validator", validator, "a function or a Standard Schema, such as zod's");
 }
@@ -112,7 +113,7 @@ function isSchema(validator: unknown): validator is StandardSchema<unknown, unkn
   return typeof standard?.validate === "function";
 }
 
-function schemaValue<Value>(result: SchemaResult<Value>): Value {
+function unwrapSchemaResult<Value>(result: SchemaResult<Value>): Value {
   if (result.issues === undefined) return result.value;
   const { issues } = result;
   const shown = issues.slice(0, ISSUES_SHOWN).map(({ message, path = [] }) => {
@@ -127,7 +128,7 @@ function schemaValue<Value>(result: SchemaResult<Value>): Value {
  * Rejects a validator that returns a boolean or nothing, so that this is not mistaken for the
  * validated value.
  */
-function functionValue<Value>(given: unknown, result: Value): Value {
+function checkValidatorResult<Value>(given: unknown, result: Value): Value {
   if (result !== undefined && (typeof result !== "boolean" || result === given)) return result;
   throw new Error(`the validator returned ${String(result)}; it must return the value or throw`);
 }

@@ -5,7 +5,10 @@ import { limitsLeft, toRequestOptions } from "../store/call-scope.ts";
 import type { LockParts } from "../locks/holder.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
-/** Null if the key does not exist, and Infinity if it has no lease. */
+/**
+ * The key's remaining time to live. Null if the key does not exist, and Infinity if it has no
+ * lease.
+ */
 export async function expiresInMs(
   { calls, reads, leases }: LockParts,
   key: ByteSource,
@@ -13,14 +16,18 @@ export async function expiresInMs(
 ): Promise<number | null> {
   const keyBytes = keyArgument(key);
   const limits = calls.limitsOf(new PassedOptions(options, REQUEST_OPTIONS));
-  const left = limitsLeft(calls.context.platform.stack, limits);
+  const remainingLimits = limitsLeft(calls.context.platform.stack, limits);
   for (;;) {
-    const { kvs } = await reads.list(keyBytes, { ...toRequestOptions(left()), keysOnly: true });
+    const { kvs } = await reads.list(keyBytes, {
+      ...toRequestOptions(remainingLimits()),
+      keysOnly: true,
+    });
     const [found] = kvs;
     if (found === undefined) return null;
     if (found.lease === null) return Infinity;
-    const { ttlMs } = await leases.timeToLive(found.lease, toRequestOptions(left()));
-    // Otherwise the lease ended between the two reads: the key is gone, or has a new value.
+    const { ttlMs } = await leases.timeToLive(found.lease, toRequestOptions(remainingLimits()));
+    // A null TTL means that the lease ended between the two reads. The key is gone or was
+    // rewritten, so read it again.
     if (ttlMs !== null) return ttlMs;
   }
 }

@@ -11,16 +11,25 @@ import type { StackTimer } from "@quorate/wire/net";
 import type { ClientPlatform } from "../runtime/client-platform.ts";
 import type { StoredRecord } from "../values/stored-record.ts";
 
-/** As many writes as one session has in flight. */
+/**
+ * The maximum length of a chain. It equals the number of writes that one session may have in
+ * flight.
+ */
 const CHAIN_MAX_TURNS = 64;
 /**
  * A shorter chain under contention: of the clients that race for a key, all but one waste their
  * whole chain, and load the cluster.
  */
 const CONTESTED_MAX_TURNS = 8;
-/** One conflict wastes the rest of a chain. */
+/**
+ * Bounds the total size of a chain's values, because after one conflict all its later commits were
+ * sent in vain.
+ */
 const CHAIN_MAX_BYTES: number = 256 * 1024;
-/** A condition repeats the value, and must fit into a log entry beside a value of any size. */
+/**
+ * The largest uncommitted value that an update may start from. Its commit condition repeats that
+ * value, and must fit into one log entry together with a new value of any size.
+ */
 const CONDITION_MAX_BYTES: number = 32 * 1024;
 const PAUSE_MIN_MS = 4;
 const PAUSE_MAX_MS = 500;
@@ -35,15 +44,16 @@ export interface BaseState {
 
 /** One attempt's exclusive use of the key, until it passes the key on or ends. */
 export interface Turn {
-  /** Null: the attempt must read the key itself. */
+  /** The key's state as the previous attempt left it. Null if this attempt must read the key itself. */
   readonly basis: BaseState | null;
   /** How long to back off before the attempt. */
   readonly pauseMs: number;
   /** Lets the next attempt start from `basis` while this one commits. */
   pass(basis: BaseState): void;
   /**
-   * Lets the others go ahead after `delayMs`, unless the result is canceled. The application's
-   * function may never settle, or may itself wait for a call in this queue.
+   * Lets the waiting calls go ahead after `delayMs`, unless the returned timer is canceled. This is
+   * needed because the application's function may never settle, or may itself wait for a call in
+   * this queue.
    */
   overtakeAfter(delayMs: number): StackTimer;
   end(result: "committed" | "conflict" | "failed"): void;
@@ -57,9 +67,12 @@ interface Waiter {
 
 /** Attempts that descend from one read of the key. */
 interface Chain {
-  /** A call that arrived after the read began must not see its result, which may be stale. */
+  /**
+   * The newest ticket when the chain's read began. Later calls must not join the chain, because
+   * that read may be stale for them.
+   */
   readonly lastTicket: number;
-  /** Null: no further attempt may follow. */
+  /** The state that the next attempt starts from. Null if no further attempt may join the chain. */
   basis: BaseState | null;
   turns: number;
   sizeBytes: number;
@@ -74,9 +87,12 @@ export class KeyQueue {
   /** The chains that met a conflict since the last commit. */
   conflicts = 0;
   readonly #platform: ClientPlatform;
-  /** By ticket. */
+  /** Sorted by ticket. */
   readonly #waiters: Waiter[] = [];
-  /** Tickets and times both ascend. */
+  /**
+   * When the queue advanced for the calls behind each ticket. This restarts their timeouts. Sorted
+   * by both ticket and time.
+   */
   readonly #progress: { readonly ticket: number; readonly atMs: number }[] = [];
   #lastTicket = 0;
   #chain: Chain | null = null;
@@ -86,7 +102,7 @@ export class KeyQueue {
     this.#platform = platform;
   }
 
-  /** Whether it has ever had more than one call. */
+  /** Whether this queue has ever had more than one call. */
   get isShared(): boolean {
     return this.#lastTicket > 1;
   }
@@ -108,7 +124,10 @@ export class KeyQueue {
     if (this.#waiters[at]?.ticket === ticket) this.#waiters.splice(at, 1);
   }
 
-  /** Calls `start` with the ticket's turn. @param mayFollow whether the turn may have a basis. */
+  /**
+   * Calls `start` when it is the ticket's turn.
+   * @param mayFollow whether the attempt may start from the previous attempt's uncommitted value.
+   */
   wait(ticket: number, mayFollow: boolean, start: (turn: Turn) => void): void {
     this.#waiters.splice(this.#indexOf(ticket), 0, { ticket, mayFollow, start });
     this.#advanceSoon();
@@ -119,7 +138,8 @@ export class KeyQueue {
     const progress = this.#progress;
     while ((progress.at(-1)?.ticket ?? -1) >= ticket) progress.pop();
     progress.push({ ticket, atMs: this.#platform.stack.nowMs() });
-    // Merging two records can only give a call more time.
+    // Bound the list by merging its two oldest records. That can only extend a call's deadline,
+    // never shorten it.
     if (progress.length <= PROGRESS_RECORDS_MAX) return;
     const [first, second] = progress;
     if (first === undefined || second === undefined) return;
@@ -182,7 +202,8 @@ export class KeyQueue {
         }),
       end: (result) => {
         if (!isOvertaken) chain.running -= 1;
-        // The basis is in doubt, or was outdated by a commit from outside the chain.
+        // End the chain: its latest value may not have been committed, or was outdated by a commit
+        // from outside the chain.
         if (result !== "committed" || isOvertaken) chain.basis = null;
         if (result === "committed") this.conflicts = 0;
         if (result === "conflict" && !chain.hasConflict) this.conflicts += 1;
@@ -196,9 +217,9 @@ export class KeyQueue {
   }
 
   /**
-   * A busy competing client nearly always has a commit in flight, so a retry at a random time would
-   * lose. Just after a conflict, both start together. Half of the retries therefore do not back
-   * off.
+   * The backoff before a retry. A busy competing client nearly always has a commit in flight, so a
+   * retry at a random time would lose. Right after a conflict, however, both clients start their
+   * next attempt together. Half of the retries therefore do not back off.
    */
   #pauseMs(): number {
     const { random } = this.#platform;

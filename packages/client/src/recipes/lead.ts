@@ -1,7 +1,7 @@
 import { type ByteSource, keyArgument, valueArgument } from "../arguments/byte-argument.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { listenerOption, PassedOptions } from "../arguments/options-argument.ts";
-import { unsupported } from "../arguments/misreadings.ts";
+import { unsupported } from "../arguments/option-rules.ts";
 import type { ClientPart } from "../connection/client-calls.ts";
 import { HeldLeadership, type Leadership } from "../locks/election.ts";
 import { acquire, type AcquireOptions, type Holder, type LockParts } from "../locks/holder.ts";
@@ -21,11 +21,17 @@ export interface LeadOptions {
   readonly ttlMs?: number;
   /** Aborting it aborts the function's signal, resigns once the function has ended, and ends the call. */
   readonly signal?: AbortSignal;
-  /** Called with each failure that the call outlasts, such as a lost leadership or an unreachable cluster. */
+  /**
+   * Called with each failure after which the call continues, such as a lost leadership or an
+   * unreachable cluster.
+   */
   readonly onError?: (error: Error) => void;
 }
 
-/** What a function knows about its leadership. The signal also aborts when the candidate is stopped. */
+/**
+ * The argument of the function that `lead` runs. Its signal aborts when leadership is lost or the
+ * candidate is stopped.
+ */
 export type Leading = Pick<Leadership, "key" | "token" | "signal" | "proclaim">;
 
 /** A function that runs while this process leads. It should end when the signal aborts. */
@@ -38,7 +44,7 @@ const LEAD_RULES = [unsupported("timeoutMs timeout", "the call lasts until its s
 const PAUSE_MIN_MS = 100;
 const PAUSE_MAX_MS = 2000;
 
-/** Another attempt would fail in the same way. */
+/** Errors that are not retried, because another attempt would fail in the same way. */
 const FINAL_CODES: ReadonlySet<string> = new Set(["invalid", "tooLarge"]);
 
 /** Resolves when the candidate has been stopped and has resigned. */
@@ -131,7 +137,10 @@ class Candidate implements ClientPart {
     }
   }
 
-  /** A candidate that was never admitted is probably misconfigured, and must not wait silently. */
+  /**
+   * Whether `error` ends the call. Denied access does so if the candidate has never entered the
+   * election: it is probably misconfigured, and must not retry silently.
+   */
   #isFinal(error: unknown): boolean {
     if (!(error instanceof RequestError)) return true;
     return FINAL_CODES.has(error.code) || (isDenied(error) && !this.#hasQueued);

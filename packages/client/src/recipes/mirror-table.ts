@@ -96,7 +96,7 @@ export class Difference<Value> {
 
   note(id: string, replaced: Row<Value> | undefined, after: Row<Value> | undefined): void {
     const { before } = this.#rows.get(id) ?? { before: replaced };
-    // A key that came and went unseen takes no memory.
+    // Forget a key that was created and deleted between two reads, so that it takes no memory.
     if (before === after) this.#rows.delete(id);
     else this.#rows.set(id, { before, after });
   }
@@ -105,7 +105,7 @@ export class Difference<Value> {
   take(): { readonly events: MirrorEvent<Value>[]; readonly historyChanged: boolean } {
     const events = [...this.#rows]
       .sort(byId)
-      .map(([, { before, after }]) => eventOf(before, after));
+      .map(([, { before, after }]) => toMirrorEvent(before, after));
     const { historyChanged } = this;
     this.#rows.clear();
     this.historyChanged = false;
@@ -113,14 +113,14 @@ export class Difference<Value> {
   }
 }
 
-function eventOf<Value>(before?: Row<Value>, after?: Row<Value>): MirrorEvent<Value> {
+function toMirrorEvent<Value>(before?: Row<Value>, after?: Row<Value>): MirrorEvent<Value> {
   const previous = before !== undefined && "value" in before ? before.value : undefined;
   if (after === undefined) return { type: "delete", key: before?.key ?? "", previous };
   if ("value" in after) return { type: "put", ...after, previous };
   return { type: "invalid", ...after, previous };
 }
 
-/** Equal revisions prove nothing, because a restored cluster uses them again. */
+/** Compares the values as well as the revisions, because a restored cluster reuses revision numbers. */
 function isSame(a: StoredRecord, b: StoredRecord): boolean {
   return (
     a.modRevision === b.modRevision &&

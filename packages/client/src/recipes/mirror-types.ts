@@ -3,8 +3,9 @@ import type { StoredRecord } from "../values/stored-record.ts";
 import type { InvalidValueError, Validator } from "./decoder.ts";
 
 /**
- * - `current`: a node sends the changes as they happen, and the copy is at most 6 s old.
- * - `disconnected`: the copy may be outdated. The mirror is reconnecting, catching up or denied.
+ * - `current`: a node sends the changes as they happen, and the local copy is at most 6 s old.
+ * - `disconnected`: the copy may be outdated. The mirror is reconnecting, is catching up, or was
+ * denied access.
  * - `closed`: the copy is no longer updated.
  */
 export type MirrorState = "current" | "disconnected" | "closed";
@@ -17,7 +18,10 @@ export interface MirrorOptions<Value = unknown> {
   readonly timeoutMs?: number;
   /** Aborting it cancels the first load, or closes the mirror. */
   readonly signal?: AbortSignal;
-  /** Called with each new state and its cause, with a denial, and with `historyChanged` after a restore. */
+  /**
+   * Called with each new state and its cause. Also called, even if the state is unchanged, when
+   * access is denied, and with the error `historyChanged` after a cluster restore.
+   */
   readonly onStateChange?: (state: MirrorState, error: Error | null) => void;
 }
 
@@ -69,7 +73,10 @@ export interface MirrorChangeStream<Value>
  * readers get the same values, so these are read-only.
  */
 export interface Mirror<Value = StoredRecord> extends AsyncDisposable {
-  /** It only increases, unless the cluster is rebuilt or restored. */
+  /**
+   * The store revision that the copy reflects. It only increases, unless the cluster is rebuilt or
+   * restored.
+   */
   readonly revision: number;
   /** Reads work in every state. Like {@link ageMs}, it is accurate even after this process was paused. */
   readonly state: MirrorState;

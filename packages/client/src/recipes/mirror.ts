@@ -35,13 +35,17 @@ import { JoinedSignal } from "../runtime/joined-signal.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
 const MIRROR_OPTIONS = [...LIMIT_OPTIONS, "json", "onStateChange"];
-/** A watch that finds no connection at all reports nothing, so its opening has a deadline. */
+/**
+ * The timeout for opening the watch. It is needed because a watch that cannot connect at all
+ * reports no error.
+ */
 const OPEN_MAX_MS = 1000;
 const NO_END = "\0";
 
 /**
- * An older mirror is not current. A healthy one waits up to 2 s for the next probe, and on idle keys up
- * to 2.5 s more for its node's progress report.
+ * The maximum age of a mirror in the state `current`. A healthy mirror waits up to 2 s for the next
+ * probe of the cluster's revision and, if its keys are idle, up to 2.5 s more for its node's
+ * progress report.
  */
 const CURRENT_MAX_AGE_MS = 6000;
 
@@ -67,7 +71,10 @@ export class LiveMirror<Value> implements Mirror<Value> {
   readonly #task: BackgroundTask<MirrorState>;
   readonly #age: MirrorAge;
   #revision = 0;
-  /** The lineage in which {@link #revision} is valid. Null before the first load. */
+  /**
+   * The cluster lineage in which {@link #revision} is valid; a restore or recovery starts a new
+   * lineage. Null before the first load.
+   */
   #lineage: PinnedLineage | null = null;
   /** The mirror has caught up with its node from this revision on. Infinity while it has no node. */
   #currentFrom = Infinity;
@@ -84,7 +91,7 @@ export class LiveMirror<Value> implements Mirror<Value> {
     this.#limits = deps.calls.limitsOf(passed);
     const [first, end] = [toLatin1(range.key), toLatin1(range.rangeEnd)];
     this.#deps = deps;
-    // The caller may reuse its own object and buffers.
+    // Copy the range, because the caller may reuse its own object and buffers.
     this.#keys = rangeToKeys(range);
     this.#includes = (id) =>
       end === "" ? id === first : id >= first && (end === NO_END || id < end);
@@ -215,7 +222,8 @@ export class LiveMirror<Value> implements Mirror<Value> {
     this.#currentFrom = 0;
     this.#age.loaded(lineage, began);
     this.#revision = records.revision;
-    // The first load ends the call, however long it took.
+    // The first load always resolves `start`, even if it took so long that the data is no longer
+    // current.
     if (!this.#task.hasStarted) this.#task.succeeded("current");
     this.#updateState();
     this.#task.wake();
@@ -298,23 +306,23 @@ interface AgeSource {
 /** How long ago a mirror was known to be up to date. */
 class MirrorAge {
   readonly #platform: ClientPlatform;
-  readonly #copy: AgeSource;
-  readonly #updateState = (): void => this.#copy.updateState();
+  readonly #mirror: AgeSource;
+  readonly #updateState = (): void => this.#mirror.updateState();
   /** The revisions confirmed as current in the mirror's lineage. Null before the first load. */
   #confirmations: Confirmations | null = null;
   #upToDate: ClockReading;
   #timer: StackTimer | null = null;
 
-  constructor(platform: ClientPlatform, copy: AgeSource) {
+  constructor(platform: ClientPlatform, source: AgeSource) {
     this.#platform = platform;
-    this.#copy = copy;
+    this.#mirror = source;
     this.#upToDate = readClock(platform);
   }
 
   /** Computed on each read, because a process that was paused gets here before its timers fire. */
   get ms(): number {
     const known = this.#upToDate;
-    this.#upToDate = this.#confirmations?.latest(this.#copy.revision(), known) ?? known;
+    this.#upToDate = this.#confirmations?.latest(this.#mirror.revision(), known) ?? known;
     return Math.ceil(elapsedMs(this.#upToDate, this.#platform));
   }
 
@@ -359,8 +367,8 @@ interface ChangeSource<Value> {
 }
 
 /**
- * One reader of a mirror's changes. It is no generator, because it must note changes before the
- * first `next()`, and stop doing so after a `return()` that comes before it.
+ * One reader of a mirror's changes. A generator would not do: the reader must record changes before
+ * the first `next()`, and must stop recording if `return()` is called before any `next()`.
  */
 class MirrorChanges<Value> implements MirrorChangeStream<Value> {
   readonly #source: ChangeSource<Value>;
@@ -387,7 +395,8 @@ class MirrorChanges<Value> implements MirrorChangeStream<Value> {
           goal: "a change",
           outcome: "notApplied",
         });
-        // Later changes may have undone it, or another `next()` may have taken it.
+        // Later changes may have canceled the difference out, or a concurrent `next()` may have
+        // taken it.
         if (this.#difference.isEmpty) continue;
         const value = { revision: this.#source.revision(), ...this.#difference.take() };
         return { done: false, value };
@@ -415,7 +424,10 @@ class MirrorChanges<Value> implements MirrorChangeStream<Value> {
   }
 }
 
-/** The program has closed the mirror or its client, and a background loop must not fail for that. */
+/**
+ * Whether the program itself closed the mirror or its client. A loop over the changes then ends
+ * without an error.
+ */
 function isCleanClose(end: Error | null): boolean {
   return end === null || (end instanceof RequestError && end.code === "closed");
 }

@@ -1,4 +1,7 @@
-/* A mirror gives the same values to all of its readers, so none of them may be able to change one. */
+/*
+ * A mirror (a local copy of keys) gives the same values to all of its readers, so no reader may be
+ * able to modify a value.
+ */
 import { inspect, types } from "node:util";
 import type { LeaseId } from "@quorate/wire";
 import { printable, printedAs } from "../runtime/printable.ts";
@@ -66,7 +69,7 @@ class ReadOnlyRecord implements StoredRecord {
 
 printable(ReadOnlyRecord.prototype);
 
-/** The caller must not hand out `record` itself. */
+/** Wraps `record` without copying it, so the caller must not hand out the original. */
 export function readOnlyRecord(record: StoredRecord): StoredRecord {
   return new ReadOnlyRecord(record);
 }
@@ -106,7 +109,10 @@ export function frozen<Source extends object>(source: Source): Source {
   return freezeAs({}, source, (field) => field) as Source;
 }
 
-/** Gives `copy` the fields of `source`. One with bytes or a record becomes a getter that copies it. */
+/**
+ * Copies the fields of `source` to `copy`, and freezes it. A field that holds bytes or a record
+ * becomes a getter that returns a fresh copy.
+ */
 function freezeAs(copy: object, source: object, copyValue: (field: unknown) => unknown): object {
   let hasGetters = false;
   for (const name of Reflect.ownKeys(source)) {
@@ -114,7 +120,8 @@ function freezeAs(copy: object, source: object, copyValue: (field: unknown) => u
     const field: unknown = descriptor.value;
     const enumerable = descriptor.enumerable === true;
     let get: (() => unknown) | null = null;
-    // A getter may cache its result in its object, which the copy would refuse.
+    // Run a getter on the source: it may cache its result in its object, which would fail on the
+    // frozen copy.
     if (!("value" in descriptor)) get = (): unknown => Reflect.get(source, name);
     else if (field instanceof ReadOnlyRecord) get = () => new ReadOnlyRecord(field);
     else if (isBytes(field)) get = () => copyOf(field);
@@ -136,7 +143,10 @@ function isPlainList(list: readonly unknown[]): boolean {
   return hasOnlyElements && !list.some((one) => needsGetter(one));
 }
 
-/** Null for an instance of another class, including a subclass. */
+/**
+ * Creates the empty counterpart of a plain object, array, map or set, or a copy of a date. Null for
+ * an instance of any other class, including a subclass.
+ */
 function emptyCopyOf(source: object): object | null {
   if (types.isProxy(source)) return null;
   // Not `instanceof`: a test runner's sandbox has built-in classes of its own.

@@ -27,7 +27,7 @@ import { awaitDisposal } from "../store/disposal.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
-/** Keeps instances apart from the contenders of a lock or an election with the service's name. */
+/** This prefix keeps a service's keys apart from those of a lock or an election with the same name. */
 const ROOT = "services/";
 
 /**
@@ -50,13 +50,17 @@ export interface RegisterOptions {
   readonly timeoutMs?: number;
   /** Aborting it cancels the first registration, or deregisters. */
   readonly signal?: AbortSignal;
-  /** Called with each new state and its cause, with a denial, and with `historyChanged` after a restore. */
+  /**
+   * Called with each new state and its cause. Also called, even if the state is unchanged, when
+   * access is denied, and with the error `historyChanged` after a cluster restore.
+   */
   readonly onStateChange?: (state: RegistrationState, error: Error | null) => void;
 }
 
 /**
  * An instance of a service. It renews its lease, and registers again after a lost lease, a deleted
- * or overwritten key, a denial, a rebuild or a restore. If the client is closed, the key expires after its TTL.
+ * or overwritten key, denied access, or a rebuild or restore of the cluster. If the client is
+ * closed, the key expires after its TTL.
  */
 export interface Registration extends AsyncDisposable {
   readonly id: string;
@@ -101,8 +105,9 @@ export async function register(
 }
 
 /**
- * Reads its key, corrects it, and waits for a reason to read it again. Every write is conditional
- * on that read, so a delayed one cannot undo a later one, or displace a successor.
+ * A reconciliation loop: reads the instance's key, rewrites it if necessary, and waits for a
+ * change. Every write is conditional on that read, so a delayed write cannot undo a later one, or
+ * displace a process that has since registered the same id.
  */
 class LiveRegistration implements Registration {
   readonly id: string;
@@ -117,7 +122,10 @@ class LiveRegistration implements Registration {
   #lease: Lease | null = null;
   /** The leases that may hold the key. The cluster can keep one that this client has given up. */
   readonly #ownLeases = new Set<LeaseId>();
-  /** The lineage in which the key was last this instance's own. */
+  /**
+   * The cluster lineage in which this instance last owned the key. A restore or recovery starts a
+   * new lineage.
+   */
   #lineage: PinnedLineage | null = null;
   #isSuperseded = false;
   /** Ends the wait for a change of the key. */
@@ -140,7 +148,7 @@ class LiveRegistration implements Registration {
       onStateChange: listenerOption(passed, "onStateChange"),
     });
     addAbortListener(this.#task.signal, () => {
-      // After `deregister`, its caller waits for the revocation.
+      // A null error means that `deregister` ended the task, and it revokes the leases itself.
       if (this.#task.error !== null) void this[Symbol.asyncDispose]();
     });
     printedAs(this, () => ({ id: this.id, key: this.key, state: this.state, error: this.error }));
@@ -185,7 +193,8 @@ class LiveRegistration implements Registration {
     const { calls, leases } = this.#deps;
     calls.limitsOf(new PassedOptions(options, LIMIT_OPTIONS));
     this.#task.end(null);
-    // A successor's key has another lease, and a write that is still under way fails without one.
+    // Revoking is safe: a successor's key has a different lease, and our own in-flight writes fail
+    // once their lease is gone.
     const revoke = async (id: LeaseId): Promise<void> => {
       await leases.revoke(id, options);
       this.#ownLeases.delete(id);
@@ -220,7 +229,7 @@ class LiveRegistration implements Registration {
     if (this.#wanted.version === version) await this.#untilChanged(revision, lease);
   }
 
-  /** Null: the key is as it should be. */
+  /** Writes the key unless it already has this value and lease, in which case the result is null. */
   async #repairKey(
     found: StoredRecord | null,
     value: Uint8Array,
@@ -236,8 +245,9 @@ class LiveRegistration implements Registration {
   }
 
   /**
-   * Only a new process takes the key from another lease, so two live ones never fight over it. A
-   * restore counts as a new start for the holder, because it can bring a dead predecessor back.
+   * Whether to leave the key to another process. Only a newly started process takes the key from
+   * another lease, so two live processes never fight over it. After a cluster restore the key's
+   * owner acts as newly started, because the restore can bring back a dead predecessor's key.
    */
   #yieldsTo({ lease }: StoredRecord, lineage: PinnedLineage): boolean {
     if (lease === null || this.#ownLeases.has(lease)) return false;
@@ -296,7 +306,10 @@ export function servicePrefix(service: unknown): string {
   return `${ROOT}${nameArgument("service", service)}/`;
 }
 
-/** Without a slash, no service's keys lie among another's. @throws RequestError `invalid` or `tooLarge`. */
+/**
+ * Rejects slashes, so that one service's keys cannot fall under another's prefix.
+ * @throws RequestError `invalid` or `tooLarge`.
+ */
 function nameArgument(argument: string, name: unknown): string {
   if (typeof name !== "string" || name === "" || name.includes("/")) {
     throw invalidArgument(argument, name, `a name without a slash (the key is ${ROOT}SERVICE/ID)`);

@@ -17,7 +17,10 @@ import { rethrowToCaller } from "../runtime/caller-stack.ts";
 
 export const TRANSACT_OPTIONS: readonly string[] = [...LIMIT_OPTIONS, "maxAttempts"];
 
-/** No attempt is meant to run in this last part of the timeout: a commit that times out is `unknown`. */
+/**
+ * The final fraction of the timeout, in which no attempt should run, because a commit that times
+ * out has the outcome `unknown`.
+ */
 const RESERVE_FRACTION = 0.1;
 /**
  * How long the queue waits for the application's function before later calls overtake it, in
@@ -29,10 +32,16 @@ const OVERTAKE_AFTER_MS = 100;
  * for its function.
  */
 const PRIORITY_LOSSES = 3;
-/** Clients with busy queues win in turn. This many conflicts in a row do not count as starving. */
+/**
+ * A call counts as starving only after this many consecutive conflicts, because competing clients
+ * with busy queues take turns at winning.
+ */
 const TOLERATED_CONFLICTS = 100;
 
-/** By client and key. A client's namespaces share its context. */
+/**
+ * The queues by client context and key. All namespaces of a client have the same context, and so
+ * share queues.
+ */
 const QUEUES = new WeakMap<object, Map<string, KeyQueue>>();
 
 /** An attempt certainly had no effect, and another may succeed. */
@@ -65,8 +74,10 @@ interface QueuePosition {
 }
 
 /**
- * The attempts of one `transact` or `update`. A `timeoutMs` option bounds the whole call. The client's
- * default starts again whenever the queue moves, so a long queue is no failure but a stuck one is.
+ * Runs the attempts of one `transact` or `update`. A client's calls that contend for a key take
+ * turns in a queue. An explicit `timeoutMs` bounds the whole call. The client's default timeout
+ * restarts whenever the queue advances, so a call times out in a stuck queue, but not in a long
+ * one.
  */
 export class RetriedCall {
   /** Counts from 1. */
@@ -81,10 +92,13 @@ export class RetriedCall {
   #position: QueuePosition | null = null;
   #turn: Turn | null = null;
   #conflict: Conflict | null = null;
-  /** The retries that met a conflict, except quick ones that only followed another call. */
+  /**
+   * The number of retries that ended in a conflict, except quick ones that started from another
+   * call's uncommitted value.
+   */
   #losses = 0;
   #functionMs = 0;
-  #shortestMs = Infinity;
+  #shortestAttemptMs = Infinity;
 
   /** Call {@link run} next. @throws RequestError `invalid` or `closed`. */
   constructor(calls: ClientCalls, passed: PassedOptions) {
@@ -121,7 +135,10 @@ export class RetriedCall {
     }
   }
 
-  /** The cluster has replied, so one slow request does not use up the time of the next. */
+  /**
+   * Counts a reply from the cluster as queue progress. That restarts the timeout, so one slow
+   * request does not use up the next one's time.
+   */
   recordReply(): void {
     if (this.#position === null) return;
     const { queue, ticket } = this.#position;
@@ -146,7 +163,7 @@ export class RetriedCall {
         const startMs = this.#nowMs();
         const outcome = await attempt(this.#turn);
         if (outcome instanceof Conflict) {
-          this.#shortestMs = Math.min(this.#shortestMs, this.#nowMs() - startMs);
+          this.#shortestAttemptMs = Math.min(this.#shortestAttemptMs, this.#nowMs() - startMs);
           this.#handleConflict(outcome);
           continue;
         }
@@ -176,7 +193,7 @@ export class RetriedCall {
     const pauseMs = this.attempt > 1 ? turn.pauseMs : 0;
     // The first attempt's duration is not representative: it may have waited for a connection or a
     // leader.
-    const neededMs = this.attempt > 2 ? this.#shortestMs : 0;
+    const neededMs = this.attempt > 2 ? this.#shortestAttemptMs : 0;
     if (this.#isLate(pauseMs + neededMs)) {
       if (this.#conflict !== null) throw this.#gaveUpError(this.#conflict, "timeoutMs");
       if (queue.isShared) throw this.#timeoutError(true);
@@ -196,7 +213,8 @@ export class RetriedCall {
     }
     const position = (this.#position ??= joinQueue(this.#calls, conflict.key));
     this.recordReply();
-    // The calls behind it may well succeed where this one keeps losing.
+    // Move this call to the back of the queue: the calls behind it may succeed where it keeps
+    // conflicting.
     if (isLoss && (isSlow || this.#losses >= PRIORITY_LOSSES) && position.queue.size > 1) {
       position.ticket = position.queue.rejoin();
       if (!this.#isStarving(position.queue)) position.deadlineTicket = position.ticket;
@@ -226,7 +244,8 @@ export class RetriedCall {
       }
       return error;
     }
-    // The last attempt had only the time that the conflicts had left.
+    // Report a timeout after conflicts as a conflict: the earlier attempts used up the last
+    // attempt's time.
     if (this.#conflict === null || !isOutOfTime(error)) return error;
     return this.#gaveUpError(this.#conflict, "timeoutMs", { cause: error });
   }
@@ -241,7 +260,10 @@ export class RetriedCall {
     return Math.max(this.#startMs, movedMs);
   }
 
-  /** Whether work that takes `durationMs` would reach into the reserve. */
+  /**
+   * Whether work that takes `durationMs` would run into the last {@link RESERVE_FRACTION} of the
+   * timeout.
+   */
   #isLate(durationMs: number): boolean {
     const reserveMs = effectiveTimeoutMs(this.#limits) * RESERVE_FRACTION;
     return reserveMs < Infinity && this.#nowMs() + durationMs > this.#deadlineMs() - reserveMs;

@@ -13,8 +13,8 @@ import { type HeldWork, whileHeld } from "./with-lock.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
 /**
- * One of a semaphore's permits, held like a {@link Lock}. Tokens increase in the order in which permits
- * are granted, but several are valid at once.
+ * One of a semaphore's permits, held like a {@link Lock}. Fencing tokens increase in the order in
+ * which permits are granted, but several are valid at once.
  */
 export type Permit = Lock;
 

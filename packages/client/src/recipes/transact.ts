@@ -55,8 +55,9 @@ export interface TxListOptions {
 export type TxPutOptions = Pick<PutOptions, "lease" | "ignoreLease" | "ttlMs">;
 
 /**
- * One attempt of a transaction. Its reads see the store at one revision, plus its own writes. The
- * record of an own write has no revisions yet: they and its `version` are 0.
+ * One attempt of a transaction. Its reads see the store at one revision, plus its own writes. A key
+ * that the attempt itself wrote is read back with revisions and `version` 0, because it is not
+ * committed yet.
  */
 export interface Tx {
   /** Counts from 1. */
@@ -108,7 +109,8 @@ async function runOnce<Result>(
   const ttlsMs = tx.prepare();
   if (ttlsMs === null) return { result };
   const commit = await writes.ttlLeases.write(ttlsMs, call.remainingLimits(), (leaseOf, limits) => {
-    // In a new lineage, the same revisions stand for other values.
+    // The signal aborts if the cluster was restored or recovered. The revisions in the conditions
+    // could then refer to other values.
     call.signal.throwIfAborted();
     return writes.txn(tx.branches(leaseOf), toRequestOptions(limits)).catch((error: unknown) => {
       throw tx.explainError(error);
@@ -160,7 +162,8 @@ class TxAttempt implements Tx {
     this.#requireOpen();
     const limit = limitOption(options);
     const range = keysArgument(keys, options);
-    // Taken now: a write that follows this call must not show in its result.
+    // Copy the buffered writes before awaiting: a write that follows this call must not show in its
+    // result.
     const own = new Map([...this.#writes].filter(([, { key }]) => contains(range, key)));
     const isKnown = range.rangeEnd.byteLength === 0 && own.size > 0;
     const deleted = limit === 0 ? 0 : [...own.values()].filter(({ put }) => put === null).length;
@@ -208,7 +211,8 @@ class TxAttempt implements Tx {
    * @throws RequestError `invalid`, `tooManyOperations` or `tooLarge`.
    */
   prepare(): readonly number[] | null {
-    // The writes that depend on that read would be lost, and the others committed without them.
+    // With a read still pending, the writes that depend on it would be lost, and the others
+    // committed without them.
     if (this.reads.pending > 0) throw misuseError("returned before one of its reads had finished");
     const writes = [...this.#writes.values()];
     if (writes.length === 0) return null;
@@ -267,7 +271,10 @@ function requireNoOptions(options: unknown): void {
   throw invalidArgument("options", options, "none, because only tx.put and tx.list take options");
 }
 
-/** 0: no limit. Any other option of `client.list` would be ignored, and give a wrong result. */
+/**
+ * Returns the limit, or 0 for none. Rejects the other options of `client.list`, because ignoring
+ * them would give a wrong result.
+ */
 function limitOption(options: OrDefault<TxListOptions> | undefined): number {
   const limit = new PassedOptions(options, ["limit"]).count("limit", 0) ?? 0;
   const other = Object.keys(options ?? {}).find((name) => name !== "limit");

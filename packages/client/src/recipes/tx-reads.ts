@@ -24,7 +24,7 @@ interface Snapshot {
 interface Dependency {
   readonly range: KeyRange;
   readonly condition: Compare;
-  /** It is one key, which existed. */
+  /** Whether the range is a single key that existed when it was read. */
   readonly existed: boolean;
 }
 
@@ -32,7 +32,10 @@ type Probe = ReturnType<typeof list>;
 
 /** The reads of one attempt, all at one revision, and the conditions under which they still hold. */
 export class TxReads {
-  /** The snapshot is gone. The attempt is void, even if the function caught the read's error. */
+  /**
+   * Set if the snapshot's revision was compacted. The attempt must then be discarded, even if the
+   * application caught the read's error.
+   */
   compacted: Conflict | null = null;
   /** How many reads have not finished. */
   pending = 0;
@@ -63,7 +66,8 @@ export class TxReads {
       const last = limit > 0 && kvs.length === limit ? kvs.at(-1) : undefined;
       const endsAtStart = last !== undefined && Buffer.compare(last.key, range.key) === 0;
       const isOneKey = range.rangeEnd.byteLength === 0 || endsAtStart;
-      // This condition finds every put in the range. A deleted key needs one of its own.
+      // The range condition detects any later put in the range. Deletions are detected by the
+      // per-key conditions below.
       if (!isOneKey || kvs.length === 0) {
         const seen = {
           key: range.key,
@@ -95,7 +99,10 @@ export class TxReads {
     );
   }
 
-  /** Without the replies to {@link probes}, it names everything that was read. */
+  /**
+   * Builds a conflict that names the changed keys, from the replies to {@link probes}. Without
+   * replies, it names everything that was read.
+   */
   conflict(replies: readonly { kvs: readonly StoredRecord[]; count: number }[]): Conflict {
     const dependencies = [...this.#dependencies.values()];
     const changed = dependencies.flatMap(({ range, existed }, at) => {

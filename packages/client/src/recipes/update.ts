@@ -52,11 +52,12 @@ async function runOnce<Result>(
   try {
     changed = await call.invoke(() => change(found));
   } catch (error) {
-    // This error names the value's revision, which only a read can tell.
+    // An InvalidValueError names the value's revision, which an uncommitted value lacks. Retry, so
+    // that the key is read from the store.
     const isUncommitted = basis.committed !== null;
     if (isUncommitted && error instanceof InvalidValueError) return new Conflict("conflict", key);
     turn?.pass(basis);
-    // The error is void if the key never had the value that caused it.
+    // Throw only if the value that caused the error was really committed. Otherwise retry.
     if (basis.committed === null || (await call.wait(basis.committed))) throw error;
     return new Conflict("conflict", key);
   }
@@ -75,14 +76,18 @@ async function runOnce<Result>(
   }
 }
 
-/** `onSent` keeps the commits of a chain in order, although some must wait for a lease. */
+/**
+ * Writes `value` if the key is unchanged. `onSent` lets the key's next queued update proceed only
+ * once this commit is sent, so commits stay in order even if some must first wait for a lease.
+ */
 async function commit(
   { parts: { writes }, call, key, expiry }: Update<unknown>,
   { found, committed }: BaseState,
   value: Uint8Array,
   onSent: () => void,
 ): Promise<boolean> {
-  // The function saw only the value, so it does not matter which write stored it.
+  // An uncommitted base value has no revision yet, so compare the value. That suffices, because
+  // `change` saw only the value.
   const unchanged =
     found === null || committed === null
       ? compare(key, "mod", "=", found?.modRevision ?? 0)
@@ -93,7 +98,8 @@ async function commit(
     ttlsMs,
     call.remainingLimits(),
     (leaseOf, limits) => {
-      // In a new lineage, the same revisions stand for other values.
+      // The signal aborts if the cluster was restored or recovered. The revision in the condition
+      // could then refer to another value.
       call.signal.throwIfAborted();
       const lease = ttlMs === null ? (expiry?.lease ?? null) : leaseOf(ttlMs);
       const step = put(key, value, { lease, ignoreLease: expiry === null && found !== null });

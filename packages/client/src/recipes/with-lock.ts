@@ -53,7 +53,10 @@ export async function whileHeld<Result>(
   return outcome.value;
 }
 
-/** The signal reports a deleted key with a delay, so the key is read as well. */
+/**
+ * Returns an error if the lock was lost, or else null. The lease's signal reports a deleted key
+ * with a delay, so the key is read as well.
+ */
 async function findLoss(
   { reads }: LockParts,
   { key, token, lease }: Holder,
@@ -63,7 +66,7 @@ async function findLoss(
     const [found] = (await reads.list(key, { keysOnly: true, signal })).kvs;
     return found?.createRevision === token && found.lease === lease.id ? null : keyLost(key);
   } catch {
-    // Without a reply, the lease decides.
+    // The read failed, so count the lock as lost only if its lease has ended.
     return lease.signal.aborted ? (signal.reason as Error) : null;
   }
 }

@@ -2,7 +2,10 @@ import { closeSync, openSync, readSync, unlinkSync, writeFileSync } from "node:f
 import { RequestError } from "../runtime/request-error.ts";
 import type { RevertAction, RevertStep } from "./revert-types.ts";
 
-/** A step with everything that its write needs, so that it no longer depends on the history. */
+/**
+ * A revert step with all the data that its write needs, so that it can run even after the old
+ * revision is compacted.
+ */
 export interface PlannedStep extends RevertStep {
   /** The value to put. Empty for the other actions. */
   readonly value: Uint8Array;
@@ -25,8 +28,9 @@ const BLOCK_BYTES: number = 256 * 1024;
 const MEMORY_MAX_BYTES: number = 4 * 1024 * 1024;
 
 /**
- * The steps of a revert, by action. Beyond a few MiB they go to a private temporary file that has
- * no name, so that not even a crash leaves values behind. Each synchronous call moves one block.
+ * The steps of a revert, by action. Beyond a few MiB they spill to a private, unlinked temporary
+ * file, so that not even a crash leaves values behind. File I/O is synchronous, but transfers only
+ * one block at a time.
  */
 export class PlanStore {
   readonly #sections = new Map<RevertAction, Section>();

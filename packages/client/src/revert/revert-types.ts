@@ -59,6 +59,6 @@ export interface RevertOptions extends RequestOptions {
   readonly to?: Date;
   /** Called once, before the first write. Unless it returns true, nothing is written. */
   readonly confirm?: (preview: RevertPreview) => boolean | Promise<boolean>;
-  /** Called after each part, with the numbers so far. */
+  /** Called after each batch of writes, with the counts so far. */
   readonly onProgress?: (done: RevertSummary) => void;
 }

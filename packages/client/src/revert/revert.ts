@@ -112,7 +112,8 @@ async function findRevisionAt(
   time: Date,
   limits: RequestOptions,
 ): Promise<number> {
-  // A time from the history is valid even if the cluster's clock is ahead of this machine's.
+  // Check for a future time against the cluster's latest revision too: the cluster's clock may be
+  // ahead of this machine's.
   const latest =
     time.getTime() > Date.now()
       ? await dependencies.reads.revisionAt(END_OF_TIME, limits)

@@ -37,7 +37,10 @@ export function removeAbortListener(signal: AbortSignal | null, listener: () => 
   signal.removeEventListener("abort", known.notify);
 }
 
-/** For a signal that programs receive, and may pass to any number of their own timers and requests. */
+/**
+ * Creates a controller whose signal has no listener limit, because programs receive it and may pass
+ * it to any number of their own timers and requests.
+ */
 export function publicAbortController(): AbortController {
   const controller = new AbortController();
   controller.abort = inThisContext(controller.abort.bind(controller));

@@ -7,7 +7,7 @@ export interface ClientPlatform {
   readonly stack: NetworkStack;
   /** Returns a number in [0, 1), for retry jitter. */
   readonly random: () => number;
-  /** Returns an id that no other client has used. */
+  /** Returns a unique id for this client instance. */
   readonly newBootId: () => string;
   /** Time since the machine started, in ms. Unlike the stack's clock, it includes suspensions. */
   readonly uptimeMs?: () => number;
@@ -15,7 +15,7 @@ export interface ClientPlatform {
   readonly defaultCredentials?: () => string | undefined;
   /** Reports a misconfiguration that fails no request. */
   readonly warn?: (message: string) => void;
-  /** Called when a node turns out to have the setting `slow`. */
+  /** Called when a node turns out to run with the setting `slow`, which stretches its timing. */
   readonly onSlow?: () => void;
 }
 

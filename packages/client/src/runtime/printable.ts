@@ -3,9 +3,12 @@ import { inspect, type InspectOptions } from "node:util";
 
 import { visibleText } from "@quorate/wire/text";
 
-/** As many as Node prints of a Buffer. */
+/** How many bytes of a binary value are printed: as many as Node prints of a Buffer. */
 const SHOWN_BYTES = 50;
-/** The results are at most this deep, apart from nested transactions, which start again. */
+/**
+ * The print depth. No result nests deeper, except nested transactions, for which the depth count
+ * restarts.
+ */
 const SHOWN_DEPTH = 4;
 
 /** Control characters that `JSON.stringify` does not escape, and that no text contains. */

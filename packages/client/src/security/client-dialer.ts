@@ -70,10 +70,10 @@ export class ClientDialer extends Dialer {
   }
 
   /**
-   * Whether a new connection may be accepted although the node no longer accepts this one: the
-   * credentials were replaced since, or the password may have been set again.
-   *
-   * @param isRepeated whether a new login has already failed to help, so that renewing cannot loop.
+   * Whether reconnecting may help after the node stopped accepting this connection: the credentials
+   * were replaced since it was dialed, or the password may have been set again.
+   * @param isRepeated whether a fresh login was already tried without success. This prevents a
+   * reconnect loop.
    */
   mayRenew(dialing: Dialing, isRepeated: boolean): boolean {
     const used = this.#dialedWith.get(dialing);

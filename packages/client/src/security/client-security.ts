@@ -42,7 +42,8 @@ export function resolveCredentials(
   let last: { readonly read: Credentials; readonly used: Credentials } | null = null;
   return () => {
     const read = source.current();
-    // Without the certificate, which might be the admin's.
+    // Drop the client certificate, which might be the admin's, so that only the password identifies
+    // the client.
     const { clusterId, endpoints, ca } = read;
     if (last?.read !== read) {
       last = { read, used: createCredentials({ clusterId, endpoints, ca, ...login }) };
@@ -73,7 +74,10 @@ function selectSource(
   }
 }
 
-/** An application may pass its whole configuration, with the `credentials` of CORS or of a cloud. */
+/**
+ * Whether the `credentials` option is not meant for Quorate. An application may pass its whole
+ * configuration, where that field belongs to CORS or a cloud SDK.
+ */
 function isUnrelated(given: unknown): boolean {
   if (typeof given !== "object" || given === null) return given === true;
   const isPlain = !ArrayBuffer.isView(given) && !("then" in given) && !("href" in given);

@@ -68,7 +68,7 @@ function filesVersion(paths: readonly string[]): string | null {
   }
 }
 
-/** A later change of the working directory must not lose the file. */
+/** Resolves the path now, so that the file is still found if the working directory changes later. */
 function absolute(path: string): string {
   return process.getBuiltinModule("node:path").resolve(withHome(path));
 }
@@ -81,8 +81,8 @@ export function createCredentialsSource(given: unknown): CredentialsSource {
   if (typeof given === "string" && !isContents(given)) {
     if (given.trim() === "") throw credentialsError("credentials", "the path is empty");
     const path = absolute(given.trim());
-    // Errors must not show a secret that was passed as a path, and resolving it would make it look
-    // like one.
+    // Errors must not show a secret that was passed in place of a path. Resolving the secret would
+    // make it look like a path, so pass it on unresolved.
     return new CredentialsSource(
       () => readCredentials(existsSync(path) || PATH_PATTERN.test(given) ? path : given),
       [path],
@@ -191,13 +191,16 @@ function parseCredentialsJson(text: string, source: string): unknown {
   try {
     return parseShallowJson(text);
   } catch {
-    // The parser's message quotes the text.
+    // Discard the parser's message, because it quotes the secret text.
     if (!text.startsWith("{")) return null;
     throw credentialsError(source, "it is damaged or cut short (not valid JSON); copy it again");
   }
 }
 
-/** Secret stores often put a file's contents in a variable, where its path was expected. */
+/**
+ * Whether the text is a file's contents (JSON or PEM). Secret stores often put the contents in a
+ * variable where a path was expected.
+ */
 export function isContents(pathOrContents: string): boolean {
   return /^\s*\{|-----BEGIN /u.test(pathOrContents);
 }

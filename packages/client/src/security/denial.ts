@@ -30,7 +30,10 @@ export function isDenied(error: unknown): error is RequestError {
   return error instanceof RequestError && denialCode(error) !== null;
 }
 
-/** The error for a request that no node would take. Null if none of `attempts` is a denial. */
+/**
+ * The error for a request that no node accepted. Null if none of `attempts` failed with a
+ * {@link DenialCode}.
+ */
 export function deniedError(attempts: readonly Attempt[]): RequestError | null {
   const denied = attempts.filter(({ error }) => denialCode(error) !== null);
   // A node's rejection of the client is more informative than the client's distrust of a node.

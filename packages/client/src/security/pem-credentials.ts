@@ -77,7 +77,8 @@ export function parsePemCredentials(text: string, source: string): Credentials {
     throw credentialsError(source, "its private key matches none of its certificates");
   }
   const chain = authorities.filter(({ issuer, subject }) => issuer !== subject);
-  // Of a CA's certificates, a node remembers only the first, and checks it again later.
+  // Put currently valid certificates first: if a CA has several, a node remembers only the first,
+  // and revalidates that one later.
   chain.sort((a, b) => Number(isValidAt(b, Date.now())) - Number(isValidAt(a, Date.now())));
   return createCredentials({ ...trust, certificate: [leaf, ...chain].join(""), key: first.pem });
 }

@@ -16,13 +16,14 @@ import { RequestError } from "../runtime/request-error.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
 
 /**
- * The limits of a call that also waits for something other than its own requests. It ends at its
- * timeout, with the caller's signal, when the client closes and when the lineage changes.
+ * The timeout and cancellation of a call that also waits for something other than its own requests.
+ * The scope ends at the timeout, when the caller's signal aborts, when the client closes, or when
+ * the cluster is restored or recovered.
  */
 export class CallScope implements ClientPart {
   /**
-   * The remaining timeout and the signal for a request of the call. A write needs these to report
-   * its own outcome.
+   * The remaining timeout and the signal for a request of the call. Pass these to a write, so that
+   * it fails by itself and reports whether it may have been applied.
    */
   readonly remainingLimits: () => RequestLimits;
   readonly #calls: ClientCalls;

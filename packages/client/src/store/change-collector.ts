@@ -92,7 +92,7 @@ function getSharedEvents(message: WatchEvents): readonly WatchEvent[] {
   return events;
 }
 
-/** The value of a decoded record is a view of the receive buffer. */
+/** Copies the value, because a decoded record's value is only a view of the receive buffer. */
 function withCopiedValue(record: KeyRecord): KeyRecord {
   return { ...record, value: new Uint8Array(record.value) };
 }

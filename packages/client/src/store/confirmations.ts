@@ -2,7 +2,10 @@ import type { PinnedLineage } from "../connection/pinned-lineage.ts";
 import type { ClientPlatform } from "../runtime/client-platform.ts";
 import { uptimeGapMs } from "./lease.ts";
 
-/** Enough for a mirror that is 20 s behind. One that is further behind overstates its staleness. */
+/**
+ * How many reads are remembered: enough for a mirror (a local copy of keys) that is 20 s behind. A
+ * mirror that is further behind overestimates its staleness.
+ */
 const READS_MAX = 32;
 
 /** A reading of this client's own clock. */
@@ -23,10 +26,11 @@ export function elapsedMs(since: ClockReading, platform: ClientPlatform): number
 }
 
 /**
- * The latest linearizable reads of one lineage, for all mirrors of a client. A read that was sent at
- * some moment and returned revision R proves that a copy at R had every write acknowledged by then.
- * An event or a progress report proves nothing: it may come from a node that lags, or have waited in
- * a socket.
+ * The latest linearizable reads, from which all mirrors of a client compute their staleness. They
+ * are kept per cluster lineage, which a restore or recovery ends. A read that was sent at time T
+ * and returned revision R proves that a mirror at R has every write acknowledged before T. A watch
+ * event or a progress report proves nothing: it may come from a lagging node, or have waited in a
+ * socket.
  */
 export class Confirmations {
   static readonly #ALL = new WeakMap<PinnedLineage, Confirmations>();
@@ -46,7 +50,7 @@ export class Confirmations {
     for (const listener of this.listeners) listener();
   }
 
-  /** The latest moment at which a copy at `revision` was up to date, or `known` if that is later. */
+  /** The latest time at which a mirror at `revision` was up to date, or `known` if that is later. */
   latest(revision: number, known: ClockReading): ClockReading {
     let latest = known;
     for (const read of this.#reads) {

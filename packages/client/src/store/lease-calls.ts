@@ -52,7 +52,7 @@ export class LeaseCalls {
     this.#held = held;
   }
 
-  /** The same leases, for a namespace. */
+  /** Returns a view of the same leases that sends its requests through a namespace's `calls`. */
   through(calls: ClientCalls): LeaseCalls {
     return new LeaseCalls(calls, this.#held);
   }
@@ -64,7 +64,8 @@ export class LeaseCalls {
 
   async grant(ttlMs: number, options: OrDefault<GrantLeaseOptions>): Promise<ClientLease> {
     const wantedMs = ttlArgument(ttlMs);
-    // Otherwise a put's `lease`, in options that both calls share, would count as a typo of it.
+    // List `leaseId` as known only if it is present. Otherwise `lease`, in an options object shared
+    // with a put, would be rejected as a misspelling of it.
     const leaseIdOption = Object.hasOwn(Object(options) as object, "leaseId") ? ["leaseId"] : [];
     const known = [...REQUEST_OPTIONS, "keepAlive", ...leaseIdOption];
     const passed = new PassedOptions(options, known, GRANT_RULES);
@@ -77,7 +78,8 @@ export class LeaseCalls {
     const isStale = ({ sinceMs, ttlMs: grantedMs }: Renewal): boolean =>
       stack.nowMs() - sinceMs >= grantedMs * STALE_FRACTION;
     let granted = await this.#grant(leaseId, wantedMs, limits);
-    // A grant that has waited for the cluster would otherwise return a lease that may have expired.
+    // If the grant took much of its TTL, the lease may already have expired. Renew it, or grant it
+    // again, before returning it.
     while (keepAlive && isStale(granted) && stack.nowMs() < beganMs + effectiveTimeoutMs(limits)) {
       const renewed = await this.#renewGranted(leaseId, remainingLimits());
       granted =
@@ -126,7 +128,8 @@ export class LeaseCalls {
       return await this.#calls.call(0, limits, request);
     } catch (cause) {
       if (!(cause instanceof RequestError)) throw cause;
-      // The lease exists until it expires.
+      // The grant has taken effect and the lease exists until it expires, so the outcome cannot be
+      // `notApplied`.
       const { code, message, attempts } = cause;
       throw new RequestError(code, "unknown", { message, attempts, cause });
     }
@@ -303,7 +306,8 @@ class HeldLeases {
       );
       if (isOver) this.end(id, "was revoked or has expired");
     } catch {
-      // Without a leader or valid credentials, the lease's own timer decides.
+      // The check fails without a leader or valid credentials. The lease's own expiry timer covers
+      // that case.
     } finally {
       this.#inFlight.delete(id);
     }

@@ -13,11 +13,17 @@ import type { OrDefault } from "../arguments/or-default.ts";
 
 /** The fraction of the TTL after which a keep-alive is sent. */
 const KEEP_ALIVE_FRACTION = 1 / 3;
-/** Denied keep-alives are retried at multiples of this, so that all leases share one handshake. */
+/**
+ * Keep-alives that were denied access are retried at multiples of this time, so that all leases
+ * retry together over one new connection.
+ */
 const DENIED_RETRY_STEP_MS = 500;
 /** The fraction of its remaining time that a lease waits at least before such a retry. */
 const DENIED_RETRY_FRACTION = 1 / 16;
-/** Some systems report their uptime in whole seconds. A larger gap between the two clocks is a suspension. */
+/**
+ * If system uptime gains this much on the monotonic clock, the machine was suspended. It exceeds a
+ * second because some systems report uptime in whole seconds.
+ */
 export const SUSPENSION_MIN_MS = 1500;
 
 export interface TimeToLiveOptions extends RequestOptions {
@@ -123,7 +129,10 @@ export class ClientLease implements Lease, ClientPart {
     if (nowMs >= this.#endsAtMs) this.#expire();
   }
 
-  /** Whether it ended here because no keep-alive succeeded in time. The cluster may still have it. */
+  /**
+   * Whether the client gave the lease up because no keep-alive succeeded in time. It may still
+   * exist in the cluster.
+   */
   get hasTimedOut(): boolean {
     return this.#hasTimedOut;
   }
@@ -192,7 +201,10 @@ export class ClientLease implements Lease, ClientPart {
     }
   }
 
-  /** Counts from the request, as the TTL does, because a busy program reads the reply late. */
+  /**
+   * The delay counts from when the last renewal was sent, as the TTL does, because a busy program
+   * may read the reply late.
+   */
   #scheduleKeepAlive(sentAtMs: number): void {
     const delayMs = sentAtMs + this.ttlMs * KEEP_ALIVE_FRACTION - this.#nowMs();
     if (delayMs <= 0) void this.#sendKeepAlive();
@@ -253,7 +265,10 @@ export function leaseLost(message: string, cause?: RequestError): RequestError {
   return new RequestError("leaseNotFound", "notApplied", { message, cause });
 }
 
-/** Linux stops the monotonic clock while the machine is suspended, so this grows by each suspension. */
+/**
+ * System uptime minus the monotonic clock. Linux stops that clock while the machine is suspended,
+ * so the gap grows by each suspension.
+ */
 export function uptimeGapMs({ uptimeMs, stack }: ClientPlatform): number {
   return uptimeMs === undefined ? 0 : uptimeMs() - stack.nowMs();
 }

@@ -30,7 +30,8 @@ export interface ListResult {
 type Compare = (a: KeyRecord, b: KeyRecord) => number;
 
 /**
- * Reads the whole selection into memory. The result matches etcd's, however many parts it takes.
+ * Reads the whole selection into memory. The result matches etcd's, even if it takes several
+ * requests.
  */
 export async function list(
   calls: ClientCalls,
@@ -92,9 +93,9 @@ class ListParts {
     // In descending order, nodes send the last part first.
     const isInKeyOrder = sortTarget === "key";
     this.#count += part.count;
-    // Each view is dropped as soon as it is copied. If a garbage collection finds hundreds of them
-    // alive, V8 may allocate all later ones in its old generation, which doubles the cost of a
-    // list.
+    // A decoded record is a view of the reply, and is dropped as soon as it is copied. If a garbage
+    // collection finds hundreds of views alive, V8 may allocate all later ones in its old
+    // generation, which doubles the cost of a list.
     const keep = (record: KeyRecord): void => void this.#kvs.push(storedRecord(record));
     if (part.packed === undefined) for (const record of part.kvs) keep(record);
     else visitPackedRecords(part.packed, keep);

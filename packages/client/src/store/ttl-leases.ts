@@ -15,9 +15,12 @@ import { uptimeGapMs, SUSPENSION_MIN_MS } from "./lease.ts";
 import { newLeaseId } from "./lease-calls.ts";
 
 const TTL_MIN_MS: number = LIMITS.leaseTtlMinMs.value;
-/** The cluster's limit for a lease is higher by more than a window. */
+/** Below the cluster's maximum lease TTL, even after rounding up to the end of an expiry window. */
 const TTL_MAX_MS = 8e12;
-/** A key outlives its TTL by at most one window: 100 ms, or up to this fraction of the TTL. */
+/**
+ * Keys that expire in the same time window share a lease, so a key outlives its TTL by at most one
+ * window: 100 ms, or up to `WINDOW_FRACTION` of the TTL.
+ */
 const WINDOW_MIN_MS = 100;
 const WINDOW_FRACTION = 0.02;
 const WINDOWS_MAX = 4096;
@@ -34,13 +37,19 @@ interface WindowId {
 interface Window {
   /** {@link uptimeGapMs} when the window began. */
   readonly clockGapMs: number;
-  /** Lasts until the end of the window. Null until a second key needs it. */
+  /**
+   * The grant of the shared lease, which expires at the end of the window. Null until a second key
+   * needs it.
+   */
   shared: Promise<LeaseId> | null;
   /** The result of `shared`, once it is known. */
   granted: LeaseId | null;
 }
 
-/** Refuses a TTL that the cluster would raise: it is probably in seconds. Null: not given. */
+/**
+ * Rejects a TTL below the cluster's minimum, because it was probably given in seconds. Returns null
+ * if no TTL was given.
+ */
 export function ttlArgument(ttlMs: unknown): number | null {
   if (ttlMs === null) return null;
   if (typeof ttlMs !== "number" || !(ttlMs >= TTL_MIN_MS && ttlMs <= TTL_MAX_MS)) {
@@ -119,10 +128,12 @@ export class TtlLeases {
     const { name, ttlMs, endMs } = windowId;
     const clockGapMs = uptimeGapMs(this.#calls.context.platform);
     const window = this.#windows.get(name);
-    // The clock stood still while the machine was suspended, but the cluster's did not.
+    // Start a new window after the machine was suspended: the local clock stood still, but the
+    // cluster's did not.
     if (window === undefined || clockGapMs - window.clockGapMs >= SUSPENSION_MIN_MS) {
       this.#addWindow(name, { clockGapMs, shared: null, granted: null });
-      // A key that turns out to be alone in its window expires exactly on time.
+      // The first key gets a lease of its own, so it expires exactly on time if it stays alone in
+      // its window.
       return await this.#grant(ttlMs, remainingLimits());
     }
     if (window.granted !== null) return window.granted;
@@ -148,7 +159,10 @@ export class TtlLeases {
     this.#windows.delete(oldest);
   }
 
-  /** Null if the grant failed: it has the timeout and the signal of another put. */
+  /**
+   * Waits for the grant that another put started. Null if it failed, which may be due to that put's
+   * timeout or signal.
+   */
   async #awaitSharedLease(
     shared: Promise<LeaseId>,
     limits: RequestLimits,

@@ -15,8 +15,8 @@ export interface WatchOptions {
   /** Called with the node's revision each time that a node begins to serve the watch. */
   readonly onConnect?: (revision: number) => void;
   /**
-   * Called each time that the watch loses a node, or fails to use one. It then looks for another. The
-   * code is `unreachable`, or that of a denial, such as `unauthenticated`.
+   * Called each time that the watch loses a node, or fails to use one. The watch then looks for
+   * another node. The error's code is `unreachable`, or an access error such as `unauthenticated`.
    */
   readonly onDisconnect?: (error: RequestError) => void;
   /**
@@ -51,8 +51,9 @@ export interface WatchChange {
  * duplicates. If its node fails or lags, the watch automatically resumes on another.
  *
  * It can end with these errors: `compacted` if the next change has been compacted (a new watch can
- * start at the error's `compactRevision`), `historyChanged` after a rebuild or a restore,
- * `canceled`, `closed`, and a denial that lasts or that comes before the watch has opened.
+ * start at the error's `compactRevision`), `historyChanged` after the cluster was rebuilt or
+ * restored, `canceled`, `closed`, and an authentication or permission error that persists or occurs
+ * before the watch has opened.
  *
  * A slow reader loses nothing and slows down no one else. The client buffers 1 MiB of changes per
  * watch and 64 MiB in total. Beyond that it closes the stream, and reopens it at the same revision

@@ -46,9 +46,12 @@ export interface ClientWatchOptions extends KeyRange {
   readonly noDelete: boolean;
   readonly prefersLeader: boolean;
   readonly progressNotify: boolean;
-  /** Whether `permissionDenied` ends it at once. */
+  /** Whether `permissionDenied` ends the watch without a retry. */
   readonly endsOnPermissionDenied: boolean;
-  /** How long it retries after other denials, once it has opened. */
+  /**
+   * How long an opened watch keeps retrying after other denials (authentication or permission
+   * errors).
+   */
   readonly deniedMaxMs: number;
   readonly onConnect: (revision: number) => void;
   readonly onDisconnect: (error: RequestError) => void;
@@ -96,7 +99,7 @@ class ClientWatch implements Watch, ClientPart, ServedWatch {
       this.#queue.push(change, bytes);
     });
     this.opened = this.#opening.promise;
-    // Not every program awaits it.
+    // Avoid an unhandled rejection, because not every program awaits `opened`.
     this.opened.catch(() => undefined);
     calls.add(this);
     calls.context.members.start();
@@ -278,7 +281,10 @@ class ClientWatch implements Watch, ClientPart, ServedWatch {
     else this.#onDenied(refusal);
   }
 
-  /** A watch that has worked waits for its credentials or its permission to be restored. */
+  /**
+   * Handles denied access. A watch that has opened before retries, because its credentials or
+   * permission may be restored.
+   */
   #onDenied(error: RequestError): void {
     const { context } = this.#calls;
     const { endsOnPermissionDenied, deniedMaxMs, onDisconnect } = this.#options;
@@ -388,9 +394,9 @@ export class Watches {
   }
 
   /**
-   * @param at `leader` is for locks. It prefers the leader, which applies a change before its followers learn
-   *   of the commit. It also ends at the first `permissionDenied`: the lease may still be renewed then, so
-   *   nothing else would stop a contender that cannot see its key.
+   * @param at `leader` is for locks. Such a watch prefers the leader, which applies a change before
+   * its followers learn of the commit. It also ends at the first `permissionDenied`: lease renewals
+   * may still succeed, so nothing else would stop a lock contender that can no longer read its key.
    * @throws RequestError `invalid` or `closed`.
    */
   watch(keys: Keys, options: OrDefault<WatchOptions>, at: "leader" | "any" = "any"): Watch {

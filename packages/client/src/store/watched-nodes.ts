@@ -7,7 +7,10 @@ import { toLatin1 } from "../values/keys.ts";
 import { Confirmations, readClock } from "./confirmations.ts";
 
 const PROBE_INTERVAL_MS = 2000;
-/** An election takes less than one interval, and a program that blocks its event loop misses one reply. */
+/**
+ * Watches leave a node after this many silent probe intervals. One miss is tolerated, because an
+ * election or a blocked event loop can cause it.
+ */
 const MISSES_MAX = 2;
 /** A node that is less than this behind another keeps its watches. */
 const LAG_MIN_MS = 1000;
@@ -52,7 +55,7 @@ interface WatchedNode {
   readonly firstKeys: Map<string, number>;
   /** Consecutive intervals with neither events nor a reply to a probe. */
   misses: number;
-  /** For how many more intervals it is compared with the other nodes. */
+  /** For how many more intervals this node's revision is compared with those of the other nodes. */
   comparisons: number;
   /** Null: no status request is in flight. */
   status: LinkRequest | null;
@@ -139,7 +142,10 @@ export class WatchedNodes {
     if (node !== undefined) node.health.hasEvents = true;
   }
 
-  /** A mirror that has reconnected need not wait for the next interval to learn that it is current. */
+  /**
+   * Probes now unless the node replied recently, so that a reconnected mirror (a local copy of
+   * keys) learns that it is current without waiting for the next interval.
+   */
   probeIfDue(endpoint: string, { firstKey }: ServedWatch): void {
     if (this.#probes.hasReplied(endpoint, PROBE_INTERVAL_MS)) return;
     this.#probes.send(endpoint, firstKey);
@@ -177,7 +183,11 @@ export class WatchedNodes {
     if (node.comparisons > 0) node.status ??= this.#compare(endpoint, node);
   }
 
-  /** However late the status arrives, the node has built it after the other node's reply. */
+  /**
+   * Requests the node's status, and moves its watches if its revision is below one that another
+   * node reported earlier. A delayed status cannot cause a false alarm, because the node built it
+   * after that report.
+   */
   #compare(endpoint: string, node: WatchedNode): LinkRequest {
     const other = this.#probes.bestOther(endpoint, LAG_MIN_MS);
     return this.#context.nodes
@@ -253,8 +263,8 @@ class NodeProbes {
     if (this.#inFlight.has(endpoint)) return;
     const { nodes, platform } = this.#context;
     const sent = readClock(platform);
-    // A cluster that was rolled back must not confirm a mirror that holds revisions which the
-    // cluster has lost.
+    // `minRevision` keeps a cluster that was rolled back from confirming a mirror as current, when
+    // the mirror holds revisions that the cluster has lost.
     const read = { ...COUNT_ONE_KEY, key, minRevision: nodes.lineage.revision };
     const probe = nodes
       .link(endpoint)
@@ -296,7 +306,10 @@ class NodeProbes {
     this.#inFlight.delete(endpoint);
   }
 
-  /** Cancels all probes and discards their replies, which the next lineage must not see. */
+  /**
+   * Cancels all probes and discards their replies, whose revisions would be invalid after a cluster
+   * restore or recovery.
+   */
   clear(): void {
     for (const endpoint of this.#inFlight.keys()) this.cancel(endpoint);
     this.#replies = [];

@@ -3,7 +3,7 @@ import { boundArgument, type ByteSource, keyArgument } from "../arguments/byte-a
 import { BOUND_RULES } from "../arguments/foreign-options.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { PASS_AS_OPTION, rejectMisplaced } from "../arguments/misplaced-options.ts";
-import { type Fields, enforceOptionRules } from "../arguments/misreadings.ts";
+import { type Fields, enforceOptionRules } from "../arguments/option-rules.ts";
 
 /**
  * A selection of keys, in byte order: one key, all keys with a `prefix`, or the range `from`
@@ -56,7 +56,7 @@ export function keysArgument(keys: unknown, options?: unknown): KeyRange {
   const key = first.byteLength === 0 ? FIRST_KEY : first;
   if ((to ?? null) === null) return withLegalBounds({ key, rangeEnd: FIRST_KEY });
   const end = boundArgument("to", to);
-  // As the end of a range, the empty key would select `from` alone. This refuses it.
+  // An empty `to` would select only the key `from`, so let `keyArgument` reject it.
   const rangeEnd = end.byteLength > 0 ? end : keyArgument(end);
   return Buffer.compare(key, rangeEnd) < 0 ? withLegalBounds({ key, rangeEnd }) : EMPTY_RANGE;
 }
@@ -76,7 +76,10 @@ function rejectMisplacedFields(keys: unknown, options: unknown): void {
   rejectMisplaced("options", options, { names, other: keys, advice: SELECTOR_ADVICE });
 }
 
-/** Whether a `prefix` among the options adds nothing, such as that in a program's configuration. */
+/**
+ * Whether a `prefix` in the options is redundant, because the selection already lies under it. That
+ * happens when a program passes its configuration as the options.
+ */
 function isUnderPrefix(keys: unknown, options: unknown): boolean {
   const { prefix } = Object(options) as Fields;
   if (prefix === true) return isSelection(keys);

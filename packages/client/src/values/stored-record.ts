@@ -20,7 +20,10 @@ export interface StoredRecord extends StoredValue, KeyRecord {
   keyText(): string;
 }
 
-/** V8 keeps this many bytes in its own heap, where a copy costs less than deferring it. */
+/**
+ * V8 keeps byte arrays up to this size in its own heap, so copying them at once is cheaper than
+ * copying them lazily.
+ */
 const CHEAP_COPY_MAX_BYTES = 64;
 
 /** Whether a program has asked for the bytes of any value that one watch delivered. */
@@ -37,7 +40,7 @@ class CopiedRecord implements StoredRecord {
   declare readonly modRevision: number;
   declare readonly version: number;
   declare readonly lease: LeaseId | null;
-  /** Bytes that other records have too, until the program asks for `value`. */
+  /** The value's bytes, shared with other records. Null once reading `value` has copied them. */
   #sharedValue: Uint8Array | null = null;
   #copiedValue: Uint8Array | null = null;
   readonly #use: ValueUse | null;
@@ -100,9 +103,10 @@ export function storedRecord(record: KeyRecord): StoredRecord {
 }
 
 /**
- * Like {@link storedRecord}, for one of many records of a value that never changes. `text` and
- * `json` read those bytes, and only a program that asks for `value` pays for a copy. Once it
- * has asked, it will probably ask again, and deferring would only add to the cost.
+ * Like {@link storedRecord}, for a record whose immutable value bytes are shared with other
+ * records. `text` and `json` read the shared bytes, and only reading `value` copies them. Once the
+ * program has read one `value`, later records are copied eagerly, because it will probably read
+ * those too.
  */
 export function lazilyCopiedRecord(record: KeyRecord, use: ValueUse): StoredRecord {
   const isDeferred = !use.wantsBytes && record.value.length > CHEAP_COPY_MAX_BYTES;

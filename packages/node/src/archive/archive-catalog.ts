@@ -32,18 +32,24 @@ export interface ArchiveSource extends ArchiveLister {
   stream(name: string): AsyncIterable<Uint8Array>;
 }
 
-/** One lineage, as its head and a listing describe it. */
+/**
+ * One lineage of an archive (a cluster's data between restores or recoveries), as described by its
+ * listing and its `head` object, which records how far archiving has got.
+ */
 export interface Lineage {
   readonly folder: string;
   readonly name: string;
   readonly replaces: readonly OriginId[];
   readonly head: SegmentHeader | ArchiveProblem;
   readonly fullBackups: readonly ArchivePart[];
-  /** The highest revision and time that any of its parts mentions. */
+  /** The highest revision and time in its head, full backups and log segments. */
   readonly end: ArchivePoint;
 }
 
-/** Finds the lineages of a target, of one cluster in it, or the lineage that `folder` is. */
+/**
+ * Finds the lineages under `folder`, which may be the archive's root, one cluster's folder, or a
+ * lineage's own folder.
+ */
 export async function findLineages(
   source: ArchiveSource,
   folder = "",
@@ -66,7 +72,8 @@ export async function findLineages(
 /** The lineages that came after `lineage` through restores, recoveries and forks, newest first. */
 export function successorsOf(lineage: Lineage, all: readonly Lineage[]): Lineage[] {
   const found = new Set([lineage]);
-  // An origin lists only its last few predecessors. The loop also visits what it adds.
+  // A lineage lists only its last few predecessors, so compute the transitive closure. The loop
+  // also visits the lineages that it adds.
   for (const earlier of found) {
     const { origin, fork } = parseLineageName(earlier.name);
     for (const other of all) {
@@ -108,7 +115,8 @@ async function readLineage(
   const groups = await listGroups(source, folder);
   if (!hasHead && fullBackups.length === 0 && groups.length === 0) return null;
   const ends = [maxPoint(fullBackups), ...("what" in head ? [] : [head])];
-  // A writer that was paused may have begun the last group, behind its successor.
+  // Check the last three groups of segments: a paused archiver may have begun the last group
+  // although its successor had already archived further.
   for (const group of groups.slice(-3)) {
     ends.push(maxPoint(await listSegments(source, folder, group)));
   }

@@ -1,4 +1,7 @@
-/* Reads and verifies the full backups and the segments of one lineage. */
+/*
+ * Reads and verifies the full backups and the log segments of one lineage (a cluster's data between
+ * restores or recoveries).
+ */
 import type { LogIndex } from "@quorate/wire";
 import type {
   ArchivePart,
@@ -21,7 +24,7 @@ import type { KvRestorer } from "../kv/snapshot/kv-restorer.ts";
 import type { ArchiveSource, Lineage } from "./archive-catalog.ts";
 import { damaged, toProblem } from "./archive-catalog.ts";
 
-/** Most segments are tiny, and each costs a round trip to the target. */
+/** Read-ahead limits. Most segments are tiny, and each costs a round trip to the archive's storage. */
 const AHEAD_SEGMENTS = 32;
 const AHEAD_BYTES = 16 * 1024 * 1024;
 
@@ -62,7 +65,8 @@ export async function* readLog(
 ): AsyncGenerator<(Segment & { readonly name: string }) | ArchiveProblem> {
   let reachedIndex = index;
   let afterGap: ListedSegment | null = null;
-  // A listing that overlaps with writes may show a segment without the one before it.
+  // After a gap, list once more: a listing that runs during writes may show a segment without the
+  // one before it.
   for (let listings = 0; listings === 0 || (listings === 1 && afterGap !== null); listings += 1) {
     afterGap = null;
     for await (const [listed, bytes] of readAhead(source, listLog(source, lineage, reachedIndex))) {
@@ -83,7 +87,8 @@ export async function* readLog(
     afterGap === null
       ? null
       : await checkSegment(lineage, afterGap, source.get(afterGap.name), reachedIndex);
-  // Only the next object that the writer stored can tell that it never had these entries.
+  // The next stored object's `previousIndex` tells whether the missing entries were lost from the
+  // archive, or were never archived.
   const nextHeader = next === null ? head : "what" in next ? next : next.header;
   const lastLost = "what" in nextHeader ? last : Math.min(last, nextHeader.previousIndex);
   const isGap = lastLost <= reachedIndex;
@@ -129,7 +134,8 @@ async function* listLog(
   index: LogIndex,
 ): AsyncGenerator<ListedSegment> {
   const groups = await listGroups(source, folder);
-  // A writer that was paused may have begun a group in the middle of its successor's.
+  // Start two groups early: a paused archiver may have begun a group of segments in the middle of
+  // its successor's group.
   const first = Math.max(0, groups.findLastIndex((group) => group <= index + 1) - 2);
   let reachedIndex = index;
   let afterGap: ListedSegment | null = null;
@@ -168,8 +174,8 @@ async function* readAhead(
 }
 
 /**
- * @param reachedIndex The replay's last entry, which is inside a segment that straddles its full
- * backup.
+ * @param reachedIndex the last entry replayed so far, at which a problem is reported. It lies
+ * inside this segment if the segment straddles the replay's full backup.
  */
 async function checkSegment(
   lineage: Lineage,

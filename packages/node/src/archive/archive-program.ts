@@ -1,4 +1,7 @@
-/* The helper program's side of a job on an archive. The parent process reads the target for it. */
+/*
+ * Checks or restores an archive in a helper process. The parent process reads the archive's storage
+ * on the helper's behalf.
+ */
 import { writeFile } from "node:fs/promises";
 import type { ArchiveCall, ArchiveJob, ArchiveLister, ArchiveReply } from "@quorate/wire/backup";
 import { type ArchiveSource, damaged } from "./archive-catalog.ts";

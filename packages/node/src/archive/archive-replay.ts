@@ -24,14 +24,17 @@ import { revisionTimeMs, timedEntries, type TimedEntry } from "./archive-times.t
 export class ArchiveReplay {
   /** Whether an entry on either side of the stopping point has no timestamp. */
   isApproximate: boolean;
-  /** False once an entry has failed, so that the store is not in the state that it has `reached`. */
+  /**
+   * False once an entry has failed to apply. The store's state then no longer matches
+   * {@link reached}.
+   */
   isSound = true;
   readonly store: KvStateMachine;
-  /** When the keys of the full backup last changed. It can restore no earlier time. */
+  /** When the keys in the full backup last changed. This replay cannot restore an earlier time. */
   readonly earliestMs: number;
   /** A time at which the cluster had the keys of the full backup, near to when that was taken. */
   startMs: number;
-  /** The time of the last command, or else `earliestMs`. */
+  /** The timestamp of the last applied command, or `earliestMs` before the first. */
   stampMs: number;
   readonly #source: ArchiveSource;
   readonly #lineage: Lineage;
@@ -40,7 +43,10 @@ export class ArchiveReplay {
   /** The highest time of a change of keys or users, because clocks may go back. */
   #latestMs = 0;
   #accessKnownUntilMs: number;
-  /** Where the store last computed a hash, and the last such point that a leader has confirmed. */
+  /**
+   * The position of the store's last state hash, and the last position whose hash matched the one
+   * that a leader recorded.
+   */
   #hashedPosition: ArchivePosition;
   #confirmedPosition: ArchivePosition;
   #hasDiverged = false;
@@ -133,14 +139,18 @@ export class ArchiveReplay {
     stream.release();
   }
 
-  /** The time in the backup's header is from a clock that may be ahead of the leader's, or behind. */
+  /**
+   * Lowers `startMs` to at most `timeMs`. It came from the backup's header, whose writer's clock
+   * may differ from the leader's.
+   */
   #capStartTime(timeMs: number): void {
     this.startMs = Math.max(this.earliestMs, Math.min(this.startMs, timeMs));
   }
 
   #apply({ entry, timeMs: atMs, isApproximate }: TimedEntry): void {
     const { store } = this;
-    // Where it can be avoided, the backup's bytes do not depend on how the log was cut into segments.
+    // Avoid approximate times where possible, so that the resulting backup does not depend on how
+    // the log was cut into segments.
     const keepsTime = atMs === null || (isApproximate && hasFeature(store, "stamps"));
     const timeMs = keepsTime ? this.#last.timeMs : atMs;
     const { access, revision } = store;
@@ -152,7 +162,8 @@ export class ArchiveReplay {
     if (store.revision !== revision || store.access !== access) {
       this.#latestMs = Math.max(this.#latestMs, this.stampMs);
     }
-    // A restore accepts unrecorded certificates from after this time, so it must follow revocations.
+    // A restored cluster accepts certificates that it has no record of if they were issued after
+    // this time, so the time must advance past every revocation.
     if (store.access !== access) {
       this.#accessKnownUntilMs = Math.max(this.#accessKnownUntilMs, timeMs);
     }
@@ -169,7 +180,8 @@ export class ArchiveReplay {
 
 function applyTo(store: KvStateMachine, entry: LogEntry): ReturnType<KvStateMachine["apply"]> {
   const level = upgradeLevelOf(entry.data);
-  // The store would skip the commands that it does not know.
+  // Refuse a store level (data format version) that is too new: the store would silently skip the
+  // commands that it does not know.
   if (level > NEWEST_LEVEL) {
     throw damaged(
       `it enables data format ${formatOf(level)}, which needs a newer version of Quorate`,

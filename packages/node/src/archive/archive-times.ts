@@ -13,7 +13,10 @@ import { readIntact } from "./archive-parts.ts";
 
 const GROUPS_AT_ONCE = 8;
 const CLOCK_SAMPLES = 8;
-/** An archiver reads an entry within this time, so a smaller difference of clocks cannot be seen. */
+/**
+ * An archiver may take this long to read a new entry, so smaller clock skew cannot be told from
+ * that delay.
+ */
 const READ_DELAY_MS = 1000;
 
 export interface TimedEntry {
@@ -84,7 +87,9 @@ export async function completeUntilMs(source: ArchiveSource, lineage: Lineage): 
   const { head, folder } = lineage;
   if ("what" in head) return 0;
   if (head.isLeaderTime === true) return head.timeMs;
-  // A segment shows how far, at most, its sender's clock was ahead. The nodes take turns.
+  // Correct the head's time for clock skew. A segment's time minus its last stamp bounds how far
+  // its archiver's clock was ahead. Several segments are sampled, because the archiving node
+  // changes.
   const group = (await listGroups(source, folder)).at(-1) ?? 0;
   const recent = (await listSegments(source, folder, group)).slice(-CLOCK_SAMPLES);
   let aheadMs = 0;
@@ -95,12 +100,12 @@ export async function completeUntilMs(source: ArchiveSource, lineage: Lineage): 
   return head.timeMs - (aheadMs > READ_DELAY_MS ? aheadMs : 0);
 }
 
-/** When the store's revision was made. Null if it does not know. */
+/** When the store's current revision was written. Null if the history does not record that. */
 export function revisionTimeMs({ history, revision }: KvStateMachine): number | null {
   const part = history.list({ ...ALL_CHANGES, fromRevision: revision, limit: 1 });
   const [change] = "code" in part ? [] : part.changes;
   if (change !== undefined) return change.timeMs;
-  // The first revision of a lineage has no change.
+  // The first revision of a new, restored or recovered cluster has no change to take the time from.
   return history.oldestTimeMs;
 }
 
@@ -130,7 +135,8 @@ function splitSegmentAtTime(
   segment: Segment,
   timeMs: number,
 ): EntryRun[] {
-  // Entries without a stamp may have reached a full backup sooner than their segment.
+  // An entry without a stamp precedes `timeMs` if a full backup from before that time contains it,
+  // even if its segment was archived later.
   const saved = fullBackups.findLast(
     (full) => full.index <= segment.header.index && full.timeMs <= timeMs,
   );
@@ -158,8 +164,8 @@ function mergeRuns(runs: readonly EntryRun[]): EntryRun[] {
 }
 
 /**
- * Changes of users have always had a time. From the store level that added stamps, every command
- * has one.
+ * The timestamp of a command, if it has one. Changes of users always do. Other commands have one
+ * from the store level (data format version) that introduced stamps.
  */
 function readTimestamp(data: Uint8Array): number | null {
   const stampedMs = wallClockOf(data);

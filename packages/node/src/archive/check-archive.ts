@@ -13,10 +13,13 @@ import { ArchiveReplay } from "./archive-replay.ts";
 import { completeUntilMs } from "./archive-times.ts";
 import { noFullBackup } from "./replay-to-goal.ts";
 
-/** A span, and the last entry in it. */
+/** A restorable span of revisions and times, and the index of its last log entry. */
 type ReplayedSpan = ArchiveSpan & { readonly index: number };
 
-/** Verifies every full backup, and replays each lineage from its oldest one, and after each break. */
+/**
+ * Verifies every full backup. Replays each lineage (a cluster's data between restores or
+ * recoveries) from its oldest full backup, and again from the next one after each break in the log.
+ */
 export async function checkArchive(source: ArchiveSource): Promise<CheckedLineage[]> {
   const lineages = await findLineages(source);
   const checked: CheckedLineage[] = [];
@@ -47,12 +50,14 @@ async function checkLineage(
     if (span !== undefined) spans.push(span);
     reachedIndex = span?.index ?? reachedIndex;
     if (problem === undefined) continue;
-    // A segment that straddles a full backup ends two replays, and only the later one may be kept.
+    // A damaged segment that straddles a full backup ends two replays. Keep only the later report,
+    // because retention may delete the earlier replay's backup.
     const same = problems.findIndex(
       ({ name, what }) => name === problem.name && what === problem.what,
     );
     problems[same === -1 ? problems.length : same] = problem;
-    // The archiver may have deleted that part, and written newer backups.
+    // List again: the archiver may have deleted the missing object meanwhile, and written newer
+    // backups.
     fullBackups = await listFulls(source, folder);
   }
   const [oldest] = fullBackups;
@@ -70,7 +75,10 @@ async function checkLineage(
   };
 }
 
-/** Names sort by index, and differ also for a backup that replaced a damaged one at the same index. */
+/**
+ * Compares by name: names sort by index, and also distinguish a backup from a damaged one that it
+ * replaced at the same index.
+ */
 function firstAfter(fullBackups: readonly ArchivePart[], name: string): ArchivePart | undefined {
   return fullBackups.find((full) => full.name > name);
 }

@@ -1,6 +1,7 @@
 /*
- * Chooses the full backup from which one lineage is replayed, and checks where the replay has
- * ended.
+ * Chooses the full backup from which one lineage (a cluster's data between restores or recoveries)
+ * is replayed, and checks that the replay has reached the goal: a revision, a time, or the end of
+ * the log.
  */
 import type {
   ArchiveGoal,
@@ -32,10 +33,14 @@ export type BrokenArchive = Extract<ArchiveRefusal, { kind: "broken" }>;
 /** If the goal is a time, this includes that time's position in the log. */
 type Goal = ArchiveGoal & Partial<Crossing>;
 
-/** Whether a backup may have the keys of the goal, with users and leases that have changed since. */
+/**
+ * Whether a full backup may have been taken after the goal. It can then have the right keys, but
+ * newer users and leases.
+ */
 function isLate(full: ArchivePart, { revision, timeMs, earlierIndex = 0 }: Goal): boolean {
   if (timeMs === undefined) return full.revision === revision;
-  // Its sender's clock may be slow, so only a stamp in the log shows that it precedes the time.
+  // The clock of the node that took the backup may be behind, so only a leader's timestamp in the
+  // log proves that the backup precedes the goal's time.
   return full.index > earlierIndex || (full.index === earlierIndex && full.timeMs > timeMs);
 }
 
@@ -57,7 +62,8 @@ export async function replayTo(
   const bypassed: ArchiveProblem[] = [];
   let broken: BrokenArchive = { kind: "broken", problems: [], newest: null };
   for (const full of candidateBackups(lineage, goal)) {
-    // An older backup needs the same segments.
+    // After a break in the log, skip older backups, because their replay would need the same
+    // segments.
     if (broken.newest !== null && !isLate(full, goal)) continue;
     const replay = await ArchiveReplay.load(source, lineage, full);
     if ("what" in replay) {
@@ -68,7 +74,8 @@ export async function replayTo(
     const outcome = await replay.run(goal);
     const { index, revision, timeMs } = replay.reached;
     const problem = outcome === "end" ? problemAtEnd(lineage, goal, index) : outcome;
-    // Otherwise no flag could name the changes of users and leases after the last revision.
+    // Accept a replay that breaks off exactly at the goal's time. Otherwise no restore option could
+    // select the changes of users and leases that follow the last intact revision.
     const isAtGoalTime = replay.isSound && goal.timeMs === timeMs;
     if (problem === "goal" || isAtGoalTime) {
       const warnings = warningsFor(full, goal, [...broken.problems, ...bypassed]);
@@ -97,8 +104,8 @@ async function finishReplay(
   const restored = { kind: "restored", folder, bypassed, backup: replay.backup() } as const;
   const { timeMs } = goal;
   if (timeMs === undefined) return { ...restored, untilMs, isApproximate: false };
-  // The highest time reached also selects the end of the log. A lower time does not, if a clock has
-  // gone back since.
+  // Refuse a time beyond the archive's end, unless it equals the highest timestamp replayed, which
+  // selects the end of the log. That timestamp exceeds `untilMs` if a clock has gone back since.
   if (untilMs !== null && timeMs > untilMs && timeMs !== reachedMs) {
     return outOfRangeRefusal(source, lineage, untilMs);
   }
@@ -114,7 +121,10 @@ async function finishReplay(
   return { ...restored, untilMs: null, isApproximate: replay.isApproximate || isUnproven };
 }
 
-/** Warns if unarchived changes with earlier stamps may follow the stamp at which a replay stopped. */
+/**
+ * Warns if a clock may have gone back: entries that the archive lacks could follow the replay's
+ * stopping point, and yet have timestamps before the goal.
+ */
 async function clockSkewWarnings(
   source: ArchiveSource,
   lineage: Lineage,
@@ -133,7 +143,11 @@ async function clockSkewWarnings(
   return [{ name: headName(folder), index: head.index, what }];
 }
 
-/** Whether the later stamps changed no key, and the leader's clock has gone back below the time since. */
+/**
+ * Whether the goal's time is after the archive's head (its end marker) although the log has later
+ * timestamps: those entries changed no key, and the leader's clock has since gone back to before
+ * the goal.
+ */
 function isAfterHead(
   head: Lineage["head"],
   { timeMs = 0, laterIndex = Infinity }: Goal,
@@ -181,7 +195,7 @@ async function firstPointAfter(
   for (const full of lineage.fullBackups.filter((one) => one.index > index)) {
     const replay = await ArchiveReplay.load(source, lineage, full);
     if ("what" in replay) continue;
-    // This applies nothing, but sees the next stamp.
+    // This applies no command, but reads the next timestamp, which corrects `startMs`.
     await replay.run({ timeMs: -Infinity });
     return { revision: full.revision, timeMs: replay.startMs };
   }
@@ -208,7 +222,10 @@ export function noFullBackup({ folder }: Lineage): ArchiveProblem {
   return { name: inFolder(folder, "full"), what, index: Infinity };
 }
 
-/** Only the head tells whether the end of the log is the end of the lineage. */
+/**
+ * Checks a replay that ran out of log. Only the head object shows whether the archived log is
+ * complete.
+ */
 function problemAtEnd(
   { folder, head, fullBackups }: Lineage,
   goal: ArchiveGoal,

@@ -1,4 +1,7 @@
-/* Chooses the lineage from which an archive's state is replayed. */
+/*
+ * Chooses the lineage from which an archive's state is replayed. A lineage is a cluster's data
+ * between restores or recoveries.
+ */
 import type {
   ArchiveGoal,
   ArchiveRefusal,
@@ -27,7 +30,7 @@ export async function restoreArchive(
     const crossing = await findCrossing(source, lineage, runs);
     const result =
       "kind" in crossing ? crossing : await replayTo(source, lineage, { ...goal, ...crossing });
-    // The archiver may have gone on meanwhile.
+    // List again, because the archiver may have written more during the replay.
     const relisted = await findLineages(source);
     if (result.kind === "restored") {
       return {
@@ -35,7 +38,8 @@ export async function restoreArchive(
         later: await findLaterLineages(source, lineage, [...lineages, ...relisted]),
       };
     }
-    // It may also have replaced the full backup, and deleted the parts that this attempt needed.
+    // Retry if the full backups have changed: the archiver may have replaced one, and deleted the
+    // objects that this attempt needed.
     if (attempts === ATTEMPTS_MAX || fullBackupNames(relisted) === fullBackupNames(lineages)) {
       if (result.kind === "outside") {
         const others = summarizeLineages(lineages.filter((other) => other !== lineage));
@@ -63,7 +67,8 @@ async function chooseLineage(
   lineages: readonly Lineage[],
   goal: ArchiveGoal,
 ): Promise<{ lineage: Lineage; runs: EntryRun[] } | ArchiveRefusal> {
-  // A lineage that outlived its successors may be the real one, and they only test restores.
+  // A lineage that was still written after its successors ended may be the production cluster, and
+  // the successors only test restores.
   const current = lineages.filter((lineage) =>
     successorsOf(lineage, lineages).every(({ end }) => end.timeMs < lineage.end.timeMs),
   );
@@ -78,7 +83,8 @@ async function chooseLineage(
     ({ lineage, runs }) => !isNewest(goal) && (runs.length > 1 || includes(spanOf(lineage), goal)),
   );
   if (matching.length > 1) return { kind: "ambiguous", histories: summarizeLineages(lineages) };
-  // A listing has exact revisions, but only a replay can rule out a time.
+  // Object names have exact revisions but only approximate times, so a time outside every span is
+  // still tried on the current lineage.
   const fallback = all.find(({ lineage }) => lineage === current[0] && goal.revision === undefined);
   return matching[0] ?? fallback ?? { kind: "outside", histories: summarizeLineages(lineages) };
 }
@@ -118,7 +124,10 @@ async function newestBefore(
   return null;
 }
 
-/** Includes the lineages beside the target, if that is one lineage of an archive. */
+/**
+ * Finds the successors of `lineage`. If the source is a single lineage's folder inside an archive,
+ * its sibling folders are searched too.
+ */
 async function findLaterLineages(
   source: ArchiveSource,
   lineage: Lineage,

@@ -4,17 +4,21 @@ import type { ArchiveSource, Lineage } from "./archive-catalog.ts";
 import { ArchiveReplay } from "./archive-replay.ts";
 import type { EntryRun } from "./archive-times.ts";
 
-/** The place in a log at which a time passed. Entries between the two have no stamp, or are missing. */
+/**
+ * The position in the log at which the entries' timestamps pass a given time. Entries between the
+ * two indexes have no timestamp, or are missing.
+ */
 export interface Crossing {
-  /** The last entry before it, or 0. */
+  /** The last entry at or before that time, or 0. */
   readonly earlierIndex: LogIndex;
-  /** The first entry after it, or Infinity. */
+  /** The first entry after that time, or Infinity. */
   readonly laterIndex: LogIndex;
 }
 
 /**
- * Finds the place that has every change up to the time before it, and every later one after it. Of
- * several it takes the last, because the log may end there, or have a gap.
+ * Finds the log position that separates all changes up to the goal time from all later ones. `runs`
+ * are consecutive entries that lie on the same side of that time. If several positions qualify, it
+ * takes the last, because the log may end or have a gap there.
  */
 export async function findCrossing(
   source: ArchiveSource,
@@ -47,7 +51,10 @@ export async function findCrossing(
   return { kind: "clockWentBack", folder: lineage.folder, revisions: [...known] };
 }
 
-/** The oldest state if `index` is before it. Null if it cannot be replayed. */
+/**
+ * The state after the entry at `index`, or the oldest archived state if `index` precedes that. Null
+ * if it cannot be replayed.
+ */
 async function stateAt(
   source: ArchiveSource,
   lineage: Lineage,

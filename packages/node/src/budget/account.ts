@@ -67,13 +67,19 @@ export class Account implements PoolAccount {
     return maxRequestBytes(this.#pool.capacityBytes);
   }
 
-  /** The most that it can get by waiting, beside the connections and watches that are open. */
+  /**
+   * The most memory that this account can get by waiting, given that open connections and watches
+   * keep theirs.
+   */
   get attainableBytes(): number {
     const { capacityBytes, usage: pool } = this.#pool;
     return maxAttainableBytes(capacityBytes, { pool, user: this.user.usage, account: this.usage });
   }
 
-  /** Moves all that it holds to `owner`: after a login, or when credentials stop being valid. */
+  /**
+   * Moves all of the account's charges to `owner`: after a login, or when credentials stop being
+   * valid.
+   */
   assign(owner: Owner): void {
     if (this.isClosed || (owner.kind === this.#owner.kind && owner.name === this.#owner.name)) {
       return;
@@ -88,7 +94,10 @@ export class Account implements PoolAccount {
     this.#pool.settleOverdraft();
   }
 
-  /** Whether `bytes` would be granted now. Essential work keeps a lease alive, or deletes. */
+  /**
+   * Whether `bytes` of memory would be granted now. Essential work (lease renewals and deletes) may
+   * use the pool's reserve.
+   */
   hasRoom(use: MemoryUse, bytes: number, isEssential = false): boolean {
     return !this.isClosed && this.#pool.fits(this, { use, bytes, isEssential });
   }
@@ -103,8 +112,8 @@ export class Account implements PoolAccount {
   }
 
   /**
-   * For memory that exists already. If the pool is overdrawn by it, the largest user's largest
-   * connection is closed, which may be this one.
+   * Charges unconditionally, for memory that is already allocated. If that exceeds the pool's
+   * capacity, the largest user's largest connection is closed, which may be this one.
    */
   charge(use: MemoryUse, bytes: number): void {
     if (this.isClosed && use !== "pending") return;
@@ -137,15 +146,18 @@ export class Account implements PoolAccount {
     };
   }
 
-  /** A large message has advanced, at the client or at the node, so the client is not stalled. */
+  /**
+   * Records that the client or the node has made progress on a large message, so that the client
+   * does not count as stalled.
+   */
   noteProgress(): void {
     const { requests, replies } = this.usage;
     if (requests + replies > ALLOWANCE_BYTES) this.progressMs = this.#ledger.clock.nowMs();
   }
 
   /**
-   * For work that can wait. Unless the reservation is granted on return or released first, `done` is
-   * called once, in a later turn: with null when it is granted, or with a refusal. An account's
+   * For work that can wait. Unless the reservation is granted on return or released first, `done`
+   * is called once, asynchronously: with null when it is granted, or with a refusal. An account's
    * waiters for the same use are served in order. The caller bounds their number.
    */
   reserve(
@@ -179,7 +191,10 @@ export class Account implements PoolAccount {
     return !this.isClosed && (this.#pool.fits(this, need) || this.#evictFor(need));
   }
 
-  /** Releases all but `pending`, and refuses the waiters. Later releases of the rest do nothing. */
+  /**
+   * Refuses the waiters, and releases all memory except that of accepted requests (`pending`).
+   * Later releases of other uses do nothing.
+   */
   close(): void {
     if (this.isClosed) return;
     for (const use of USES) if (use !== "pending") this.release(use, this.usage[use]);
@@ -188,7 +203,10 @@ export class Account implements PoolAccount {
     if (this.usage.total === 0) this.#pool.remove(this);
   }
 
-  /** The owner is notified in a later turn, because it may be in the middle of sending. */
+  /**
+   * Closes the account to free its memory. The connection is notified asynchronously, because it
+   * may be in the middle of sending.
+   */
   evict(): void {
     const reason = this.#ledger.noteEviction(this.#owner, this.usage.reclaimable);
     this.close();

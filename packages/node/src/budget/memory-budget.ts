@@ -19,8 +19,9 @@ export interface MemoryBudgetOptions {
 }
 
 /**
- * All memory that a node holds for clients, on all its ports. Clients without valid credentials have
- * a small pool of their own, so they cannot take anything from users, nor users keep them from logging in.
+ * All memory that a node holds for clients, on all its ports. Clients without valid credentials
+ * have a small pool of their own, so they cannot take memory from users, and users cannot keep them
+ * from logging in.
  */
 export class MemoryBudget {
   readonly totalBytes: number;
@@ -53,7 +54,10 @@ export class MemoryBudget {
     return this.users.usage.total + this.strangers.usage.total;
   }
 
-  /** `onEvicted` must close the connection: the budget has closed its account to make room. */
+  /**
+   * Opens an account for a connection. `onEvicted` must close that connection: the budget has
+   * closed the account to free memory.
+   */
   open(owner: Owner, onEvicted: (reason: string) => void): Account {
     return new Account(this.#ledger, owner, onEvicted);
   }

@@ -14,11 +14,14 @@ const SWEEP_MS = 100;
 export interface User {
   readonly owner: Owner;
   readonly usage: Usage;
-  /** Includes closed ones whose accepted requests are still pending. */
+  /** The user's accounts, including closed ones whose accepted requests are still pending. */
   readonly holders: Set<PoolAccount>;
-  /** The part of its usage that was granted to uploads. Their owners keep it up to date. */
+  /**
+   * The part of `usage` that was granted to uploads (large incoming requests). The uploads keep it
+   * up to date themselves.
+   */
   uploadBytes: number;
-  /** The part of that whose clients send slowly, or have stopped. */
+  /** The part of `uploadBytes` whose clients send slowly, or have stopped. */
   slowUploadBytes: number;
 }
 
@@ -41,7 +44,7 @@ export interface Waiter {
   /** Called whenever it has waited for {@link WAIT_MAX_MS}. It is refused unless this returns true. */
   readonly keepsWaiting?: (() => boolean) | undefined;
   sinceMs: number;
-  /** Removes it from its holder's queue. */
+  /** Grants or refuses the memory, and removes the waiter from its account's queue. */
   settle(isGranted: boolean): void;
 }
 
@@ -58,7 +61,10 @@ export class Pool {
   readonly #clock: Clock;
   readonly #blocked = new Set<PoolAccount>();
   readonly #loans = new Set<() => void>();
-  /** The largest user, as far as the last charges and searches have shown. */
+  /**
+   * The usage of the largest user. It is approximate, because it is updated only on charges and
+   * eviction searches.
+   */
   #largest: Usage = new Usage();
   #isGrantScheduled = false;
   #sweeper: Timer | null = null;
@@ -122,11 +128,12 @@ export class Pool {
   /** Disconnects other clients for `need`, as far as that is fair. Returns whether it fits now. */
   makeRoom(holder: PoolAccount, need: MemoryNeed): boolean {
     this.#recallLoans();
-    // The limit on uploads is no reason to evict: they soon end, or turn out to be slow.
+    // Do not evict for an upload that waits behind its user's other uploads: those soon finish, or
+    // turn out to be slow and stop counting.
     if ((uploadBytesBefore(holder.user, need) ?? 0) > 0) return false;
     if (need.bytes > maxRequestBytes(this.capacityBytes)) return false;
     this.#largest = largest(this.users.values())?.usage ?? this.#largest;
-    // Where only its own share is in the way, no disconnect of another user would help.
+    // If only the requester's own user is over its share, disconnecting other users would not help.
     const isBlockedByOthers = this.fits(holder, need, this.usage.total - holder.user.usage.total);
     while (!this.fits(holder, need)) {
       const victim = isBlockedByOthers
@@ -178,7 +185,10 @@ export class Pool {
     return largest(larger.flatMap(({ holders }) => [...holders].filter(isStalled)));
   }
 
-  /** The largest connection of a user that holds twice what the requester's would. */
+  /**
+   * The largest connection of a user that holds at least twice as much as the requester's user
+   * would after the grant.
+   */
   #findOversized(requester: PoolAccount, need: MemoryNeed): PoolAccount | null {
     // Pending requests free their memory by themselves, but a small user should not wait for that.
     if (!this.#isSmall(requester, need) && this.fits(requester, need, this.usage.pending)) {
@@ -215,7 +225,8 @@ export class Pool {
           waiter.settle(true);
         } else {
           blockedUses.add(waiter.use);
-          // The later ones hold more, and would search the same accounts in vain.
+          // Try no more evictions in this pass: the remaining accounts hold more memory, so their
+          // searches would fail too.
           overdueMs = -Infinity;
         }
       }
@@ -244,7 +255,11 @@ export class Pool {
   }
 }
 
-/** Null unless the limit on uploads applies. Slow ones must not hold up the rest, which then need only fit. */
+/**
+ * The memory of the user's other uploads, or null if the limit on uploads does not apply to `need`.
+ * The limit is lifted when most of that memory belongs to slow uploads, so that they cannot block
+ * the others.
+ */
 function uploadBytesBefore(
   { uploadBytes, slowUploadBytes }: User,
   need: MemoryNeed,

@@ -11,7 +11,10 @@ export interface PortClient {
   disconnect(): void;
 }
 
-/** Shares the connections of one port between users: the one that holds the most gives way. */
+/**
+ * Shares the connection slots of one port between users. When the port is full, the user with the
+ * most connections loses one.
+ */
 export class PortClients {
   readonly #connectionsMax: number;
   /** Oldest first. */
@@ -21,7 +24,7 @@ export class PortClients {
     this.#connectionsMax = connectionsMax;
   }
 
-  /** Whether a new connection of `owner` would stay. */
+  /** Whether a new connection of `owner` would be kept, and not disconnected at once. */
   admits(owner: Owner): boolean {
     if (owner.kind !== "user" || this.#clients.size < this.#connectionsMax) return true;
     const { unauthenticated, byUser, largest } = this.#groupByUser();
@@ -75,9 +78,10 @@ export class PortClients {
 }
 
 /**
- * Whether the budget has room for another connection of `owner`. A user with few connections may use
- * the reserve, because it needs one to renew its leases or to delete. So may a follower's link for it,
- * a little beyond the user's share: the link may carry the renewals of all its clients there.
+ * Whether the memory budget can hold another connection of `owner`. A user with few connections may
+ * use the budget's reserve, because it needs a connection to renew leases or to delete keys. So may
+ * a connection on which a follower forwards that user's requests (`isLink`), even a little beyond
+ * the user's share: it may carry the lease renewals of all the user's clients at that follower.
  */
 export function hasMemoryToConnect(
   budget: MemoryBudget,

@@ -1,4 +1,7 @@
-/* Who may take how much of a pool. Decision 40 gives the reasons. */
+/*
+ * The rules for sharing a memory pool between users and connections. Design decision 40 gives the
+ * reasons.
+ */
 
 /**
  * What memory is held for. The first three last until the client ends them. `requests` are still
@@ -40,7 +43,10 @@ export class Usage {
     return this.total - this.pending;
   }
 
-  /** What stays until its clients end it, so that waiting does not free it. */
+  /**
+   * The memory that stays in use until clients close their connections, watches or lock waits.
+   * Waiting does not free it.
+   */
   get lasting(): number {
     return this.connections + this.watches + this.waiters;
   }
@@ -55,11 +61,14 @@ export class Usage {
 export interface Demand {
   readonly use: MemoryUse;
   readonly bytes: number;
-  /** It keeps a lease alive or frees space in the store. */
+  /** Whether the request keeps a lease alive or frees space in the store. */
   readonly isEssential: boolean;
   readonly account: Usage;
   readonly user: Usage;
-  /** Its user holds far less than another, and so is not the cause of a shortage. */
+  /**
+   * Whether the requesting user holds far less memory than the largest user, and so is not the
+   * cause of a shortage.
+   */
   readonly isSmall: boolean;
   /** For an upload, what its user's other uploads hold. Otherwise null. */
   readonly uploadBytes: number | null;
@@ -72,8 +81,9 @@ export const ALLOWANCE_BYTES: number = 8 * 1024;
 const RESERVE_FRACTION = 1 / 16;
 
 /**
- * An upload is a large request whose first part is buffered while it waits, as in HTTP/2. A user's uploads
- * in progress get only this part of a pool, which leaves room for the buffers of the rest.
+ * An upload is a large request whose first part is buffered while it waits for memory, as in
+ * HTTP/2. A user's uploads in progress get only this fraction of a pool, which leaves memory for
+ * the buffers of the waiting uploads.
  */
 const UPLOAD_FRACTION = 1 / 6;
 
@@ -93,7 +103,8 @@ export function fits(demand: Demand, capacityBytes: number, freeBytes: number): 
   }
   const reserveBytes = RESERVE_FRACTION * capacityBytes;
   if (demand.uploadBytes === 0) {
-    // The buffers of the waiting uploads are freed only by serving them, so they do not hold up the first.
+    // For a user's first upload, leave the waiting uploads' buffers out of the margin: only serving
+    // those uploads frees them.
     const waivedBytes = (account.requests + user.requests) / 4;
     if (freeBytes - bytes >= margin - waivedBytes + reserveBytes) return true;
   } else if (
@@ -110,7 +121,8 @@ export function fits(demand: Demand, capacityBytes: number, freeBytes: number): 
  * for their user's requests.
  */
 function hasShareFor({ use, bytes, account, user }: Demand, capacityBytes: number): boolean {
-  // More than half is only for further connections, and not for one connection's keep-alive streams.
+  // A user gets more than half of the pool only for additional connections, and not for one
+  // connection's many keep-alive streams.
   const share = use === "connections" && account.lasting <= capacityBytes / 4 ? 5 / 8 : 1 / 2;
   return user.lasting + bytes <= share * capacityBytes;
 }

@@ -10,14 +10,15 @@ export function connectionBytes(isEncrypted: boolean): number {
 }
 
 /**
- * Sockets have no account before their hello, so their number follows from the pool for
- * unauthenticated clients.
+ * A socket is not charged to the memory budget before its hello. The number of such sockets is
+ * limited instead, by the size of the pool for unauthenticated clients (`strangers`).
  */
 export function unauthenticatedLimits(
   { strangers }: MemoryBudget,
   hasTls: boolean,
 ): UnauthenticatedLimits {
   const totalMax = Math.max(64, Math.floor(strangers.capacityBytes / connectionBytes(hasTls)));
-  // Without TLS, a socket is ready for its hello at once, and the oldest one gives way.
+  // Without TLS no per-address limit is needed: a socket can send its hello at once, and at the
+  // total limit the oldest socket is closed.
   return { totalMax, perAddressMax: hasTls ? Math.floor(totalMax / 2) : Infinity };
 }

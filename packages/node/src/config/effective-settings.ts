@@ -5,7 +5,7 @@ import type { NodeConfig } from "./node-config.ts";
 import { SETTINGS } from "./settings.ts";
 import type { SettingValues } from "./settings.ts";
 
-/** The settings that `auto-join` lets a node find out. */
+/** The settings that a node can derive from `initial-cluster`, as it does with `auto-join`. */
 const DERIVED: ReadonlySet<string> = new Set(["name", "listen", "advertise"]);
 
 /** A table of every setting, with its value in `config` and its source. No setting is a secret. */

@@ -5,7 +5,10 @@ import { findSimilarSetting, SETTINGS, findSetting } from "./settings.ts";
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 const PREFIX = "QUORATED_";
-/** Release 0.2.0 refuses to start with a setting that it does not know, but ignores this variable. */
+/**
+ * The variable for `--hold-upgrades` has another prefix on purpose: release 0.2.0 refuses to start
+ * with an unknown `QUORATED_` variable, but ignores this one.
+ */
 const HOLD_VARIABLE = "QUORATE_HOLD_UPGRADES";
 const SWITCH_WORDS = new Map([
   ["true", true],

@@ -48,7 +48,10 @@ export function advertisedEtcdHost(config: Addresses): string | null {
   return parseAddress(advertiseAddress)?.host ?? null;
 }
 
-/** `bound` has the port, which the system may have picked. An explicit scheme wins: a proxy may end TLS. */
+/**
+ * The URL to advertise to etcd's clients. `bound` supplies the port, which the system may have
+ * picked. An explicit scheme overrides `usesTls`, because a proxy may terminate TLS.
+ */
 export function etcdClientUrl(config: Addresses, bound: Address, usesTls: boolean): string {
   const {
     etcdAdvertise = formatAddress({ ...bound, host: advertisedEtcdHost(config) ?? bound.host }),

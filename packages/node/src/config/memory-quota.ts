@@ -16,7 +16,10 @@ const BUDGET_EXTRA_MAX_BYTES = 1024 * MIB;
 /** A key costs memory besides its bytes, so the rule holds only from this average size on. */
 const KEY_MIN_BYTES = 256;
 
-/** A node whose limit is below the rule still starts, and may well fit under a light load. */
+/**
+ * The lowest default quota. A node whose memory limit is too small for the sizing rule still starts
+ * with it, and may well fit under a light load.
+ */
 const QUOTA_MIN_BYTES = 8 * MIB;
 
 /** The smallest memory limit for which the rule holds. */
@@ -37,14 +40,16 @@ export function defaultQuotaFor(limitBytes: number): Pick<StoreLimits, "maxBytes
   if (limitBytes === Infinity) return { maxBytes: STORE_LIMITS.maxBytes };
   const fittingBytes = Math.floor((limitBytes - BASE_BYTES) / FACTOR / MIB) * MIB;
   const maxBytes = Math.min(STORE_LIMITS.maxBytes, Math.max(QUOTA_MIN_BYTES, fittingBytes));
-  // With memory to spare, more keys fit in the largest default.
+  // If the limit would allow more than the highest default quota, the spare memory allows more,
+  // smaller keys.
   const keyMinBytes = Math.ceil((KEY_MIN_BYTES * maxBytes) / Math.max(maxBytes, fittingBytes));
   return { maxBytes, keyMinBytes };
 }
 
 /**
- * The memory that a node may hold for its clients. The rule includes the first two terms. Half of
- * what the limit has beyond the rule is added, because freed buffers await collection.
+ * The memory that a node may hold for its clients: a base plus a quarter of the quota, both covered
+ * by the sizing rule, plus half of any memory beyond that rule. Only half is used, because freed
+ * buffers await garbage collection.
  */
 export function clientBudgetFor(limitBytes: number, quotaBytes: number): number {
   const spareBytes = limitBytes === Infinity ? 0 : limitBytes - BASE_BYTES - FACTOR * quotaBytes;
@@ -53,8 +58,8 @@ export function clientBudgetFor(limitBytes: number, quotaBytes: number): number 
 }
 
 /**
- * How far V8 lets the heap and its buffers grow between full collections. Under a small limit, the
- * garbage of a full budget would not fit three times.
+ * How far V8 lets the heap and its buffers grow between full collections. It is lower under a small
+ * memory limit, where garbage of three times the client budget would not fit.
  */
 export function heapGrowthPercent(limitBytes: number): number {
   return limitBytes < 1024 * MIB ? 100 : limitBytes < 2048 * MIB ? 200 : 300;

@@ -151,7 +151,10 @@ const GROUP_CHECKS: [string, Check][] = [
   ["security", orAbsent([isSecurityConfig, "what parseNodeConfig makes of the TLS settings"])],
 ];
 
-/** By field, in the order of a parsed configuration, which has both groups at the store's settings. */
+/**
+ * The check for each field, in the field order of a parsed configuration. There, `storeLimits` and
+ * `security` both appear at the position of the store's settings.
+ */
 const CHECKS = new Map(
   Object.values(SETTINGS).flatMap(({ field, group, presence, check, default: value }) => {
     if (group === "storeLimits") return GROUP_CHECKS;

@@ -23,7 +23,10 @@ export type TlsSource =
 /** A node's TLS settings. They hold paths, and no secrets. */
 export interface SecurityConfig {
   readonly source: TlsSource;
-  /** The setting `secure`: TLS and authentication are required, whatever the log says. */
+  /**
+   * The setting `secure`: TLS and authentication are required, regardless of the cluster's
+   * replicated security state.
+   */
   readonly isSecure: boolean;
 }
 

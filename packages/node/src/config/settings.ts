@@ -23,8 +23,8 @@ import type { LogLevel, ValueType } from "./value-types.ts";
 /** The complete configuration of one node. Durations are in milliseconds. */
 export interface NodeConfig extends EtcdConfig {
   /**
-   * With `autoJoin`, this and the two addresses are empty if the settings leave them open. The node
-   * finds them when it starts.
+   * With `autoJoin`, this field, `listenAddress` and `advertiseAddress` are empty unless the
+   * settings determine them. The node then discovers them when it starts.
    */
   readonly nodeId: NodeId;
   /** An absolute path. */
@@ -47,8 +47,8 @@ export interface NodeConfig extends EtcdConfig {
   /** Without data, the node waits for `quorate init`, or joins the cluster if that exists. */
   readonly autoJoin?: boolean;
   /**
-   * How long a member must be silent before a blank node with its name replaces it. 0: never.
-   * Default: 30 seconds.
+   * How long a member must be silent before a node with the same name and no data replaces it. 0:
+   * never. Default: 30 seconds.
    */
   readonly autoReplaceMs?: number;
   /** After an upgrade, the cluster keeps its data format until an operator finishes the upgrade. */
@@ -125,8 +125,9 @@ interface SettingSpec<T> extends ValueType<T> {
   /** The object of the configuration that holds the field. Default: the configuration itself. */
   readonly group?: Group;
   /**
-   * `filled`: a parsed configuration has the field even if it is not set. `required`: so must one that
-   * a program builds. A new setting has neither, because released programs do not know it.
+   * `filled`: a parsed configuration has the field even if the setting is not given. `required`: a
+   * configuration that a program builds must have it too. A new setting has neither, because
+   * existing programs do not know it.
    */
   readonly presence?: "filled" | "required";
 }

@@ -116,7 +116,7 @@ export const FILE: ValueType<string> = {
   check: [(value) => typeof value === "string" && value !== "", "a path"],
 };
 
-/** A secret that was given in place of its path must not be repeated in an error or in the log. */
+/** The path of a PEM file. If the secret contents were given instead, the error does not quote them. */
 export const PEM_FILE: ValueType<string> = {
   ...FILE,
   parse: (raw) =>

@@ -6,7 +6,7 @@ import type { Storage } from "../ports/storage.ts";
 import type { Transport } from "../ports/transport.ts";
 import type { ContradictionError, Observer, RaftConfig, RaftCore } from "../raft/index.ts";
 import type { DriverObserver } from "./driver-outcomes.ts";
-import type { SnapshotDiskSpace } from "./snapshot-room.ts";
+import type { SnapshotDiskSpace } from "./snapshot-disk-space.ts";
 
 export type CreateCore = (...given: ConstructorParameters<typeof RaftCore>) => RaftCore;
 
@@ -26,7 +26,7 @@ export interface RaftDriverOptions<Result> {
   readonly isRestored?: boolean;
   /** Opened with `storage`. */
   readonly snapshots: SnapshotStore;
-  /** Absent: every snapshot is assumed to fit. */
+  /** Checks the free disk space. If absent, every snapshot is assumed to fit. */
   readonly room?: SnapshotDiskSpace | undefined;
   /** Bytes of applied entries that trigger a snapshot (Raft §7). */
   readonly snapshotLogBytes: number;
@@ -37,7 +37,10 @@ export interface RaftDriverOptions<Result> {
   readonly observer: DriverObserver<Result>;
   /** Notified of each decision of the core, with its reason. */
   readonly coreObserver?: Observer;
-  /** The leader contradicts committed entries: halt the driver. Default: the error is thrown. */
+  /**
+   * Called when the leader's log contradicts this node's committed entries. It must halt the
+   * driver. Default: the error is thrown.
+   */
   readonly onContradicted?: (error: ContradictionError) => void;
   /** Creates the core. Overridden for tracing, and by checkers that inspect it. */
   readonly createCore?: CreateCore;

@@ -7,7 +7,7 @@ import type { Output, RaftCore, RaftView, SnapshotPoint } from "../raft/index.ts
 import type { DriverObserver, SnapshotStatus, SnapshotWork } from "./driver-outcomes.ts";
 import { SnapshotIntake } from "./snapshot-intake.ts";
 import { INSTALL_CHUNK_BYTES, STARTUP_CHUNK_BYTES, SnapshotRestorer } from "./snapshot-restorer.ts";
-import type { SnapshotDiskSpace } from "./snapshot-room.ts";
+import type { SnapshotDiskSpace } from "./snapshot-disk-space.ts";
 import { SnapshotSender } from "./snapshot-sender.ts";
 import { LOG_RESERVE_BYTES, SnapshotTaker, type LogGrowth } from "./snapshot-taker.ts";
 
@@ -15,7 +15,7 @@ export interface DriverSnapshotsOptions {
   readonly nodeId: NodeId;
   readonly core: RaftCore;
   readonly store: SnapshotStore;
-  /** Absent: every snapshot is assumed to fit. */
+  /** Checks the free disk space. If absent, every snapshot is assumed to fit. */
   readonly room?: SnapshotDiskSpace | undefined;
   readonly stateMachine: StateMachine<unknown>;
   readonly clock: Clock;
@@ -55,7 +55,10 @@ export class DriverSnapshots {
   #storedBytes: number;
   /** A received snapshot, to be loaded once the switch to it is durable. */
   #pendingInstall: SnapshotPoint | null = null;
-  /** The latest snapshot's failed check. A leader's snapshot matters only until `neededUntil`. */
+  /**
+   * Why the latest snapshot failed its check. For a snapshot from the leader, this is cleared once
+   * the commit index reaches `neededUntil`.
+   */
   #rejected: { readonly failure: string; readonly neededUntil: LogIndex } | null = null;
 
   /** `stored`: the snapshot that the recovered log follows. */
@@ -131,7 +134,10 @@ export class DriverSnapshots {
     return this.#taker.logGrowth;
   }
 
-  /** Whether the log has used up its allowance and the reserve. */
+  /**
+   * Whether the log has grown as far as it may while a snapshot is being written, including the
+   * reserve.
+   */
   get isLogFull(): boolean {
     const growth = this.logGrowth;
     return growth !== null && growth.appliedBytes >= growth.releasedBytes + LOG_RESERVE_BYTES;
@@ -209,7 +215,10 @@ export class DriverSnapshots {
     return isBusy || this.#taker.startEarly();
   }
 
-  /** Tries to begin a snapshot in place of a lost file, unless another is about to replace that. */
+  /**
+   * Tries to begin a snapshot because the stored snapshot's file was lost, unless another snapshot
+   * is about to replace that file.
+   */
   retake(): void {
     const { core, stateMachine } = this.#options;
     const { lastIncludedIndex: index, lastIncludedTerm: term } = this.#stored;
@@ -243,7 +252,7 @@ export class DriverSnapshots {
     const index = name.lastIncludedIndex;
     const which = from === null ? "its snapshot" : `the snapshot from ${from}`;
     const failure = `${which} at index ${index} failed its check (${reason})`;
-    // A leader sends the same file again and again.
+    // Report each failure only once, because a leader keeps resending the same file.
     if (failure === this.#rejected?.failure) return;
     this.#rejected = { failure, neededUntil: from === null ? Infinity : index };
     this.#options.observer.onSnapshotRejected?.(name, failure);

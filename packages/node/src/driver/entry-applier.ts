@@ -21,16 +21,20 @@ export interface EntryApplierOptions<Result> {
 const NO_ENTRIES: readonly LogEntry[] = [];
 
 /**
- * Applies committed entries to the state machine, and resolves the requests that wait for them. A
- * small entry can be expensive, so it stops after a turn's work and keeps the rest as its backlog.
+ * Applies committed entries to the state machine, and resolves the requests that wait for them.
+ * Even a small entry can be expensive, so the applier stops when the work budget of one event loop
+ * iteration (a turn) is spent, and keeps the remaining entries as its backlog.
  */
 export class EntryApplier<Result> {
-  /** While it is set, entries only join the backlog. */
+  /** While true, committed entries are added to the backlog without being applied. */
   isDelayed = false;
   readonly #options: EntryApplierOptions<Result>;
   #lastApplied: LogIndex;
   #backlog = NO_ENTRIES;
-  /** An application may be half loaded, so even a read of an applied index must wait. */
+  /**
+   * True while a snapshot is being installed. The application's state may be half loaded, so even a
+   * read at an applied index must wait.
+   */
   #awaitsSnapshot = false;
 
   /** The state machine is at `lastApplied`, or is about to be restored to it. */

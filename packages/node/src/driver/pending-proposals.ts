@@ -43,7 +43,8 @@ export class PendingProposals<Result> {
     const displaced = this.#byIndex.get(index);
     this.#byIndex.set(index, { term, done, deadlineTick: null });
     this.#ledTerm = term;
-    // Its entry left this log, but another server may still hold it and commit it.
+    // The displaced proposal's entry was truncated from this log, but another server may still hold
+    // it and commit it.
     this.#fail(displaced, "unknown", null);
   }
 

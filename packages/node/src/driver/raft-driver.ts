@@ -120,8 +120,8 @@ export class RaftDriver<Result> {
       },
       tick: () => this.#tick(),
       sleep: {
-        // With plain elections the election timer is displayed, and it would appear frozen during a
-        // sleep.
+        // With plain elections (the teaching mode) the election timer is displayed, and would
+        // appear frozen if ticks were skipped.
         quietTicks: () =>
           config.plainElections === true || this.#needsTicks() ? 0 : this.#core.quietTicks,
         pass: (count) => {
@@ -278,8 +278,8 @@ export class RaftDriver<Result> {
   }
 
   /**
-   * Proposes the cluster's origin if this node is the leader and may do so now; otherwise does
-   * nothing.
+   * Proposes the cluster's origin (the record that identifies this cluster and its founding
+   * members) if this node is the leader and may do so now; otherwise does nothing.
    */
   mintOrigin(origin: Origin): void {
     if (this.#stopping) return;
@@ -348,7 +348,10 @@ export class RaftDriver<Result> {
     this.#scheduleStep();
   }
 
-  /** The core counts an entry as applied once it has handed it out, but this view does not. */
+  /**
+   * The core's state. The core counts an entry as applied once it has handed it out, so
+   * `lastApplied` is corrected to exclude the applier's backlog.
+   */
   view(): RaftView {
     const view = this.#core.view();
     if (!this.#applier.hasBacklog) return view;
@@ -369,7 +372,10 @@ export class RaftDriver<Result> {
     return this.#proposals;
   }
 
-  /** A leader must pace its writes by this, or they outrun the snapshot that will free the log. */
+  /**
+   * The log's growth during the current snapshot. A leader must pace its writes by it, or they
+   * outrun the snapshot that will free the log.
+   */
   get logGrowth(): LogGrowth | null {
     return this.#snapshots.logGrowth;
   }
@@ -469,14 +475,20 @@ export class RaftDriver<Result> {
     this.#scheduleStep();
   }
 
-  /** Whether the driver itself counts ticks. A leader's lease treats a gap between them as a stall. */
+  /**
+   * Whether the driver needs every tick on time, for its own timeouts or for the leader lease,
+   * which treats a gap between ticks as a stall.
+   */
   #needsTicks(): boolean {
     if (this.#lease !== null && this.#core.role === "leader") return true;
     const pending = this.#proposals.size + this.#changes.size + this.#transfers.size;
     return pending > 0 || this.#snapshots.needsTicks;
   }
 
-  /** Call before each input to the core. The step that follows decides how long to sleep. */
+  /**
+   * Delivers the ticks that were skipped while idle. Call before each input to the core. The step
+   * that follows decides how many ticks to skip next.
+   */
   #wake(): void {
     if (this.#ticks.wake()) this.#scheduleStep();
   }
@@ -615,8 +627,9 @@ export class RaftDriver<Result> {
   }
 
   /**
-   * A follower that applies nothing soon stops acknowledging, which bounds its log. A leader goes on
-   * with a full log, for reads and lease renewals.
+   * Pauses applying during a backlog or a snapshot installation, and on a follower whose log is
+   * full. That follower soon stops acknowledging entries, which bounds its log. A leader keeps
+   * applying with a full log, to serve reads and lease renewals.
    */
   #pauseOrResume(): void {
     const isHeldBack = this.#snapshots.isLogFull && this.#core.role !== "leader";

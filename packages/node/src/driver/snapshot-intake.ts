@@ -4,14 +4,14 @@ import type { StateMachine } from "../ports/state-machine.ts";
 import type { SnapshotChunk } from "../raft/index.ts";
 import type { ByteProgress } from "./driver-outcomes.ts";
 import { SnapshotCheck } from "./snapshot-check.ts";
-import type { SnapshotDiskSpace } from "./snapshot-room.ts";
+import type { SnapshotDiskSpace } from "./snapshot-disk-space.ts";
 
 /** Limit on chunks queued for the disk. A leader has only a few in flight. */
 const QUEUE_MAX_BYTES = 1024 * 1024;
 
 export interface SnapshotIntakeOptions {
   readonly store: SnapshotStore;
-  /** Absent: every snapshot is assumed to fit. */
+  /** Checks the free disk space. If absent, every snapshot is assumed to fit. */
   readonly room?: SnapshotDiskSpace | undefined;
   readonly stateMachine: Pick<StateMachine<unknown>, "check">;
   /** All bytes before `nextOffset` are stored. */
@@ -157,8 +157,8 @@ export class SnapshotIntake {
       this.#incoming = null;
       incoming.hasEnded = true;
       if (!isValid) {
-        // No reply: the leader finds out when it retransmits. Otherwise it would retry without a
-        // pause.
+        // Send no reply, so that the leader learns of the failure only when it retransmits. A reply
+        // would make it resend the snapshot without a pause.
         if (check.failure === null) this.#options.onDamaged(chunk.from, file.name);
         else this.#options.onRejected(chunk.from, file.name, check.failure);
       } else if (this.#options.onReceived(chunk)) {

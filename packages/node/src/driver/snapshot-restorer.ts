@@ -109,7 +109,8 @@ export class SnapshotRestorer {
       this.#finish(job);
       return;
     }
-    // A failure is thrown from a port's callback, like any other.
+    // Rethrow a failure from a clock callback, like the driver's other fatal errors, and not as a
+    // promise rejection.
     void Promise.allSettled([loading]).then(([outcome]) =>
       clock.soon(() => {
         if (this.#job !== job) reader.close();

@@ -28,7 +28,10 @@ interface ServedFollower {
   readonly bytes: number;
   /** The leader's last index when the follower had received the snapshot. */
   readonly throughIndex: LogIndex;
-  /** Its process has ended since, so silence does not mean that it is busy loading. */
+  /**
+   * The follower's process has exited since, so its silence does not mean that it is busy loading
+   * the snapshot.
+   */
   hasExited: boolean;
 }
 
@@ -47,7 +50,8 @@ export class SnapshotSender {
   readonly #waiting = new Set<NodeId>();
   /**
    * Followers that have received a snapshot. They acknowledge it, and maybe later entries, before
-   * they load it, and no message tells when that is done. So they count for the rest of the term.
+   * they load it, and no message tells when loading is done. So they can delay log compaction for
+   * the rest of the term.
    */
   readonly #served = new Map<NodeId, ServedFollower>();
   #view: RaftView | null = null;
@@ -155,7 +159,8 @@ export class SnapshotSender {
         if (!transfer.isStored && !this.#isUsable(transfer, view)) obsolete.push(peer);
       }
     }
-    // The first transfer had the whole rate and still did not finish, so it goes to the back.
+    // The oldest transfer had priority for the bandwidth and still did not finish in time, so it
+    // restarts last.
     const [first, ...others] = obsolete;
     for (const peer of others) this.request(peer, view);
     if (first !== undefined) this.request(first, view);
@@ -186,7 +191,8 @@ export class SnapshotSender {
   }
 
   /**
-   * Whether the log still continues from this transfer's snapshot, and no newer one is called for.
+   * Whether the transfer is worth continuing: the log still continues from its snapshot, and either
+   * the follower has not rejected that snapshot or there is no newer one.
    */
   #isUsable({ term, lastIncludedIndex, isRefused }: SnapshotTransfer, view: RaftView): boolean {
     const isNewest = lastIncludedIndex === this.#stored.lastIncludedIndex;

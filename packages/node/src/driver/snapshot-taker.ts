@@ -6,18 +6,27 @@ import type { StateMachine, StateSnapshot } from "../ports/state-machine.ts";
 import { ApplyStallDetector } from "./apply-stall-detector.ts";
 import type { SnapshotWork } from "./driver-outcomes.ts";
 import { SnapshotCheck } from "./snapshot-check.ts";
-import type { SnapshotDiskSpace } from "./snapshot-room.ts";
+import type { SnapshotDiskSpace } from "./snapshot-disk-space.ts";
 
 /** Default for the bytes of applied entries that trigger a snapshot. */
 export const SNAPSHOT_LOG_DEFAULT_BYTES: number = 32 * 1024 * 1024;
 
-/** During a snapshot, the log may exceed its allowance by this much, for clients that write little. */
+/**
+ * While a snapshot is written, the log may grow only by a limited allowance. Clients that write
+ * little may exceed that by this much.
+ */
 export const LOG_RESERVE_BYTES: number = 8 * 1024 * 1024;
 
-/** The part of that allowance that is released when the snapshot begins. */
+/**
+ * The fraction of the log's growth allowance that is available when a snapshot begins. The rest is
+ * released as the snapshot progresses.
+ */
 const RELEASED_AT_START = 1 / 4;
 
-/** How far the log has grown during the snapshot in progress, and how far it may have by now. */
+/**
+ * How much the log has grown during the snapshot in progress (`appliedBytes`), and how much growth
+ * is allowed so far (`releasedBytes`).
+ */
 export interface LogGrowth {
   readonly snapshotIndex: LogIndex;
   readonly appliedBytes: number;
@@ -87,7 +96,7 @@ const JITTER_PERCENT = 20;
 
 export interface SnapshotTakerOptions {
   readonly store: SnapshotStore;
-  /** Absent: every snapshot is assumed to fit. */
+  /** Checks the free disk space. If absent, every snapshot is assumed to fit. */
   readonly room?: SnapshotDiskSpace | undefined;
   readonly stateMachine: Omit<StateMachine<unknown>, "apply" | "restore">;
   readonly clock: Clock;
@@ -105,7 +114,10 @@ export interface SnapshotTakerOptions {
   readonly awaitedBytes: () => number | null;
   /** The file is durable and has passed its check. Returns whether the snapshot is still needed. */
   readonly onTaken: (name: SnapshotName, work: SnapshotWork) => boolean;
-  /** The file failed its check and is deleted. The next attempt follows after as much log again. */
+  /**
+   * The file failed its check and was deleted. The next attempt follows once the log has grown by
+   * the snapshot threshold again.
+   */
   readonly onRejected?: (name: SnapshotName, reason: string) => void;
 }
 
@@ -154,7 +166,7 @@ export class SnapshotTaker {
   get logGrowth(): LogGrowth | null {
     if (this.#job === null) return null;
     const { writer, bytes, expectedBytes } = this.#job;
-    // The default, because a small `logBytes` must not slow writes.
+    // Use the default threshold, because a small configured `logBytes` must not throttle writes.
     const allowedBytes = dueBytes(SNAPSHOT_LOG_DEFAULT_BYTES, this.#options.snapshotBytes());
     const progress = bytes < expectedBytes ? bytes / expectedBytes : 1;
     return {
@@ -230,8 +242,9 @@ export class SnapshotTaker {
   }
 
   /**
-   * Under heavy load, the next snapshot is due as soon as one ends, and the state could never free
-   * what that one retained. So the snapshot waits, until the log has doubled at most.
+   * Whether to delay a due snapshot while the state machine frees the memory that the previous
+   * snapshot retained. Under heavy load, snapshots would otherwise run back to back, and that
+   * memory would never be freed. The delay ends at the latest when the log has doubled.
    */
   #waitsForFreeing(): boolean {
     if (this.#options.stateMachine.isFreeing !== true) return false;
@@ -282,7 +295,8 @@ export class SnapshotTaker {
     job.pause = null;
     clock.soon(() => {
       if (job.hasEnded) return;
-      // Near the log's allowance, the writes may be waiting for this very snapshot.
+      // Do not pause once the log nears its growth allowance: the writes may be stalled because
+      // they are waiting for this snapshot.
       const isAwaited = 2 * this.#appliedBytes > (this.logGrowth?.releasedBytes ?? 0);
       const mayPause = job.bytes >= PAUSE_FROM_BYTES && !isAwaited;
       const pauseMs = mayPause ? job.stallDetector.stallRemainingMs(clock.nowMs()) : 0;

@@ -39,7 +39,7 @@ export class TickSource {
   #timer: Timer | null = null;
   /** When the timer is due. */
   #wakeMs = 0;
-  /** The ticks from {@link #nextTickMs} on that the timer skips. */
+  /** How many ticks the timer skips, starting at {@link #nextTickMs}. */
   #quietTicks = 0;
   /**
    * False while a tick that is not quiet is pending, so that a busy node calls `quietTicks` only
@@ -81,7 +81,8 @@ export class TickSource {
   /** Call after inputs have been processed: sets the timer to the next tick that is not quiet. */
   sleep(): void {
     if (!this.#maySleep) return;
-    // The ticks of a stall must pass the limit on bursts, so they never count as quiet.
+    // Ticks that are overdue after a stall never count as quiet, so that `burstMaxTicks` applies to
+    // them.
     const isLate = this.#dueTicks() > 0;
     this.#quietTicks = isLate ? 0 : (this.#options.sleep?.quietTicks() ?? 0);
     this.#maySleep = this.#quietTicks > 0;

@@ -40,7 +40,8 @@ export async function loadApplication(path: string): Promise<AnyApplication> {
  */
 export async function checkApplicationModule(path: string): Promise<void> {
   await requireFile(path);
-  // All imports are parsed and linked before the first is evaluated, and that one ends the evaluation.
+  // All imports are parsed and linked before any is evaluated. The first import then throws, so the
+  // application's module never runs.
   const [stop, target] = [moduleUrl(`throw "${LINKED}";`), pathToFileURL(path).href];
   const source = `import ${JSON.stringify(stop)}; import application from ${JSON.stringify(target)};`;
   await attempt(path, "failed to load", RUN_REMEDY, () =>

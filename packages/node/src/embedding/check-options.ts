@@ -4,7 +4,7 @@ import { normalizeName, findSimilarSetting } from "../config/settings.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Each option of a function, and its other names, separated by spaces. */
+/** Maps each option to the names that users may mistakenly write for it, separated by spaces. */
 type Spellings = Readonly<Record<string, string>>;
 
 const SHARED: Spellings = {
@@ -35,7 +35,10 @@ const CLUSTER: Spellings = {
   etcd: "etcdApi etcdListen",
 };
 
-/** A program that passes its whole configuration may mean its own log, server or app with these. */
+/**
+ * These names cause only a warning: a program that passes its whole configuration may use them for
+ * its own log, server or app.
+ */
 const AMBIGUOUS_SETTINGS: ReadonlySet<string> = new Set(["log-level", "log-file", "listen", "app"]);
 
 /** Settings that `startCluster` chooses itself for each node. */
@@ -132,7 +135,10 @@ function settingsOf(fields: Fields): Fields {
   return Object(fields["settings"]) as Fields;
 }
 
-/** A property is harmless if the option or setting that it resembles is given too. */
+/**
+ * Finds properties that resemble an option or a setting but would be ignored. Such a property is
+ * tolerated if the real option or setting is given too.
+ */
 function ignoredOptions(fields: Fields, spellings: Spellings): ConfigFault[] {
   return Object.keys(fields).flatMap((key) => {
     if (Object.hasOwn(spellings, key) || (fields[key] ?? null) === null) return [];

@@ -40,7 +40,10 @@ export interface TestCluster extends AsyncDisposable {
    * `secure`. Add `user` and `password` to connect as somebody other than the admin.
    */
   readonly credentials?: string | false;
-  /** With `secure`, it is the admin. Without daemons it is the first node's, and closes with that node. */
+  /**
+   * A client of the cluster. With `secure` it is logged in as the admin. Without daemons it is the
+   * first node's client, and closes with that node.
+   */
   readonly client: QuorateClient;
   /** Stops the nodes, and deletes their data. */
   stop(): Promise<void>;

@@ -17,7 +17,7 @@ export class KeeperLink {
   #lastId = 0;
   #folder: string | null = null;
   #stderr = "";
-  /** Why no more calls are possible. Null: they are. */
+  /** Why no more calls are possible, or null while the link is open. */
   #closeReason: string | null = null;
 
   constructor(onFailure: (error: Error) => void) {
@@ -78,7 +78,10 @@ export class KeeperLink {
   }
 }
 
-/** The launcher finds or downloads a Node.js as it does for the command, unless this one will do. */
+/**
+ * Starts the keeper through a launcher script. Unless the current Node.js is new enough, the script
+ * finds or downloads another, as it does for the `quorate` command.
+ */
 function spawnKeeper(): ChildProcess {
   if (process.platform === "win32") {
     throw new Error("Quorate's nodes do not run on Windows itself: run this program inside WSL");

@@ -12,11 +12,11 @@ const PROBE_TIMEOUT_MS = 1000;
 
 /**
  * An empty directory may mean a first start or a lost disk, and only the other members know which.
- * A cluster gets its origin only after every founder has started, so once it has one, no founder
- * can be starting for the first time.
+ * A cluster records its origin (its unique identity) only after every founding member has started,
+ * so once it has one, no founding member can be starting for the first time.
  *
  * @throws StorageError `notBootstrapped` if a reachable member shows that the cluster already
- *   exists.
+ * exists.
  */
 export async function requireNoExistingCluster(config: NodeConfig, dialer: Dialer): Promise<void> {
   const [existingMember] = await foundedMembers(config, dialer);
@@ -38,7 +38,8 @@ export async function explainRefusal(
   dialer: Dialer,
 ): Promise<StorageError | null> {
   if (excludesDialer(refusal)) return refusedCopy(config, peer, refusal);
-  // Nodes of two lineages refuse each other. The side without an origin is the newer one.
+  // Nodes of separately created clusters (lineages) refuse each other. If only the peer has an
+  // origin, this node's lineage is the newer one, created after its data was lost.
   const isNewerLineage =
     refusal.code === "otherHistory" &&
     !hasOrigin &&
@@ -47,7 +48,10 @@ export async function explainRefusal(
   return lostData(config, `is not the data directory that ${peer} has on record for this member`);
 }
 
-/** The other members that are reachable and whose lineage has an origin. */
+/**
+ * The other members that are reachable and report an origin, which shows that their cluster already
+ * exists.
+ */
 async function foundedMembers(config: NodeConfig, dialer: Dialer): Promise<NodeId[]> {
   const { clusterId, nodeId, initialCluster } = config;
   const probe = new MemberProbe({
@@ -78,7 +82,10 @@ function lostData({ dataDirectory, nodeId }: NodeConfig, verb: string): StorageE
   });
 }
 
-/** The original may be running, and replacing the member would then remove it. */
+/**
+ * The error for a node that runs on a copy of a member's data directory. The remedy is cautious,
+ * because the original may still be running, and replacing the member would remove it.
+ */
 function refusedCopy(
   { dataDirectory, nodeId }: NodeConfig,
   peer: NodeId,

@@ -5,9 +5,10 @@ export interface NodeOptions {
   /** Name of this node. Names cannot be reused within a cluster. */
   readonly id: string;
   /**
-   * Names and addresses (`host:port`) of the members, including this node. Founders list all
-   * founders, and a node that joins lists itself and at least one member. After the first start,
-   * membership comes from the node's data and this list only supplies addresses.
+   * Names and addresses (`host:port`) of the members, including this node. Each founder (initial
+   * member) of a new cluster lists all founders, and a node that joins lists itself and at least
+   * one member. After the first start, membership comes from the node's data and this list only
+   * supplies addresses.
    */
   readonly members: Readonly<Record<string, string>>;
   /** Directory for the node's log and snapshots. The first start creates it. */
@@ -22,9 +23,9 @@ export interface NodeOptions {
   /** Whether an empty directory makes this node wait to be added to an existing cluster. Default: false. */
   readonly join?: boolean;
   /**
-   * A backup from which members without data found the cluster. Give it to at least one member, and
-   * start the others with the setting `auto-join`. A node with other data refuses to start. Remove
-   * the option after the restore.
+   * A backup from which members without data create the cluster. Give it to at least one member,
+   * and start the others with the setting `auto-join`. A node with other data refuses to start.
+   * Remove the option after the restore.
    */
   readonly restoreFrom?: string;
   /** Your own state machine, which all members run alongside the key-value store. */

@@ -1,14 +1,17 @@
 import type { NodeStatus } from "@quorate/client/lib";
 import type { QuorateServer } from "../server/server.ts";
 
-/** How a node that `quorate recover` has sealed starts again. */
+/**
+ * How to restart a node that `quorate recover` has sealed: stopped, with its data set aside, to
+ * recover from a lost quorum.
+ */
 interface RestartOptions {
   /** Resolves once the node is a member again. */
   readonly launch: (signal: AbortSignal) => Promise<QuorateServer>;
   readonly onFailure: (error: Error) => void;
 }
 
-/** An embedded node across a recovery, which ends one server and starts another. */
+/** Keeps an embedded node usable across a recovery, which stops its server and starts a new one. */
 export class NodeSupervisor {
   readonly #stopped = new AbortController();
   readonly #restart: RestartOptions;

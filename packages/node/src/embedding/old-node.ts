@@ -9,7 +9,8 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Daemon
   checkClusterOptions(options);
   if (options.application !== undefined) throw tooOld("the option application");
   const cluster = await startDaemons(options);
-  // A test that passes here must also pass on a newer Node.js, where these nodes are embedded.
+  // Offer fault injection only with `daemons`, so that a test that passes here also passes on a
+  // newer Node.js, where the nodes would run in this process.
   return options.daemons === true ? cluster : { ...cluster, ...WITHOUT_FAULTS };
 }
 

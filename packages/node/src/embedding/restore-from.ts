@@ -11,7 +11,10 @@ import type { NodeConfig } from "../config/node-config.ts";
 import type { QuorateServer } from "../server/server.ts";
 import { isBootstrapped, readSeal } from "../storage/index.ts";
 
-/** The other members are other processes, which a deployment may start minutes apart. */
+/**
+ * How long a restore may go without progress. It is long because a deployment may start the members
+ * minutes apart.
+ */
 const STALL_TIMEOUT_MS = 300_000;
 
 const START_BLANK =
@@ -26,8 +29,8 @@ export interface RestoreJob {
 }
 
 /**
- * Starts a node whose lineage must begin with a backup. Without data it runs the restore, as
- * `quorate init --from` would. Several members may do that at once.
+ * Starts a node whose cluster must have been created from a given backup. If the node has no data,
+ * this runs the restore, as `quorate init --from` would. Several members may do that at once.
  *
  * @throws ConfigError if the backup is unusable, or the cluster has other data.
  */
@@ -57,7 +60,8 @@ async function launchFrom(backup: UploadSource, job: RestoreJob): Promise<Quorat
     job.launch(signal).catch(fail),
     hasData ? null : restore(backup, job, signal).catch(fail),
   ]);
-  // Ignoring the option would let the operator believe that the backup was restored.
+  // Fail if the node has other data. Silently ignoring `restoreFrom` would let the operator believe
+  // that the backup was restored.
   if (
     server !== null &&
     server.status().lastLogIndex > 0 &&

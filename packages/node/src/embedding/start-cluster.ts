@@ -79,7 +79,8 @@ async function startEmbedded(options: ClusterOptions, claim: PortClaim): Promise
     throw failure?.reason ?? new RangeError("a cluster needs at least one node");
   }
   try {
-    // Only a leader replies to this, and only once all of the store's features are enabled.
+    // Wait until the cluster is ready: only a leader answers this request, and only once all of the
+    // store's features are enabled.
     await first.client.leases({ timeoutMs: 60_000 });
   } catch (error) {
     await stop();

@@ -4,7 +4,10 @@ import { createClient } from "../transport/connect.ts";
 import type { ClusterOptions, DaemonCluster } from "./cluster-types.ts";
 import { KeeperLink } from "./keeper-link.ts";
 
-/** Takes the place of the faults in a cluster that was started without `daemons`. */
+/**
+ * Stubs for the fault injection methods of a cluster that was started without `daemons`. Each
+ * rejects.
+ */
 export const WITHOUT_FAULTS: object = Object.fromEntries(
   ["leader", "kill", "restart", "pause", "resume", "partition", "heal"].map((name) => [
     name,
@@ -13,8 +16,8 @@ export const WITHOUT_FAULTS: object = Object.fromEntries(
 );
 
 /**
- * Each of `nodes` also gets stand-ins for an embedded node's properties, which its type does not
- * declare.
+ * Starts a test cluster of daemons, which a helper process (the keeper) runs. Each of `nodes` also
+ * gets stand-ins for an embedded node's properties, which its type does not declare.
  */
 export async function startDaemons(options: ClusterOptions): Promise<DaemonCluster> {
   const { size = 3, secure, etcd, restoreFrom, settings, onFailure } = options;
@@ -63,8 +66,8 @@ export async function startDaemons(options: ClusterOptions): Promise<DaemonClust
 }
 
 /**
- * Validates the settings before JSON and flags lose values such as `undefined`. Placeholders stand in
- * for the settings that the keeper chooses.
+ * Validates the settings before their conversion to JSON and flags drops values such as
+ * `undefined`. Placeholders stand in for the settings that the keeper process chooses.
  *
  * @throws ConfigError as for an embedded node.
  */

@@ -91,7 +91,7 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
       onFailure: options.onFailure ?? reportUnhandled,
       launch: async (signal) => {
         if (application !== undefined) await resetApplication(application);
-        // The previous server has closed its certificate.
+        // Reopen the TLS material, because the previous server closed it when it stopped.
         const fresh = await openTlsMaterial(config, { clock: systemClock, log });
         return await launch(config, options, { ...dependencies, tls: fresh, signal });
       },
@@ -147,7 +147,8 @@ function buildConfig(options: NodeOptions): NodeConfig {
     join,
   };
   const config = parseNodeConfig(given, {}, memoryLimitBytes());
-  // A service passes the same options at every start.
+  // A program passes the same options at every start, so ignore `bootstrap` and `join` once the
+  // directory has data.
   return isBootstrapped(config.dataDirectory) || readSeal(config.dataDirectory) !== null
     ? { ...config, bootstrap: false, join: false }
     : config;
@@ -181,7 +182,7 @@ async function launch(
     tls,
     onSealed,
     onFailure: (error) => {
-      // The log is off by default, and an abort leaves no other trace.
+      // Write to stderr: the log is off by default, and an abort leaves no other trace.
       try {
         writeSync(2, `quorate: node ${config.nodeId} is aborting the process: ${error.message}\n`);
       } finally {
@@ -214,12 +215,16 @@ function clientSecurityOptions(
 }
 
 function reportUnhandled(error: Error): void {
-  // A host that crashed because of lost data would only crash again at every restart.
+  // Only warn about lost data: a host program that crashed on it would crash again at every
+  // restart.
   if (error instanceof StorageError) process.emitWarning(error);
   else throw error;
 }
 
-/** The members may have changed since the options were written. */
+/**
+ * The configured addresses plus those of the current members, which may have changed since the
+ * options were written.
+ */
 function knownEndpoints({ initialCluster }: NodeConfig, { members }: NodeStatus): string[] {
   const addresses = [...initialCluster, ...members].map(({ address }) => address);
   return [...new Set(addresses)].filter((address) => address !== "");

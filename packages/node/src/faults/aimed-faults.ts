@@ -35,8 +35,10 @@ const DELAY_MAX_MS = LIMITS.faultDelayMs.value;
 const CHECK_INTERVAL_MS = 1000;
 
 /**
- * The faults injected into a node. `AimFault` adds one fault with its own TTL. `SetFaults` replaces
- * a set of link rules that share a TTL, and that take precedence on their links.
+ * The faults injected into a node. The request `AimFault` adds one "aimed" fault with its own TTL:
+ * a disk fault, a link fault, or a gate, which holds, drops or crashes on matching messages.
+ * `SetFaults` replaces a set of link rules that share a TTL, and that override aimed faults on the
+ * same links.
  */
 export class AimedFaults {
   readonly gates: Gates;
@@ -196,7 +198,7 @@ export class AimedFaults {
     severity: EventDraft["severity"],
     text: string,
   ): void {
-    // Released clients expect the details of the kinds that carry these events.
+    // These events are sent under older event kinds, whose detail fields released clients expect.
     const legacyDetails =
       fault.kind === "disk" ? { durationMs: fault.delayMs } : { peer: fault.peer };
     this.#options.telemetry.emit({

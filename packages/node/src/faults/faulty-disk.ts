@@ -19,7 +19,7 @@ export class FaultyDisk implements Storage {
   readonly #clock: Clock;
   readonly #fail: (error: Error) => void;
   #fault: DiskFault | null = null;
-  /** The core has at most one batch in flight. */
+  /** The write that the fault is delaying. The Raft core has at most one batch in flight. */
   #waiting: Parameters<Storage["persist"]> | null = null;
   #timer: Timer | null = null;
 

@@ -2,12 +2,18 @@ import type { Gate, LogIndex, NodeId, WireMessage } from "@quorate/wire";
 import { decodeBody, encodeFrame, FRAME_PREFIX_BYTES } from "@quorate/wire";
 import type { Transport } from "../ports/transport.ts";
 
-/** Beyond this limit, peer messages are dropped (Raft resends them), and client messages pass. */
+/**
+ * The limit on held messages. Beyond it, peer messages are dropped (Raft resends them), and client
+ * messages pass.
+ */
 const HELD_MAX_BYTES = 16 * 1024 * 1024;
 /** Estimated memory overhead of each held message. */
 const HELD_OVERHEAD_BYTES = 512;
 
-/** Holds or drops matching messages, or crashes the process when one is seen. */
+/**
+ * Fault injection on messages. A gate is a rule that holds or drops matching messages, or crashes
+ * the process when it sees one.
+ */
 export class Gates {
   readonly #crash: (gate: Gate) => void;
   #gates: readonly Gate[] = [];
@@ -34,7 +40,10 @@ export class Gates {
     if (held.length > 0) this.#afterRelease();
   }
 
-  /** Calls `pass` now, later or never. `peer` is null for a client. */
+  /**
+   * Runs `message` through the gates, which call `pass` now, later or never. `peer` is null for a
+   * client.
+   */
   meet<M extends WireMessage>(
     direction: Gate["direction"],
     peer: NodeId | null,

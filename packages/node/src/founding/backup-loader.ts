@@ -19,7 +19,7 @@ import type { InitialState } from "../storage/directory/waiting-directory.ts";
 
 const CHUNK_BYTES = 1024 * 1024;
 
-/** What a node has that a backup may need. */
+/** The node's resources that restoring a backup may require. */
 export interface RestoreDependencies {
   readonly application?: AnyApplication | undefined;
   readonly clock: Clock;
@@ -34,7 +34,7 @@ class UnfitBackupError extends QuorateError {
   override readonly code = "unfitBackup";
 }
 
-/** Loads a backup as it arrives, and derives a new lineage's first state from it. */
+/** Loads a backup as it arrives, and derives the restored cluster's initial state from it. */
 export class BackupLoader {
   readonly #plan: RestorePlan;
   readonly #dependencies: RestoreDependencies;
@@ -61,15 +61,16 @@ export class BackupLoader {
     // The header does not tell the size of an application's state, but that is the rest of the file.
     const readBytes = isStreamed ? 0 : this.#application.sizeBytes;
     const applicationBytes = readBytes === 0 ? 0 : readBytes + sizeBytes - this.#receivedBytes;
-    // Older commands do not check this, and a reservation does not tell the number of keys.
+    // Check the memory limit here too: older versions of the CLI do not, and the plan that reserved
+    // this node does not include the number of keys.
     const size = { sizeBytes, applicationBytes, keys: this.#decoder.header?.keys ?? 0 };
     const refusal = refuseForMemory(size, this.#dependencies.memoryLimitBytes);
     if (refusal !== null) throw new UnfitBackupError(`the node ${refusal}`);
   }
 
   /**
-   * Verifies the backup, and that this node could start from it: once the directory is a member's, it
-   * would be too late to refuse.
+   * Verifies the backup, and that this node could start from it. Once the node has become a member,
+   * it would be too late to refuse.
    *
    * @throws BackupError, or a QuorateError whose message says what is wrong.
    */
@@ -108,8 +109,9 @@ export class BackupLoader {
   }
 
   /**
-   * Verifies that the application can load its state, and leaves it as it was, because this restore may
-   * still be abandoned. Call it after the chunks of {@link finish} were read: it gives away the only copy.
+   * Verifies that the application can load its state from the backup, and then puts its previous
+   * state back, because this restore may still be abandoned. Call this only after the chunks of
+   * {@link finish} were read: it consumes the only copy of the application's chunks.
    */
   async tryApplication(
     withProgress: (chunks: Iterable<Uint8Array>) => Iterable<Uint8Array>,
@@ -140,7 +142,8 @@ function* snapshotChunks(state: KvState, application: Uint8Array[] | null): Iter
   try {
     for (let chunk; (chunk = snapshot.read(CHUNK_BYTES)) !== null;) yield chunk;
   } finally {
-    // The member is about to load the same state again.
+    // Report this state's memory as garbage, because the new member is about to load the same state
+    // again.
     noteDropped(state.versions.reservedBytes);
   }
 }

@@ -3,7 +3,10 @@ import type { NodeCaller, SurveyedNode } from "@quorate/wire/founding";
 import { askNode, surveyNode } from "@quorate/wire/founding";
 import { ConnectionError, parseAddress } from "@quorate/wire/net";
 
-/** Bounds what peers and replies can make this node dial. */
+/**
+ * The maximum number of learned addresses, so that other nodes cannot make this one dial
+ * arbitrarily many.
+ */
 const LEARNED_MAX = 32;
 
 /** What a node that is not a member yet has found out about its cluster. */
@@ -27,7 +30,10 @@ export class ClusterSearch {
     this.#ownAddress = ownAddress;
   }
 
-  /** The list may be out of date: members that it lacks still prove that the cluster exists. */
+  /**
+   * Adds an address to search. The configured list may be out of date, and an unlisted member also
+   * proves that the cluster exists.
+   */
   learn(address: string): void {
     if (parseAddress(address) === null) return;
     this.#learned.delete(address);
@@ -43,7 +49,8 @@ export class ClusterSearch {
       [...addresses].map((address) => surveyNode(this.#caller, address)),
     );
     const found = answers.filter((answer) => "status" in answer);
-    // Members from before a restore or recovery may still have a leader, and a higher term.
+    // Ignore members of a cluster that a restore or recovery has superseded. They may still have a
+    // leader, and a higher term.
     const replaced = new Set(found.flatMap(({ hello }) => hello.replaces ?? []));
     const members = found.filter(
       ({ hello, status }) => status.members.length > 0 && !replaced.has(hello.origin ?? ""),

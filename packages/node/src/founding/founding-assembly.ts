@@ -16,7 +16,10 @@ import { WaitingNode } from "./waiting-node.ts";
 import type { WaitingPortOptions } from "./waiting-port.ts";
 import { WaitingPort } from "./waiting-port.ts";
 
-/** Covers the leader's two probes of a node that asks to join. */
+/**
+ * The timeout of requests to other nodes. It is long enough for a leader to probe a joining node
+ * twice before it replies.
+ */
 const ASK_TIMEOUT_MS = 5000;
 
 /** The settings and the environment, real or simulated, of a node with `auto-join`. */
@@ -50,7 +53,10 @@ export interface WaitingAssembly {
   listen(host: string, port: number): Promise<Listener>;
 }
 
-/** Wires up a blank node. The owner runs it, and closes its port before it starts the member. */
+/**
+ * Wires up a node that has no data yet. The caller runs it, and must close its port before
+ * restarting it as a member.
+ */
 export function assembleWaiting(options: WaitingOptions): WaitingAssembly {
   const { identity, clock, security, initialCluster } = options;
   const node = new WaitingNode({

@@ -2,7 +2,7 @@ import type { Clock, Timer } from "../ports/clock.ts";
 
 const ROUND_INTERVAL_MS = 1000;
 
-/** How often a node repeats in its log that it is still held up. */
+/** How often an unchanged message is logged again. */
 const REMINDER_MS = 60_000;
 
 /** Runs `round` at once, and again a second after each has ended. */

@@ -4,8 +4,9 @@ import { originOf } from "@quorate/wire/founding";
 import { majorityOf } from "../raft/index.ts";
 
 /**
- * Each additional reservation needs another wiped disk, or another backup, during one unfinished
- * `init`.
+ * A reservation is a node's promise to `quorate init` to create a cluster with a given set of
+ * initial members (founders). Few need to be kept: another arises only if a disk is wiped, or
+ * another backup is chosen, during an unfinished `init`.
  */
 const RESERVATIONS_MAX = 16;
 
@@ -32,7 +33,8 @@ export function checkReservation(
   if (requested.ballot <= latest.ballot) return "is reserved by a later quorate init";
   for (const { founders } of accepted) {
     const lost = founders.filter((founder) => !includes(requested.founders, founder));
-    // These founders were a quorum, and may have served clients without this node.
+    // Refuse if the new plan drops a majority of an earlier plan's founders: they may have formed
+    // that cluster, and served clients without this node.
     if (lost.length < majorityOf(founders.length)) continue;
     return (
       `was reserved for a cluster with ${lost.map(({ id }) => id).join(" and ")}, which may have run ` +
@@ -55,9 +57,9 @@ export function withReservation(
 }
 
 /**
- * The plan of a cluster that this node promised to found, and that one of `members` has already
- * created; otherwise null. An earlier promise counts only if the latest can never be completed,
- * because it needs that member's directory to be blank.
+ * The reservation whose cluster one of `members` has already created, or null. An older reservation
+ * qualifies only if that member is also a founder in the latest one. The latest can then never
+ * complete, because it needs that member to have no data.
  */
 export function planToFollow(
   accepted: readonly Reservation[],

@@ -13,7 +13,7 @@ export type IntakeProgress = Omit<UploadReply, "type" | "requestId">;
 export interface RestoreIntakeOptions extends RestoreDependencies {
   readonly stage: RestoreStaging;
   readonly log: Log;
-  /** Receives a bug in the background work. */
+  /** Called with an unexpected error from the background write. */
   readonly onBug: (error: unknown) => void;
 }
 
@@ -28,7 +28,10 @@ interface Attempt {
   failure: string | null;
 }
 
-/** Receives a backup on a blank node, and makes the first state that follows from it durable. */
+/**
+ * Receives a backup on a node without data, and durably stores the restored cluster's initial
+ * state.
+ */
 export class RestoreIntake {
   readonly #options: RestoreIntakeOptions;
   #attempt: Attempt | null = null;
@@ -38,7 +41,10 @@ export class RestoreIntake {
     this.#options = options;
   }
 
-  /** Takes a chunk for the reserved plan. Returns the progress, or why the backup cannot be restored. */
+  /**
+   * Accepts a chunk of the backup for the restore that this node has agreed to (`plan`). Returns
+   * the progress, or why the backup cannot be restored.
+   */
   accept(origin: OriginId, plan: RestorePlan, chunk: UploadRequest): IntakeProgress | string {
     if (this.#attempt?.origin !== origin) this.#attempt = null;
     const { state } = this.#options.stage;
@@ -109,13 +115,14 @@ function createAttempt(
   plan: RestorePlan,
   dependencies: RestoreDependencies,
 ): Attempt {
-  // Frees what an earlier attempt, or the member before a recovery, has loaded.
+  // Garbage-collect the state that an earlier attempt loaded, or that this node held as a member
+  // before a recovery.
   collectDropped();
   const loader = new BackupLoader(plan, dependencies);
   return { origin, loader, receivedBytes: 0, writtenBytes: 0, failure: null };
 }
 
-/** Rethrows a bug. */
+/** Returns the message of an expected error, and rethrows any other. */
 function describe(error: unknown): string {
   const isExpected =
     error instanceof QuorateError ||

@@ -36,7 +36,10 @@ export interface WaitingNodeOptions extends RestoreDependencies {
   readonly name: NodeId;
   readonly initialCluster: readonly MemberAddress[];
   readonly mayReplace: boolean;
-  /** Present on a survivor of a recovery. It founds only by its plan, and never joins. */
+  /**
+   * Present if `quorate recover` has sealed this node (set its data aside after a lost quorum).
+   * Such a node creates a cluster only by the recovery's plan, and never joins one.
+   */
   readonly sealed?: Pick<SealedNode, "text" | "allows" | "hold"> | undefined;
   readonly directory: WaitingDirectory;
   readonly search: ClusterSearch;
@@ -45,7 +48,10 @@ export interface WaitingNodeOptions extends RestoreDependencies {
   readonly log: Log;
 }
 
-/** `covered`: a volume was mounted over the directory, and the node must start again on that. */
+/**
+ * `member`: the node has become a member. `covered`: a volume was mounted over the data directory,
+ * and the node must start again on that volume.
+ */
 export type WaitOutcome = "member" | "covered";
 
 const WAITING_FOR_INIT =
@@ -55,8 +61,8 @@ const WAITING_FOR_RESTORE =
 
 /**
  * A node without data. It never votes and never creates a cluster by itself: it becomes a member
- * when `quorate init` founds with it, or when a leader admits it
- * (docs/internals/decisions/0029-founding-is-an-act.md).
+ * when `quorate init` makes it a founder (an initial member) of a new cluster, or when a leader
+ * admits it (docs/internals/decisions/0029-founding-is-an-act.md).
  */
 export class WaitingNode {
   readonly #options: WaitingNodeOptions;
@@ -84,7 +90,10 @@ export class WaitingNode {
     this.#noteRestore();
   }
 
-  /** Its plain name as long as it could be a founder, and otherwise the id under which it joins. */
+  /**
+   * The node's plain name while it could still become a founder, and otherwise the suffixed id
+   * under which it joins.
+   */
   get id(): NodeId {
     return this.#reason === "init" ? this.#options.name : this.#joiningId;
   }
@@ -110,8 +119,8 @@ export class WaitingNode {
   }
 
   /**
-   * Resolves once the directory is a member's, or a volume has been mounted over it. Rejects if it
-   * cannot be written.
+   * Resolves once the data directory holds a member's data, or a volume has been mounted over it.
+   * Rejects if the directory cannot be written.
    */
   run(): Promise<WaitOutcome> {
     if (!this.#loop.isStopped) this.#loop.start();
@@ -134,7 +143,10 @@ export class WaitingNode {
     this.#options.search.learn(address);
   }
 
-  /** Takes a step of `init`. Returns null once it is durable, or else why the node refuses. */
+  /**
+   * Handles a step of `quorate init`: reserving this node for a new cluster, or creating that
+   * cluster. Returns null once the step is durable, or else why the node refuses.
+   */
   found(request: FoundRequest): string | null {
     if (!this.#checkStillWaiting()) return "is no longer waiting";
     try {
@@ -166,7 +178,10 @@ export class WaitingNode {
     return `${this.#options.name}.${this.#record.suffix}`;
   }
 
-  /** Call before each write or request to join: either would be wrong for a volume with data. */
+  /**
+   * Stops waiting if a volume was mounted over the data directory. Call before each write or
+   * request to join, since the new volume may already hold data.
+   */
   #checkStillWaiting(): boolean {
     const { name, directory, sealed, log } = this.#options;
     if (this.#loop.isStopped) return false;
@@ -186,7 +201,8 @@ export class WaitingNode {
     if (!includes(request.founders, { id: name, incarnation })) {
       return "has another data directory than this reservation names";
     }
-    // A recovery founds with the survivors, whatever their lists say.
+    // A recovery creates the cluster from the surviving nodes, regardless of their
+    // `initial-cluster` settings.
     const listed = request.restore?.addresses ?? initialCluster;
     if (idsOf(request.founders).join() !== idsOf(listed).toSorted().join()) {
       return "has other members in its initial-cluster";
@@ -215,7 +231,10 @@ export class WaitingNode {
     return this.#createCluster(request) ? null : "has not received the whole backup";
   }
 
-  /** Returns false if it lacks the plan's first state. An empty log in its place could win an election. */
+  /**
+   * Returns false if the plan is a restore and this node lacks the restored state. Starting with an
+   * empty log instead is unsafe, because the node could win an election.
+   */
   #createCluster(plan: Reservation): boolean {
     const { name, log, directory } = this.#options;
     const { founders, restore } = plan;
@@ -241,7 +260,8 @@ export class WaitingNode {
     const { name, search } = this.#options;
     const { reservations } = this.#record;
     const survey = withoutReplaced(await search.survey(), reservations[0]);
-    // Replies from before a new reservation say nothing about that one.
+    // Discard the survey if a new reservation was made meanwhile, because its replies predate that
+    // reservation.
     if (!this.#checkStillWaiting() || reservations !== this.#record.reservations) return;
     const expecting = survey.members.filter(({ status }) =>
       status.members.some(({ id }) => id === name),
@@ -268,7 +288,8 @@ export class WaitingNode {
   async #join(survey: SurveyResult): Promise<void> {
     const { search, mayReplace, random, log } = this.#options;
     const id = this.#joiningId;
-    // The leader probes this node, and must find the id that it is asked to add.
+    // Switch to the joining id first: the leader probes this node, and must find the id that it is
+    // asked to add.
     if (this.#reason === "init") [this.#reason, this.#text] = ["admission", "is asking to join"];
     const reply = await search.askToJoin(survey, { id, mayReplace, staysLearner: false });
     if (!this.#checkStillWaiting()) return;
@@ -314,7 +335,10 @@ export class WaitingNode {
   }
 }
 
-/** This node must not join a member of the old lineage that comes back during a restore. */
+/**
+ * Drops the members of the cluster that a restore supersedes. This node must not join them if they
+ * come back during the restore.
+ */
 function withoutReplaced(survey: SurveyResult, reservation: Reservation | undefined): SurveyResult {
   const replaced = reservation?.restore?.replaces ?? [];
   const members = survey.members.filter(({ hello }) => !replaced.includes(hello.origin ?? ""));

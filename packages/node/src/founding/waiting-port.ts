@@ -43,7 +43,10 @@ export interface WaitingPortOptions {
   readonly security: Pick<PortSecurity, "isAuthEnabled" | "status">;
 }
 
-/** Serves the port of a blank node: its status and the steps of `init`. It refuses other requests. */
+/**
+ * Serves the port of a node that has no data yet: its status, and the steps of `quorate init` and
+ * `quorate recover`. It refuses other requests.
+ */
 export class WaitingPort {
   readonly #options: WaitingPortOptions;
   readonly #startedMs: number;
@@ -65,14 +68,18 @@ export class WaitingPort {
     if (hello.advertiseAddress !== null) node.notePeerAddress(hello.advertiseAddress);
     return {
       type: "HelloRefused",
-      // The one code after which every release dials again soon, instead of pausing for seconds.
+      // Chosen because it is the only code after which peers of every release redial soon, instead
+      // of pausing for seconds.
       code: "tooManyConnections",
       message: `the node ${name} at this address has no data yet`,
       remedy: "it joins by itself; quorate status shows what it is waiting for",
     };
   }
 
-  /** A user's certificate cannot be checked yet, so its holder counts as unauthenticated. */
+  /**
+   * Whom the memory budget charges for a connection. A user's certificate cannot be checked without
+   * data, so its holder counts as unauthenticated (a `stranger`).
+   */
   ownerOf(address: string, identity: Identity | null): Owner {
     const name = `host ${sourceKey(address)}`;
     if (!this.#options.security.isAuthEnabled) return { kind: "user", name };
@@ -93,7 +100,8 @@ export class WaitingPort {
       connection,
       memory,
       reads: clients.reads,
-      // A reply is built at once, so no request is read while the last replies are unread.
+      // Backpressure: replies are built at once, so stop reading requests while too many reply
+      // bytes are unread.
       isHolding: () => connection.queuedBytes > UNREAD_MAX_BYTES,
       checkLargeFrame: () => this.#checkAccess(connection, { type: "Upload" }),
       refuse: (requestId, refusal) => {
@@ -130,7 +138,10 @@ export class WaitingPort {
     };
   }
 
-  /** Users are state that this node does not have, so only certificates of the cluster itself count. */
+  /**
+   * This node has no user records yet, so it accepts only the certificates of the admin and of
+   * other nodes.
+   */
   #checkAccess(
     { remoteIdentity }: Connection,
     { type }: Pick<ClientRequest, "type">,

@@ -15,7 +15,10 @@ interface CheckResult {
   readonly exitCode: number;
 }
 
-/** `quorated --check-config`. It only reads, and never the data: a node may be using that. */
+/**
+ * Implements `quorated --check-config`. It writes nothing and does not open the database, which a
+ * running node may be using.
+ */
 export async function checkConfig(
   given: NodeConfig,
   sources: SettingSources,

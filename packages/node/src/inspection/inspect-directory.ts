@@ -39,7 +39,8 @@ const REPAIR_ADVICE = [
 ];
 
 /**
- * Examines the data directory of a stopped node, and never changes it. Damage is a result.
+ * Examines the data directory of a stopped node, and never changes it. Damage is reported in the
+ * result, not thrown.
  *
  * @throws StorageError `notBootstrapped`, `locked`, `newerFormat`, `otherFormat`, `full` or `io`.
  */
@@ -60,7 +61,7 @@ export async function inspectDirectory(options: InspectOptions): Promise<Directo
   return { ...report, facts: [...report.facts, filesFact(directory.files)] };
 }
 
-/** Describes the data that a survivor has set aside. */
+/** Describes a sealed directory: one whose data an unfinished `quorate recover` has set aside. */
 async function sealedReport(seal: Seal, options: InspectOptions): Promise<DirectoryReport> {
   const kept = keptFolder(options.directory, seal);
   const report = await inspectDirectory({ ...options, directory: kept });

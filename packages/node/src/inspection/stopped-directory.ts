@@ -81,8 +81,9 @@ export class StoppedDirectory {
   }
 
   /**
-   * A node takes a while to announce itself, and may start at any time. Its writes would look like
-   * damage.
+   * Checks that no node used the directory while it was being read, since its writes would look
+   * like damage. The files are compared too, because a starting node takes a while to announce
+   * itself.
    *
    * @throws StorageError `locked`.
    */

@@ -10,15 +10,15 @@ import type { StoppedDirectory } from "./stopped-directory.ts";
 /** What a node would find in its database at its next start. */
 export interface StoredLog extends DirectoryContents {
   readonly last: EntryId;
-  /** The newest one, committed or not: a server always uses that (Raft §6). */
+  /** The newest configuration, committed or not, which is the one that a server uses (Raft §6). */
   readonly configuration: Configuration;
-  /** Empty unless they were asked for. */
+  /** Empty unless `keepsEntries` was set. */
   readonly entries: readonly LogEntry[];
 }
 
 /**
- * Opens a copy of the database as a start does, so that the two cannot disagree. If there is a
- * `warning`, the result is what remains after the repair.
+ * Opens a copy of the database with the same code as a starting node, so that both reach the same
+ * result. If there is a `warning`, the result is what remains after the repair.
  *
  * @throws StorageError `damaged`, `newerFormat`, `full` or `io`.
  */
@@ -48,7 +48,7 @@ export function readStoredLog(directory: StoppedDirectory, keepsEntries: boolean
     const isInLog = newest !== undefined && newest.index > snapshot.lastIncludedIndex;
     return {
       ...contents,
-      // Opening the copy counted as a start.
+      // Opening the copy incremented its boot number, so undo that.
       identity: { ...identity, bootNumber: identity.bootNumber - 1 },
       last: scan.last ?? beforeFirst,
       configuration: isInLog ? decodeConfiguration(newest.data) : snapshot.configuration,

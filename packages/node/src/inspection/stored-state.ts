@@ -30,7 +30,10 @@ export interface StoredState {
   readonly hasApplication: boolean;
   /** Null if it depends on replies of the application, which cannot run here. */
   readonly stateHash: string | null;
-  /** The entry at which the leader recorded another state hash, unless a later one matched. */
+  /**
+   * The first entry at which the leader's recorded state hash differed from the replayed one. Null
+   * if none did, or a later hash matched.
+   */
   readonly differsAt: LogIndex | null;
 }
 

@@ -5,7 +5,7 @@ import { HostedApplication } from "./hosted-application.ts";
 /** For each application, settles when its latest {@link borrowApplication} has ended. */
 const lastBorrows = new WeakMap<AnyApplication, Promise<unknown>>();
 
-/** The whole state of an application that no member is using. */
+/** Returns a copy of the whole state of an application that no running member is using. */
 export async function saveCopy(application: AnyApplication, clock: Clock): Promise<Uint8Array[]> {
   const hosted = new HostedApplication(application);
   const chunks: Uint8Array[] = [];
@@ -20,7 +20,10 @@ export async function saveCopy(application: AnyApplication, clock: Clock): Promi
   }
 }
 
-/** Loads `chunks`, which stay the caller's, even if the application has failed before. */
+/**
+ * Loads copies of `chunks`, so the caller keeps the originals. This works even if the application
+ * has failed before.
+ */
 export function loadCopy(
   application: AnyApplication,
   chunks: Iterable<Uint8Array>,
@@ -33,8 +36,9 @@ export function loadCopy(
 }
 
 /**
- * Lets `work` use the application of a node that is not a member, and then puts its state back. A
- * recovery's copy and a restore may both want it, so they take turns.
+ * Lets `work` use the application of a node that is not a member, and then puts the application's
+ * state back. Calls are serialized, because a recovery and a restore may need the application at
+ * the same time.
  */
 export function borrowApplication(
   application: AnyApplication,

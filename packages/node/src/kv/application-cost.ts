@@ -1,24 +1,33 @@
 import type { Clock } from "../ports/clock.ts";
 import { workOfBytes, workOfMs } from "../ports/work.ts";
 
-/** A reply is copied, encoded, and written to a socket. */
+/**
+ * How many passes over its bytes a reply is charged: it is copied, encoded, and written to a
+ * socket.
+ */
 const REPLY_PASSES = 4;
 /** The estimates follow about this many recent commands. */
 const WORK_SAMPLES = 16;
 const REPLY_SAMPLES = 256;
 
-/** The share of the node's time that each use of `hash` may take, after a burst. */
+/**
+ * The share of the node's time that the application's `hash` may take after an initial burst: for
+ * checks that compare the members' states, and for status requests.
+ */
 const HASH_SHARES = { check: 1 / 10, status: 1 / 40 };
 const HASH_BURST_MS = 100;
 /** Checks are scheduled for half of their share, so that only a replay of the log exhausts it. */
 const SCHEDULED_SHARE = HASH_SHARES.check / 2;
-/** A quicker hash runs at every check, of which there are at most four a second. */
+/** A hash that takes at most this long runs at every check. There are at most four checks a second. */
 const QUICK_HASH_MS = 25;
 
 type HashUse = "check" | "status";
 export type Stopwatch = Pick<Clock, "nowMs">;
 
-/** Measures an application's methods on this node. It decides when they run, but never a result. */
+/**
+ * Measures an application's methods on this node. The measurements affect only when the methods
+ * run, never their results.
+ */
 export class ApplicationCost {
   /** A running count, in the units of ports/work.ts. */
   work = 0;
@@ -26,7 +35,7 @@ export class ApplicationCost {
   #commandWork = 0;
   #replyBytes = 0;
   #hashMs = 0;
-  /** The time from which the hashes so far fit within their share of the node's time. */
+  /** For each use, the time at which the hashes so far will have averaged out to its allowed share. */
   readonly #withinShareAtMs = { check: -Infinity, status: -Infinity };
 
   /** Without a clock, no method takes any time. */
@@ -62,9 +71,9 @@ export class ApplicationCost {
   }
 
   /**
-   * Whether a period has begun between the cluster times of two checks. Members can compare only
-   * hashes of the same entry, and each has its own period. But all are powers of two, so whenever the
-   * slowest member hashes, so do the others.
+   * Whether a new hash period has begun between the cluster times of two checks. Members can
+   * compare only hashes of the same entry, yet each member has its own period. All periods are
+   * powers of two, so whenever the slowest member hashes, so do the others.
    */
   isHashDue(previousMs: number, clusterTimeMs: number): boolean {
     const periodMs = this.hashPeriodMs;

@@ -25,7 +25,10 @@ export class ApplicationSave implements SavedChunks {
   readonly #iterator: ChunkIterator;
   readonly #host: SaveHost;
   readonly #queue: Uint8Array[] = [];
-  /** Reused for every batch, or a large state would leave its own size in garbage. */
+  /**
+   * Reused for every batch. Otherwise saving a large state would create as much garbage as the
+   * state's size.
+   */
   #batch: Uint8Array = new Uint8Array(0);
   #batchBytes = 0;
   #sizeBytes = 0;
@@ -38,7 +41,8 @@ export class ApplicationSave implements SavedChunks {
     const isWhole = types.isUint8Array(state);
     this.#iterator = isWhole ? [state].values() : state;
     this.#host = host;
-    // A generator's body starts only now, and it must capture its view before the next command.
+    // Pull the first chunk now: a generator's body starts only at its first `next()`, and it must
+    // capture the state before the next command is applied.
     this.#pulling = this.#pull();
     if (isWhole) this.#pulling = this.#pull();
   }
@@ -97,7 +101,7 @@ export class ApplicationSave implements SavedChunks {
     this.#filling = null;
   }
 
-  /** Has its whole effect before it returns, if the iterator is synchronous. */
+  /** Pulls one chunk. With a synchronous iterator, the chunk is queued before this returns. */
   async #pull(): Promise<void> {
     try {
       this.#host.requireSound();
@@ -114,7 +118,7 @@ export class ApplicationSave implements SavedChunks {
 
   #accept({ done, value }: IteratorResult<unknown, unknown>): void {
     if (done === true) {
-      // Ignoring it would silently lose state.
+      // Ignoring a returned chunk would silently lose state.
       if (types.isUint8Array(value)) throw new TypeError("a chunk must be yielded, not returned");
       this.#state = "complete";
       this.#host.onComplete(this.#sizeBytes);

@@ -60,7 +60,7 @@ export interface StreamingApplication extends Omit<Application, "save" | "load">
 
 /** What either kind of application adds to serve `client.query`. */
 export interface QueryHandler {
-  /** Without it, clients cannot reach a method called `query`. */
+  /** Required as an opt-in: without it, a method called `query` is not exposed to clients. */
   readonly answersQueries: true;
   /**
    * Reads the state on one member, and must not change it. Returns null or undefined if there is no

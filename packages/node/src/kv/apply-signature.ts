@@ -6,9 +6,10 @@ const TOKEN =
 const PRIMITIVE_DEFAULT = /^[\p{ID_Continue}$]+=[!+-]*(?:true|false|NaN|Infinity|0|"")$/u;
 
 /**
- * Whether an application's `apply` can take the context. Up to 0.3 it got one argument, so a program
- * could use the second for its own calls, as in `apply(command, dryRun = false)`. An object there would
- * silently change its state. Only a default that is a boolean, a number or a string shows this.
+ * Whether an application's `apply` can be passed the command's context as its second argument. Up
+ * to version 0.3 it got only one, so a program could use the second parameter itself, as in
+ * `apply(command, dryRun = false)`. Passing the context there would silently change its state. Such
+ * use is detected only if the parameter's default is a boolean, a number or a string.
  */
 export function takesContext(apply: object): boolean {
   const [, second = ""] = readParameters(Function.prototype.toString.call(apply));

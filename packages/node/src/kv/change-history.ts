@@ -6,7 +6,10 @@ import { ChangeLister, type ChangeSelection } from "./mvcc/change-lister.ts";
 import { revisionCompactedRefusal } from "./mvcc/revision-check.ts";
 import { authorOf, timeOf } from "./primitives/stamp.ts";
 
-/** Not `notUpgraded`, which clients retry: no later upgrade gives the past its times. */
+/**
+ * The code is not `notUpgraded`, which clients would retry in vain: an upgrade does not add
+ * timestamps to past changes.
+ */
 const NO_TIMES: StoreRefusal = {
   code: "invalid",
   message:
@@ -26,7 +29,7 @@ export class ChangeHistory {
     const { versions, revision } = this.#state;
     if (!hasFeature(this.#state, "mvcc")) return { code: "notUpgraded" };
     const { cursor, isOldestFirst } = selection;
-    // The list would go on after a gap.
+    // A compaction has overtaken the cursor, so continuing would silently skip changes.
     if (isOldestFirst && cursor !== null && cursor.revision < versions.compactRevision) {
       return revisionCompactedRefusal(versions, cursor.revision);
     }
@@ -78,7 +81,10 @@ export class ChangeHistory {
     return { revision, timeMs: this.#timeOf(revision) ?? firstTimed.timeMs };
   }
 
-  /** Null also for a revision without a change, with which a restore and etcd's API begin. */
+  /**
+   * When `revision` was written, or null if that is unknown. A revision without a change has no
+   * time: the first one after a restore, or the one created for etcd's API.
+   */
   #timeOf(revision: number): number | null {
     const { versions } = this.#state;
     const at = versions.changes.placeOf(revision);

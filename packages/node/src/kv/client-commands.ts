@@ -2,7 +2,7 @@ import type { LeaseId, LogEntry, Principal, SessionOperation } from "@quorate/wi
 import { LIMITS } from "@quorate/wire";
 import { TURN_WORK } from "../ports/work.ts";
 import { checkAction } from "./state/authorize.ts";
-import type { Action } from "./access/needs.ts";
+import type { Action } from "./access/required-permissions.ts";
 import type { OwnerId, Rights } from "./access/rights.ts";
 import { NO_OWNER } from "./access/rights.ts";
 import type {
@@ -33,7 +33,7 @@ export class ClientCommands {
   readonly #state: KvState;
   readonly #entry: LogEntry;
   readonly #application: () => HostedApplication;
-  /** Of the current command. Null if it has no valid principal. */
+  /** The rights of the current command's sender. Null if it has no valid principal. */
   #rights: Rights | null = null;
 
   constructor(state: KvState, entry: LogEntry, application: () => HostedApplication) {
@@ -47,7 +47,7 @@ export class ClientCommands {
     return this.#apply(command);
   }
 
-  /** Whether {@link apply} would carry out a change, as far as its sender and its session decide. */
+  /** Whether a change passes the permission and session checks of {@link apply}. */
   admits(command: Change & CommandEnvelope, clusterTimeMs: number): boolean {
     const { session, principal = null } = command;
     this.#rights = this.#resolve(principal);
@@ -58,7 +58,10 @@ export class ClientCommands {
     );
   }
 
-  /** No listed change alters the access state, so each principal is resolved once. */
+  /**
+   * Applies a batch of changes. None of them alters users or roles, so each principal's rights are
+   * resolved only once.
+   */
   applyAll(changes: readonly ListedChange[], lastRevision: number): KvResult {
     const resolved = new Map<Principal | null, Rights | null>();
     const results: KvResult[] = [];
@@ -76,12 +79,18 @@ export class ClientCommands {
     return { kind: "changes", revision: this.#state.revision, results };
   }
 
-  /** Below level 5 a snapshot has no place for owners. */
+  /**
+   * Always null below store level (data format version) 5, whose snapshots cannot record the owners
+   * of sessions and leases.
+   */
   #resolve(principal: Principal | null): Rights | null {
     return hasFeature(this.#state, "access") ? this.#state.access.rightsOf(principal) : null;
   }
 
-  /** Recorded even while authentication is disabled, so that enabling it keeps a user's sessions. */
+  /**
+   * The owner for new sessions and leases. It is recorded even while authentication is disabled, so
+   * that users keep their sessions when it is enabled.
+   */
   get #owner(): OwnerId {
     return this.#rights?.owner ?? NO_OWNER;
   }
@@ -128,7 +137,7 @@ export class ClientCommands {
     return { kind: "refusal", revision: this.#state.revision, refusal };
   }
 
-  /** To everybody else, root included, a session looks as if it did not exist. */
+  /** Whether the session belongs to another user. It is then treated as nonexistent, even for root. */
   #isForeign(sessionId: number): boolean {
     const { access, sessions } = this.#state;
     return access.isAuthEnabled && sessions.ownerOf(sessionId) !== this.#owner;
@@ -163,7 +172,10 @@ export class ClientCommands {
     return changeStore(this.#state, command, this.#entry, this.#owner);
   }
 
-  /** The session keeps a refusal too, or a delayed copy could take effect after a later grant. */
+  /**
+   * Applies a change at most once per session and serial. Refusals are recorded too: otherwise a
+   * delayed duplicate could take effect after the permission is granted.
+   */
   #changeOnce(command: Change, operation: SessionOperation): KvResult {
     const { sessions, revision, clusterTimeMs } = this.#state;
     const { sessionId, serial, ackedBelow } = operation;
@@ -254,7 +266,10 @@ function stepsIn(command: ClientCommand): number {
   return command.kind === "changeAccess" ? TURN_WORK / STEP_WORK : 1;
 }
 
-/** The sender may not consult its session, so whether another copy takes effect is not known. */
+/**
+ * For a write in a session the outcome is `unknown`: an unauthenticated sender may not use the
+ * session, so it cannot learn whether a duplicate of the write takes effect.
+ */
 function unauthenticated({ principal = null, session }: CommandEnvelope): StoreRefusal {
   const outcome = session === null ? "notApplied" : "unknown";
   if (principal?.kind !== "user") return { code: "unauthenticated", outcome };

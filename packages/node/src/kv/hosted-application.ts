@@ -20,15 +20,16 @@ type Fail = (
 ) => ApplicationError;
 
 /**
- * The store's only access to an application. It shares no memory with the application, validates
- * what the application returns, and never calls it again after a failure, unless that was a backup's.
+ * Wraps the application (the user's state machine), and is the store's only access to it. The
+ * wrapper shares no memory with the application and validates what it returns. After a failure the
+ * application is never called again, unless the failure was in a save for a backup.
  *
  * Every method throws {@link ApplicationError}.
  */
 export class HostedApplication {
-  /** The size of its state when that was last saved or loaded. */
+  /** The size of the application's state when it was last saved or loaded. */
   savedBytes = 0;
-  /** Grows whenever its state may have changed. */
+  /** Incremented whenever the application's state may have changed. */
   changeCount = 0;
   readonly #saves = new Set<ApplicationSave>();
   readonly #closed = new AbortController();
@@ -39,7 +40,10 @@ export class HostedApplication {
   /** The index of the command that is being applied. */
   #applyingIndex = 0;
   #failure: ApplicationError | null = null;
-  /** Null if the state has changed since it was computed. */
+  /**
+   * The cached hash of the application's state. Null if the state has changed since the hash was
+   * computed.
+   */
   #hash: string | null = null;
 
   constructor(application: AnyApplication, cost: ApplicationCost = new ApplicationCost()) {
@@ -75,7 +79,10 @@ export class HostedApplication {
     });
   }
 
-  /** What to propose for a command. It does not read the state, so a load may be under way. */
+  /**
+   * Lets a typed application validate a command, and returns the bytes to propose. Does not read
+   * the state, so it may be called during a load.
+   */
   screen(command: Uint8Array): Uint8Array {
     const application = this.#application as {
       [SCREEN_COMMAND]?: (call: Uint8Array) => Uint8Array;
@@ -147,14 +154,15 @@ export class HostedApplication {
     const source = new AbortController();
     const feed = this.#feed(chunks, new TimeSlice(clock), source);
     try {
-      // Without `return`, so that chunks that the application leaves unread are noticed.
+      // The iterator has no `return` method, so the application cannot close `feed`, and the next
+      // line detects any unread chunks.
       await this.#consume({ [Symbol.asyncIterator]: () => ({ next: () => feed.next() }) });
       if ((await feed.next()).done !== true) this.#fail("load", "returned before the last chunk");
     } catch (cause) {
       if (!source.signal.aborted) this.#fail("load", `threw ${describe(cause)}`, { cause });
     }
     await feed.return();
-    // The application may have swallowed it.
+    // Rethrow any error from reading the chunks, because the application may have swallowed it.
     source.signal.throwIfAborted();
     this.#throwIfFailed();
   }
@@ -198,15 +206,19 @@ export class HostedApplication {
   }
 
   /**
-   * 16 hexadecimal digits, after `N:` with a `hashVersion`. Null without a `hash` method, or if
-   * hashing for status requests has used up its share of the node's time.
+   * The hash of the application's state: 16 hexadecimal digits, prefixed with `N:` if the
+   * application has `hashVersion` N. Null without a `hash` method, or if hashing for status
+   * requests has exhausted its time budget.
    */
   hash(): string | null {
     if (this.hasHash) this.#hash ??= this.#cost.rationHash("status", () => this.#computeHash());
     return this.#hash;
   }
 
-  /** Like {@link hash}, for the members' comparison. Unless one is due, it returns only a known hash. */
+  /**
+   * Like {@link hash}, for the periodic comparison of the members' states. Unless `isDue`, it
+   * computes nothing and returns the cached hash, if any.
+   */
   hashForCheck(isDue: boolean): string | null {
     if (isDue) this.#hash ??= this.#cost.rationHash("check", () => this.#computeHash());
     return this.#hash;
@@ -247,8 +259,9 @@ export class HostedApplication {
 }
 
 /**
- * With both methods, `save` decides: a streaming subclass inherits a `load`, and a plain application
- * may have a `loadChunks` for its own purposes.
+ * Whether to load the state with `loadChunks` instead of `load`. If the application has both,
+ * `loadChunks` is used only if `save` is a generator: a streaming subclass may inherit a `load`,
+ * and a plain application may have an unrelated method named `loadChunks`.
  */
 export function loadsChunks(application: object): application is StreamingApplication {
   const { save, load, loadChunks } = application as Record<string, unknown>;
@@ -265,10 +278,13 @@ function unpooledCopy(bytes: Uint8Array): Buffer {
   return Buffer.from(new Uint8Array(bytes).buffer);
 }
 
-/** Null for anything else than an iterable of chunks, as far as its type tells. */
+/**
+ * An iterator over the chunks that `save` returned, or null if `state` is not an iterable of
+ * chunks. The items are not checked.
+ */
 function iteratorOf(state: unknown): ChunkIterator | null {
   if (typeof state !== "object" || state === null || ArrayBuffer.isView(state)) return null;
-  // It may be the application's own list, which later commands change.
+  // Copy the array: it may be the application's own, which later commands modify.
   if (Array.isArray(state)) return state.slice().values();
   const iterable = state as Partial<Iterable<unknown> & AsyncIterable<unknown>>;
   return iterable[Symbol.asyncIterator]?.() ?? iterable[Symbol.iterator]?.() ?? null;

@@ -14,7 +14,7 @@ import { workOfBytes } from "../ports/work.ts";
 import { assert } from "../raft/index.ts";
 import type { AccessState } from "./access/access-state.ts";
 import { checkAction } from "./state/authorize.ts";
-import type { Action } from "./access/needs.ts";
+import type { Action } from "./access/required-permissions.ts";
 import type { OwnerId, Rights } from "./access/rights.ts";
 import { ChangeHistory } from "./change-history.ts";
 import { ClientCommands } from "./client-commands.ts";
@@ -47,8 +47,8 @@ import { NONE } from "./mvcc/version-table.ts";
 /** Version of the state hash algorithm. Only hashes of the same version can be compared. */
 const HASH_VERSION = 1;
 /**
- * Set in the hash version if a check covers the application. Members without its hash skip such
- * checks. Bits 2 to 6 then hold the application's `hashVersion`.
+ * Flag in the hash version: the state comparison includes the application's hash. Members that lack
+ * that hash skip such comparisons. Bits 2 to 6 then hold the application's `hashVersion`.
  */
 const WITH_APPLICATION = 0x80;
 /**
@@ -57,7 +57,10 @@ const WITH_APPLICATION = 0x80;
  */
 const SWEPT_PER_ENTRY = 16;
 const SWEPT_PER_CHANGE = 3;
-/** The work of an entry that changes nothing, and of sorting and sending one item of a list. */
+/**
+ * CPU costs, in the work units of ports/work.ts: of an entry that changes nothing, and of sorting
+ * and sending one item of a list.
+ */
 const ENTRY_WORK = 20;
 const LISTED_WORK = 20;
 
@@ -130,7 +133,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   /**
    * A hash of the application's state, or null if there is no application or it has no `hash`
-   * method. Also null while a slow one has had its share of the node's time.
+   * method. Also null while a slow `hash` method has exhausted its time budget.
    */
   applicationHash(): string | null {
     return this.#isLoading ? null : (this.#application?.hash() ?? null);
@@ -141,7 +144,10 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#application?.hasHash === true ? this.#application.hashVersion : null;
   }
 
-  /** The checks up to `index` were made long ago, so they do not hash the application again. */
+  /**
+   * Marks the entries up to `index` as a replay. Their state comparisons were made long ago, so
+   * they do not hash the application again.
+   */
   replayThrough(index: number): void {
     this.#replayIndex = index;
   }
@@ -154,7 +160,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
     const { end } = state.versions.changes;
     const result = this.#applyCommand(entry);
     assert(!state.isStaging, "an entry has not made the writes that were staged for it");
-    // At level 1, as in 0.1, the store keeps only the newest values.
+    // At store level (data format version) 1, as in release 0.1, the store keeps only the newest
+    // values.
     if (!hasFeature(state, "mvcc") && state.revision > revision) {
       state.versions.compact(state.revision);
     }
@@ -166,13 +173,13 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   /**
    * For the replay of an archive: the entry that reaches `revision` skips its remaining changes and
-   * expiries. The store is then fit only to be saved.
+   * lease expiries. Afterwards the store may only be saved, not used further.
    */
   stopAt(revision: number): void {
     this.#lastRevision = revision;
   }
 
-  /** @param partWork Smaller parts let a test reach every pause. */
+  /** @param partWork The work budget of one call. Tests pass a small one to reach every yield point. */
   prepare(entry: LogEntry, partWork?: number): boolean {
     return this.#split.prepare(entry, this.#heldFrom, partWork);
   }
@@ -181,7 +188,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#split.hashBeforeEntry !== null;
   }
 
-  /** Includes the work of reads, and of the application. */
+  /** The work units spent so far, including those of reads and of the application. */
   get work(): number {
     return this.#state.versions.work + this.applicationCost.work;
   }
@@ -300,12 +307,15 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return new RangeView(this.#state.versions, this.revision, listener);
   }
 
-  /** For the estimate of one reply. */
+  /** Creates an estimator for the size of one reply. */
   replySize(): ReplySize {
     return new ReplySize(this.#state);
   }
 
-  /** For the estimate of one write. It may scan keys for `scanWork`, to find the size of their values. */
+  /**
+   * Creates an estimator for the CPU cost of one write. It may spend up to `scanWork` work units on
+   * scanning keys, to find the size of their values.
+   */
   workEstimate(scanWork = 0): WorkEstimate {
     return new WorkEstimate(this.#state, scanWork);
   }
@@ -361,7 +371,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return versions.keyOf(versions.changes.versionAt(position));
   }
 
-  /** The `digestOf` the key of the change at `position`. */
+  /** The digest (see `digestOf`) of the key that was changed at `position`. */
   changedDigestAt(position: number): number {
     const { versions } = this.#state;
     return versions.keyDigestOf(versions.changes.versionAt(position));
@@ -423,7 +433,10 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return checkAction(this.#state, rights, action);
   }
 
-  /** The most recent epochs, oldest first. The array is replaced whenever they change. */
+  /**
+   * The most recent epochs (each leader's random marker, for detecting diverged histories), oldest
+   * first. The array is replaced whenever they change.
+   */
   get epochs(): readonly Epoch[] {
     return this.#state.epochs;
   }
@@ -438,12 +451,18 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#state.versions.compactRevision;
   }
 
-  /** The compaction that etcd's clients can know of. Those since, up to {@link compactRevision}, were automatic. */
+  /**
+   * The revision of the last compaction that etcd's clients can know of. Later compactions, up to
+   * {@link compactRevision}, were automatic.
+   */
   get requestedCompaction(): number {
     return this.#state.versions.compactedDeletes.since;
   }
 
-  /** Valid until a snapshot is restored. */
+  /**
+   * Creates a check of whether a watched range was unchanged during compacted revisions. Valid
+   * until a snapshot is restored.
+   */
   idleRange(range: WatchedRange): IdleRange {
     return new IdleRange(this.#state.versions, range);
   }
@@ -467,7 +486,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#state.versions;
   }
 
-  /** Keys and values, current and old. A delete does not change it. */
+  /** Total size of the keys and values, current and old. A delete does not change this total. */
   get usedBytes(): number {
     const { payloadBytes, oldVersionBytes, deletionBytes } = this.#state.versions;
     return payloadBytes + oldVersionBytes - deletionBytes;
@@ -490,7 +509,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#state.sessions.count;
   }
 
-  /** The replies that sessions store beyond the few that each may always have. */
+  /** The number of replies that sessions store beyond each session's guaranteed minimum. */
   get extraReplies(): number {
     return this.#state.sessions.extraReplies;
   }
@@ -526,7 +545,10 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#split.hashBeforeEntry ?? this.viewHash();
   }
 
-  /** The hash of a {@link view} taken now. That of a whole one differs only while an entry is partly applied. */
+  /**
+   * The hash of a {@link view} taken now. For `"whole"`, it differs from {@link stateHash} only
+   * while an entry is partly applied.
+   */
   viewHash(content: SnapshotContent = "whole"): string {
     return this.#state.digest(content);
   }
@@ -610,7 +632,10 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return isEqual ? { ...result, isConfirmed: true } : { ...result, difference: localCheck };
   }
 
-  /** A check of the store alone would clear an alarm about the application, so it is all or nothing. */
+  /**
+   * The hash for the members' state comparison, or null if the application's hash is unavailable. A
+   * match of the store's hash alone would wrongly clear an alarm about diverged application state.
+   */
   #checkAt(index: number): StateCheck | null {
     const storeHash = this.#state.digest();
     const application = this.#application;

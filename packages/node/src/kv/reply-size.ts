@@ -4,10 +4,13 @@ import type { KvState } from "./state/kv-state.ts";
 import { isOneKey, visitRange } from "./mvcc/key-range.ts";
 import { checkRevision } from "./mvcc/revision-check.ts";
 
-/** The objects of one record in a reply, besides its key and value. */
+/** The heap overhead of one record in a reply, besides its key and value. */
 export const RECORD_BYTES = 384;
 
-/** An estimate must cost far less than the request, so a longer range counts as the whole store. */
+/**
+ * The most keys that an estimate scans, because it must cost far less than the request. A longer
+ * range is assumed to cover the whole store.
+ */
 const SCANNED_MAX = 256;
 
 const REPLY_MAX_BYTES: number =
@@ -25,7 +28,10 @@ export class ReplySize {
     this.#state = state;
   }
 
-  /** Of the larger branch. It misses what the transaction, or a write ahead of it, will add. */
+  /**
+   * The reply size of the transaction's larger branch. Ignores data that the transaction itself, or
+   * an earlier pending write, will add.
+   */
   ofTransaction({ success, failure }: Transaction): number {
     return Math.min(REPLY_MAX_BYTES, Math.max(this.#ofBranch(success), this.#ofBranch(failure)));
   }

@@ -12,14 +12,17 @@ import { TransactionRun } from "./transaction/transaction-run.ts";
 
 const PART_WORK = TURN_WORK / 4;
 const SWEPT_PER_STEP = 64;
-/** The work of writing a long key. Writes that fit into one part are not staged. */
+/**
+ * The CPU cost of writing a long key, in work units (ports/work.ts). Writes that exceed the budget
+ * of one part are staged: made incrementally, and hidden from readers until all are done.
+ */
 const WRITE_WORK = 200;
 
 interface PreparedEntry {
   readonly entry: LogEntry;
   readonly command: DecodedCommand;
   readonly run: TransactionRun | null;
-  /** Whether it has been decided if its writes are staged. */
+  /** Whether the decision to stage the entry's writes, or not to, has been made. */
   isDecided?: boolean;
 }
 
@@ -32,7 +35,7 @@ interface PreparedEntry {
 export class SplitWork {
   readonly #state: KvState;
   readonly #commandsOf: (entry: LogEntry) => ClientCommands;
-  /** Compacted changes that applied entries have left to free. */
+  /** The number of compacted changes that are still to be freed on behalf of applied entries. */
   #sweepDue = 0;
   #expiry: { readonly hashBefore: string; readonly due: Iterator<Lease> } | null = null;
   /** The expired lease whose keys are being deleted. */
@@ -99,7 +102,10 @@ export class SplitWork {
     }
   }
 
-  /** The run is dropped if applying the entry finds that its sender or its session forbids it. */
+  /**
+   * Decodes the entry, and creates a run to evaluate its transaction in advance. The run is
+   * discarded if the permission or session check fails when the entry is applied.
+   */
   #begin(entry: LogEntry, partWork: number): PreparedEntry {
     const state = this.#state;
     const command = decodeCommand(entry.data);

@@ -22,12 +22,13 @@ export interface AppliedChange {
   readonly reply: KvResult;
 }
 
-/** A transaction, and its run if that was evaluated before its entry is applied. */
+/** A transaction, with its `TransactionRun` if evaluation began before its log entry was applied. */
 export type PreparedTransaction = TransactionChange & { readonly run?: TransactionRun };
 
 /**
- * Where a transaction would start if it were applied next. A duplicate in a session reads the store
- * as the original did. Returns null if there is nothing to evaluate.
+ * The revision and time at which a transaction would be evaluated if it were applied next. A retry
+ * in a session is evaluated at the same revision as the original. Returns null if there is nothing
+ * to evaluate.
  */
 export function findRunStart(
   state: KvState,
@@ -174,7 +175,8 @@ function transact(
   at: EntryId,
 ): AppliedChange | StoreRefusal {
   const start = { revision: state.revision, clusterTimeMs: state.clusterTimeMs, isRepeat: false };
-  // A prepared run may have staged its writes.
+  // Skip the fast path if the transaction was evaluated in advance, because some of its writes may
+  // already have been made.
   const direct =
     command.run === undefined ? applyConditionalWrite(state, command.transaction) : null;
   const outcome = direct ?? reuseOrCreateRun(state, command, start).finish();

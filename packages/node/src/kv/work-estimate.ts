@@ -17,32 +17,44 @@ import { NONE } from "./mvcc/version-table.ts";
 import { findRunStart } from "./store-change.ts";
 import { LEGACY_LIMITS, FREE_SCANS } from "./transaction/transaction-limits.ts";
 
-/* In the units of ports/work.ts. docs/reference/store.md quotes the first two. */
+/*
+ * CPU costs, in the work units of ports/work.ts. docs/reference/store.md quotes `STEP_WORK` and
+ * `KEY_WORK`.
+ */
 const STEP_WORK = 100;
 /** Visiting an existing key and the deleted ones around it, and sorting it by a revision. */
 const KEY_WORK = 10;
 const DELETED_KEY_WORK = 60;
 const COMPARED_BYTES_PER_WORK = 512;
-/** Keeping a value is 20 times faster than this, but it changes the store and so cannot pause. */
+/**
+ * For a put with `ignoreValue`, which copies the current value. The copy is 20 times faster than
+ * this, but is overcharged because it changes the store and so cannot yield.
+ */
 const KEPT_BYTES_PER_WORK = 4;
 
 const ONE_KEY: Extent = { leaves: 0, slots: 1, existing: 1 };
 const ALL_KEYS: KeyRange = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 
 /**
- * An upper bound on the work of applying one write to the store as it is now. It leaves out what is
- * done only once for each change that was written: the first scan of a deleted key, and the first walk
- * through a key's history. Only a leader uses it, so it is no part of the replicated state.
+ * An upper bound on the work of applying one write to the store as it is now. It omits one-time
+ * costs whose results are cached: the first scan of a deleted key, and the first walk through a
+ * key's history. Only a leader uses the estimate, so it is not part of the replicated state.
  */
 export class WorkEstimate {
   readonly #state: KvState;
   readonly #scanEndWork: number;
   /** The revision that the transaction starts from. */
   #revision = 0;
-  /* A transaction stops at these limits, so they hold for the sum of its steps. */
+  /*
+   * The remaining budgets of scanned and deleted keys. A transaction stops when they run out, so
+   * they bound the sum of its steps.
+   */
   #keysLeft: number = LIMITS.scannedKeys.value;
   #deletesLeft: number;
-  /** The work of those keys. It is not part of any branch's. */
+  /**
+   * The work of the keys deducted from `#keysLeft`. It is counted for the whole transaction, not
+   * per branch.
+   */
   #keyWork = 0;
   #writtenBytes = 0;
   readonly #hasLargeDeletes: boolean;

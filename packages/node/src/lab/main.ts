@@ -45,8 +45,8 @@ try {
 }
 
 /**
- * Checks the module of `quorate up --app`. The module may print or leave timers running, so this sends
- * a fault to the parent process, and exits.
+ * Checks the module of `quorate up --app`. The module may print or leave timers running, so this
+ * reports any error to the parent process over IPC, and exits explicitly.
  */
 async function checkApp(path: string, mayRun: boolean): Promise<never> {
   try {
@@ -94,7 +94,7 @@ async function examineData(
     if (error instanceof StorageError) return { refusal: toErrorRecord(error) };
     throw error;
   } finally {
-    // The command removes it too, unless it was killed.
+    // The parent `quorate` command also removes the scratch directory, but cannot if it was killed.
     rmSync(scratch, { recursive: true, force: true });
   }
 }

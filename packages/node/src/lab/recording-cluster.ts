@@ -12,11 +12,14 @@ import type { SimulatedCue, SimulatedPage } from "./replay/simulated-cue.ts";
 interface Trace {
   readonly bootId: string;
   readonly cells: Cells;
-  /** Null once it has been handed out. */
+  /** Null once the checkpoint has been included in a trace page. */
   checkpoint: object | null;
 }
 
-/** A simulated cluster with plain elections, which records its traces and faults for the player. */
+/**
+ * A simulated cluster without pre-vote (`plainElections`), which records its traces and injected
+ * faults as cues (events) for the CLI's playback.
+ */
 export class RecordingCluster extends Cluster {
   readonly #traces: ReadonlyMap<NodeId, Trace>;
   readonly #cues: SimulatedCue[] = [];
@@ -32,7 +35,7 @@ export class RecordingCluster extends Cluster {
     this.#traces = traces;
   }
 
-  /** What has happened since the last call. */
+  /** Returns the playback events recorded since the last call. */
   takeCues(): SimulatedCue[] {
     this.#readTraces();
     return this.#cues.splice(0);
@@ -53,7 +56,10 @@ export class RecordingCluster extends Cluster {
     super.heal();
   }
 
-  /** Gives up after losing in a term that was new to every node. */
+  /**
+   * Starts elections at `id` until it wins, or has lost one in a term above every node's term at
+   * the call. Returns whether it won.
+   */
   override campaign(id: NodeId): boolean {
     const term = Math.max(...this.ids.map((one) => this.core(one).currentTerm));
     while (this.core(id).currentTerm <= term && this.core(id).role !== "leader") {
@@ -105,7 +111,7 @@ function recordingCoreClass(
   return class extends Core {
     constructor(...given: ConstructorParameters<typeof RaftCore>) {
       const cells: Cells = [];
-      // The player needs only the order of the inputs.
+      // Playback needs only the order of the inputs, so a counter serves as the time.
       const stamp = (): void => void cells.push("time", (inputs += 1), END);
       super({ cells, atRest: () => undefined, beforeTick: stamp, beforeInput: stamp }, ...given);
       this.recordState();

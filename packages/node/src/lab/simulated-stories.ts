@@ -13,7 +13,10 @@ import { describeLog, RecordingCluster } from "./recording-cluster.ts";
 import type { MissingRule } from "./replay/flawed-core.ts";
 import type { SimulatedCue } from "./replay/simulated-cue.ts";
 
-/** The state of all nodes at one moment. The CLI narrates and checks it. */
+/**
+ * The state of all nodes at one point of a story (a scripted teaching scenario). The CLI describes
+ * and checks this state.
+ */
 type Scene = (Pick<NodeStatus, "nodeId" | "role" | "currentTerm" | "leaderId" | "commitIndex"> & {
   readonly isUp: boolean;
   readonly entries: readonly DescribedEntry[];
@@ -67,7 +70,8 @@ const STORIES: Readonly<Record<string, SimulatedStory>> = {
       cluster.crash("n1");
       cluster.restart("n1");
       if (cluster instanceof RecordingCluster) {
-        // The live view knows an entry by its index and term, which two leaders' writes would share.
+        // A recorded run omits the writes: the live view identifies an entry by its index and term,
+        // which the two leaders' entries would share.
         for (const id of ["n1", "n2"]) cluster.step(id, (core) => core.expireTimer());
         cluster.settle();
       } else {

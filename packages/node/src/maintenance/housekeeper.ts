@@ -16,7 +16,10 @@ import type { RaftView } from "../raft/index.ts";
 import type { ClusterClock } from "../service/writes/cluster-clock.ts";
 import { type HistoryLimit, RevisionRetention } from "./revision-retention.ts";
 
-/** Narrow, because the simulator also runs a housekeeper on a node without connections. */
+/**
+ * Only the parts of a node that are needed, because the simulator also runs a housekeeper on a node
+ * without connections.
+ */
 interface Dependencies {
   readonly config: Pick<EffectiveConfig, "storeLimits">;
   readonly store: KvStateMachine;
@@ -32,8 +35,8 @@ interface Dependencies {
 /** Interval at which a leader checks for maintenance work. */
 const CHECK_INTERVAL_MS = 250;
 /**
- * Interval at which a leader proposes a timestamp while there are leases, for its successor to
- * continue from.
+ * Interval at which a leader proposes a timestamp while there are leases, so that the next leader
+ * can resume the cluster clock from a recent value.
  */
 const TIMESTAMP_INTERVAL_MS = 1000;
 /**
@@ -44,8 +47,9 @@ const SAMPLE_ENTRIES = 64;
 
 /**
  * A leader's background work, proposed through the log so that every member does the same. It
- * upgrades the store to the level that all members support, expires leases, compacts history, and
- * has the members compare their state hashes. An idle cluster without leases writes nothing.
+ * raises the store level (data format version) to the highest that all members support, expires
+ * leases, compacts history, and has the members compare their state hashes. An idle cluster without
+ * leases writes nothing.
  */
 export class Housekeeper implements DriverObserver<KvResult> {
   readonly #node: Dependencies;
@@ -57,7 +61,10 @@ export class Housekeeper implements DriverObserver<KvResult> {
   #isSweeping = false;
   #lastMaintainMs = 0;
   #checkedRevision = 0;
-  /** The last term in which this node proposed an epoch that was not rejected. */
+  /**
+   * The last term in which this node proposed an epoch (a leader's random marker, for detecting
+   * diverged histories) that was not rejected.
+   */
   #epochTerm = 0;
   #applicationChecksDue = 0;
   /** The cluster time of the application's last command. */
@@ -70,13 +77,14 @@ export class Housekeeper implements DriverObserver<KvResult> {
   constructor(node: Dependencies) {
     this.#node = node;
     this.#retention = new RevisionRetention(node.store, node.config.storeLimits, node.clock);
-    // A write can arrive between an election, or the end of a disk stall, and the next step.
+    // The epoch must precede a term's writes, but a write can arrive after an election or a disk
+    // stall, before the next `onStep`.
     node.proposer.beforeCommand = (term) => {
       if (this.#needsEpoch(term)) this.#beginEpoch(term);
     };
   }
 
-  /** Null unless this node, as the leader, has kept less history than `history-ms`. */
+  /** The limit that made this node, as the leader, keep less history than `history-ms`, or null. */
   get historyShortenedBy(): HistoryLimit | null {
     return this.#retention.shortenedBy;
   }
@@ -101,7 +109,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
     const { store } = this.#node;
     if (this.#needsEpoch(after.currentTerm)) this.#beginEpoch(after.currentTerm);
     else if (store.level < NEWEST_LEVEL) this.#upgrade(after);
-    // The API answers nothing at revision 0, so this must not wait for the next check.
+    // The etcd API serves no requests at revision 0, so do not wait for the next periodic check.
     if (store.revision === 0) this.#markEtcdApi();
     this.#timer ??= this.#node.clock.after(CHECK_INTERVAL_MS, () => this.#check());
   }
@@ -127,8 +135,8 @@ export class Housekeeper implements DriverObserver<KvResult> {
   }
 
   /**
-   * An expensive state hash is computed once per period, and a slower member's period may be twice
-   * as long.
+   * Whether all members have had time to hash the application since its last command. An expensive
+   * hash is computed once per period, and a slower member's period may be twice as long.
    */
   #haveMembersHashed(): boolean {
     const { lastCheck, clusterTimeMs, applicationCost } = this.#node.store;
@@ -138,8 +146,9 @@ export class Housekeeper implements DriverObserver<KvResult> {
   }
 
   /**
-   * While one entry takes many steps to apply, as a large delete does, a keep-alive may get no reply.
-   * Its client may then send no other, so that time must count as an outage.
+   * While one entry takes many steps to apply, as a large delete does, a lease keep-alive may get
+   * no reply, and its client may send no further keep-alives. The cluster clock must therefore
+   * treat that time as an outage.
    */
   #isServingWrites({ lastApplied, snapshotIndex }: RaftView): boolean {
     const isApplying = Math.max(this.#appliedIndex, snapshotIndex) < lastApplied;
@@ -151,12 +160,16 @@ export class Housekeeper implements DriverObserver<KvResult> {
     if (origin === null || this.#isProposing || hold?.isHeld === true) return;
     // Until a leader has applied its log, its store may look like that of a new cluster.
     if ((hold?.heldLevel ?? 0) > 0 && this.#appliedTerm < currentTerm) return;
-    // If the cluster has an origin, every member runs a release that supports level 2.
+    // If the cluster has an origin (the unique id of its history), every member runs a release that
+    // supports level 2.
     const level = Math.max(2, roster.supportedLevel());
     if (level > store.level) this.#propose({ kind: "upgrade", level });
   }
 
-  /** Recorded in the store, so that a leader that cannot reach the member still keeps its history. */
+  /**
+   * Records in the store whether any member serves etcd's API, so that even a leader that cannot
+   * reach that member keeps the history that etcd's clients need.
+   */
   #markEtcdApi(): void {
     const { store, roster } = this.#node;
     if (!hasFeature(store, "etcdApi") || this.#isProposing) return;
@@ -181,7 +194,8 @@ export class Housekeeper implements DriverObserver<KvResult> {
   #check(): void {
     const { clock, store, clusterClock } = this.#node;
     this.#timer = clock.after(CHECK_INTERVAL_MS, () => this.#check());
-    // An idle leader may take no step for a long time, which the clock would mistake for a freeze.
+    // An idle leader may take no Raft step for a long time, which the cluster clock would mistake
+    // for a paused process.
     const view = this.#view;
     if (view !== null) clusterClock.onStep(view, view, this.#isServingWrites(view));
     this.#retention.sample();

@@ -21,8 +21,9 @@ interface Sample {
 }
 
 /**
- * Decides how much history a leader keeps (decision 50). A revision stays for `history-ms`, unless
- * the puts since then exceed the size of the keys by a margin, or the quota needs its space.
+ * Decides how much history a leader keeps (decision 50). A revision is kept for `history-ms`. It is
+ * compacted earlier if the total size of later puts exceeds the size of the current data by a
+ * margin, or if the store would exceed its quota.
  */
 export class RevisionRetention {
   readonly #store: KvStateMachine;
@@ -42,7 +43,7 @@ export class RevisionRetention {
     this.#clock = clock;
   }
 
-  /** The limit for which this node has compacted revisions that `history-ms` would still keep. */
+  /** The limit that made this node compact revisions that `history-ms` would still keep, or null. */
   get shortenedBy(): HistoryLimit | null {
     const cut = this.#lastCut;
     const { historyMs } = this.#limits;
@@ -94,13 +95,17 @@ export class RevisionRetention {
 
   #oldestByMargin(): number {
     const { payloadBytes, keyCount, oldVersions: old } = this.#store;
-    // Neither `history-bytes` nor the quota counts the overhead of versions, so some bound must stay.
+    // Neither `history-bytes` nor the quota counts per-version overhead, so a margin applies even
+    // if `history-bytes` is set.
     const marginBytes = this.#hasBytesLimit ? this.#limits.maxBytes : this.#defaultMarginBytes;
     const keysBytes = payloadBytes + keyCount * VERSION_BYTES;
     return this.#beyondMargin.revisionAfter(old, old.putBytes - keysBytes - marginBytes);
   }
 
-  /** A little history is exempt, and so are the last few puts: a delete in a full store can be undone too. */
+  /**
+   * The oldest revision that the quota allows keeping. A little history and the last few puts are
+   * always kept, so that a delete can be undone even in a full store.
+   */
   #oldestByQuota(): number {
     const { usedBytes, payloadBytes, oldVersions: old } = this.#store;
     const { maxBytes } = this.#limits;
@@ -108,15 +113,17 @@ export class RevisionRetention {
     const excessBytes = usedBytes - Math.max(maxBytes, payloadBytes + exemptBytes);
     if (excessBytes <= 0) return 0;
     return Math.min(
-      // What a revision has replaced is freed only with the revision itself.
+      // Plus one, because the versions that a revision replaced are freed only when that revision
+      // itself is compacted.
       this.#beyondQuota.revisionAfter(old, excessBytes) + 1,
       this.#beforeLastPuts.revisionAfter(old, old.putBytes - exemptBytes),
     );
   }
 
   /**
-   * Without `history-bytes`, this limits only revisions older than `history-ms`. Otherwise
-   * `history-revisions` would keep a mass delete for good.
+   * The oldest revision that `history-bytes` allows keeping. If that setting is absent, a default
+   * limit applies, but only to revisions older than `history-ms`. Without the default,
+   * `history-revisions` could keep the values of a mass delete forever.
    */
   #oldestByBytesLimit(): number {
     const { servesEtcd, compactRevision, oldVersions: old } = this.#store;
@@ -137,7 +144,7 @@ function replacedBytesOf(store: OldVersions, version: number): number {
 
 function freedBytesOf(store: OldVersions, version: number): number {
   const older = store.olderOf(version);
-  // A deletion that a put has followed is freed with that put's change.
+  // If the key was put again after its deletion, the tombstone is freed with that put instead.
   const isGone = store.isDeletion(version) && store.isNewest(version);
   return (older === NONE ? 0 : store.bytesOf(older)) + (isGone ? store.bytesOf(version) : 0);
 }
@@ -161,7 +168,10 @@ interface Scan {
  */
 class CutoffFinder {
   readonly #sizeOf: SizeOf;
-  /** The next call continues it, unless the sweep has moved, or a snapshot has replaced the store. */
+  /**
+   * A partial scan for the next call to continue, unless changes have been freed since, or a
+   * snapshot has replaced the store.
+   */
   readonly #unfinished = new WeakMap<OldVersions, Scan>();
 
   constructor(sizeOf: SizeOf) {

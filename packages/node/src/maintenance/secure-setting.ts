@@ -7,7 +7,10 @@ import type { ServiceDependencies } from "../service/member-parts.ts";
 
 const CHANGES: readonly AccessChange[] = [{ kind: "requireTls" }, { kind: "enableAuth" }];
 
-/** A leader with the setting `secure` commits it, so that members without the setting enforce it too. */
+/**
+ * A leader with the setting `secure` commits an entry that requires TLS and enables authentication,
+ * so that members without the setting enforce both too.
+ */
 export class SecureSetting implements DriverObserver<KvResult> {
   readonly #node: ServiceDependencies;
   #isProposing = false;

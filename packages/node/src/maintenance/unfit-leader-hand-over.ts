@@ -3,7 +3,10 @@ import type { Forwarder } from "../service/forwarding/forwarder.ts";
 import type { ServiceDependencies } from "../service/member-parts.ts";
 import type { RequestContext } from "../service/request-context.ts";
 
-/** Longer than the storage's retry, so that a brief shortage causes no election. */
+/**
+ * Longer than the storage's retry interval, so that a brief shortage of disk space causes no
+ * election.
+ */
 const ATTEMPT_INTERVAL_MS = 1000;
 
 interface Dependencies extends ServiceDependencies {
@@ -11,12 +14,14 @@ interface Dependencies extends ServiceDependencies {
 }
 
 /**
- * Transfers leadership to a voter that can write, away from a full disk or from an application that is
- * loading a snapshot. Such a member has the whole log and can be elected, but serves nothing.
+ * Transfers leadership to a voter that can write, if this leader's disk is full or its application
+ * is loading a snapshot. Such a member has the whole log and can be elected, but cannot serve
+ * clients.
  *
- * The core yields only if a write of the log hangs. But a checkpoint or a snapshot can be the first
- * to find the disk full. The leader then refuses writes, so none ever hangs. If every voter is full,
- * the leader stays: it still serves reads, and an election might not fit on the disks.
+ * The Raft core gives up leadership only if a log write hangs. But a checkpoint or a snapshot can
+ * be the first to find the disk full. The leader then refuses writes, so no log write ever hangs.
+ * If every voter's disk is full, the leader stays: it still serves reads, and the voters might be
+ * unable to persist an election.
  */
 export class UnfitLeaderHandOver {
   readonly #node: Dependencies;
@@ -28,7 +33,8 @@ export class UnfitLeaderHandOver {
   constructor(node: Dependencies) {
     const { nodeId: name, address } = node.identity;
     this.#node = node;
-    // A member vouches for the caller of a forwarded request, and an anonymous one gets no status.
+    // Ask as the admin, because an anonymous caller gets no status. Peers trust the principal that
+    // a member attaches to a forwarded request.
     const principal = { kind: "admin" } as const;
     this.#context = {
       caller: { name, address, isEncrypted: true, principal, node: null, via: null },
@@ -66,7 +72,8 @@ export class UnfitLeaderHandOver {
     const { forwarder, driver } = this.#node;
     if (!this.#isNeeded()) return forwarder.release(this.#context);
     const { peers, configuration, transferTarget } = driver.view();
-    // The next voter would lose its turn, because a second transfer is refused.
+    // Wait for the transfer in progress. A second transfer would be refused, and the rotation would
+    // skip that voter.
     if (transferTarget !== null) return;
     const voters = peers.filter(
       ({ id, recentlyActive }) => recentlyActive && configuration.voters.includes(id),

@@ -21,7 +21,10 @@ export class Acknowledgements {
     return { ...this.#getOrCreate(id) };
   }
 
-  /** Only messages that wait for the sender's disk count, so a crash never looks like a loss. */
+  /**
+   * Records what a message acknowledges. Only messages that are sent after the sender's state is
+   * durable count, so an ordinary crash never looks like data loss.
+   */
   note(from: NodeId, message: RaftMessage, own: LiveView): void {
     const { term } = message;
     if (message.type === "AppendEntriesReply") {
@@ -63,8 +66,9 @@ export class Acknowledgements {
 }
 
 /**
- * What a member that is at `now` has lost since it acknowledged `before`, or null. The leader of a
- * later term may have removed entries, unless they were committed (Raft §5.3).
+ * Describes the durable state that a member has lost, or returns null. Compares its current term,
+ * vote and log position (`now`) with what it acknowledged earlier (`before`). The leader of a later
+ * term may have removed entries, unless they were committed (Raft §5.3).
  */
 export function describeLoss(before: Acknowledged, now: Standing): string | null {
   if (now.term < before.term) return `it had reached term ${before.term}, and is in ${now.term}`;

@@ -17,12 +17,12 @@ export type AddressCheckResult =
 
 export interface AddressCheckInput {
   readonly answer: ProbeResult;
-  /** The member's identity when it was last admitted, or null if it never was. */
+  /** The identity of the member's process when it last passed a handshake, or null if it never has. */
   readonly known: PeerStart | null;
   readonly force: boolean;
   /**
-   * Whether the members can already distinguish another lineage's data from their own. Until then,
-   * a server must show that it has no data before it is added.
+   * Whether the cluster has an origin: a unique id by which members tell another cluster's data
+   * from their own. Until then, a server must show that it has no data before it is added.
    */
   readonly hasOrigin: boolean;
 }

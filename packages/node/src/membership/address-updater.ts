@@ -27,7 +27,10 @@ interface Mismatch {
    */
   failingSinceMs: number | null;
   nextCheckMs: number;
-  /** The update only has to wait for another change, so the probes need not be repeated. */
+  /**
+   * Whether probes have confirmed the move. The update is only waiting for another membership
+   * change, so the probes need not be repeated.
+   */
   isConfirmed?: boolean;
 }
 
@@ -60,7 +63,10 @@ export class AddressUpdater {
     for (const id of allMembers(view.configuration)) this.#poll(id, view, nowMs);
   }
 
-  /** An operator may set an address ahead of a move. It stays until that member restarts. */
+  /**
+   * An operator may set a member's address before the member moves. That address is not overwritten
+   * until the member restarts.
+   */
   #keepChosenAddresses(before: RaftView, view: RaftView): void {
     const { roster } = this.#node;
     const members = allMembers(view.configuration);
@@ -105,8 +111,10 @@ export class AddressUpdater {
   }
 
   /**
-   * An address that works stays: it may be a name or a proxy that the operator prefers. Both are probed at
-   * the same time, so that a member that pauses does not look as if it had moved.
+   * Whether the member responds at its advertised address but not at its configured one. A
+   * configured address that works is kept: it may be a name or a proxy that the operator prefers.
+   * Both addresses are probed at the same time, so that a member that pauses does not look as if it
+   * had moved.
    */
   async #answersOnlyAt(id: NodeId, advertised: string, current: string | null): Promise<boolean> {
     const { probe, transport } = this.#node;

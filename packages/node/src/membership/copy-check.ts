@@ -5,7 +5,10 @@ import { Acknowledgements, describeLoss } from "./acknowledgements.ts";
 import { readRefusedCopy, writeRefusedCopy } from "./copy-records.ts";
 import type { Replica } from "./replica.ts";
 
-/** Time for a restarted peer to contact the other members, any of which may know that it is a copy. */
+/**
+ * Time for a restarted peer to contact the other members, any of which may know that it runs on a
+ * copy of its data directory.
+ */
 const PROBATION_MS = 2000;
 const RETRY_MS = 100;
 
@@ -18,8 +21,8 @@ export class CopyCheck {
   readonly #admission: Admission;
   readonly #acknowledgements: Acknowledgements;
   /**
-   * Peers that were admitted with a start that is not on record yet. If it turns out to be a copy,
-   * the record must still describe the original.
+   * Restarted peers that were admitted, but whose new boot id is not persisted yet. If such a peer
+   * turns out to run on a copy, the persisted identity must still be that of the original.
    */
   readonly #onProbation = new Set<NodeId>();
 
@@ -36,7 +39,10 @@ export class CopyCheck {
     return this.#acknowledgements.get(id);
   }
 
-  /** Whether `hello` shows less than its sender has acknowledged. */
+  /**
+   * Whether the term, vote or log position in `hello` is behind what its sender has acknowledged,
+   * which means that it lost data.
+   */
   showsLoss({ from, standing }: Hello): boolean {
     return standing !== undefined && describeLoss(this.acknowledgedBy(from), standing) !== null;
   }
@@ -46,7 +52,10 @@ export class CopyCheck {
     if (this.#onProbation.size > 0 && this.#onProbation.delete(from)) this.#recordConnected(from);
   }
 
-  /** Checks a hello that has a member's incarnation, but not the recorded boot id. */
+  /**
+   * Checks a hello that has a member's incarnation (data directory id), but not the recorded boot
+   * id. The sender has either restarted or runs on a copy.
+   */
   async check(hello: Hello): Promise<HelloRefused | null> {
     const { transport, clock } = this.#node;
     const { from, bootId } = hello;
@@ -58,7 +67,8 @@ export class CopyCheck {
         .inboundOf(from)
         .find(({ remoteHello }) => remoteHello.bootId !== bootId);
       if (duplicate === undefined) break;
-      // A connection proves nothing by being open: after a power cut it stays so for a while.
+      // Check that the other process is alive, because its connection stays open for a while after
+      // a power cut.
       if (!(await duplicate.confirmAlive())) continue;
       const { bootId: duplicateBootId, advertiseAddress } = duplicate.remoteHello;
       if (this.#admission.lastStartOf(from)?.bootId === duplicateBootId) {

@@ -1,21 +1,22 @@
 /*
- * What a data directory remembers about copies. The records are rows in the table of peers, under
- * ids that no node can have, so that earlier releases still open the directory
- * (docs/internals/disk-format.md).
+ * Persistent records about nodes that were started from a copy of a data directory (a clone, a
+ * backup or a reverted disk). The records are rows in the table of peers, under ids that no node
+ * can have, so that earlier releases still open the directory (docs/internals/disk-format.md).
  */
 import type { Acknowledged, NodeId } from "@quorate/wire";
 import type { NodeDirectory } from "./replica.ts";
 
 const EXCLUDED_ROW = "(excluded)";
 
-/** The last copy of a member that this node has refused. */
+/** The last process that this node refused for running on a copy of a member's data directory. */
 export interface RefusedCopy {
   readonly bootId: string;
   /** What the member had acknowledged by then. */
   readonly acknowledged: Acknowledged;
   /**
-   * The member's recorded boot number at that time. Until a later boot is recorded, each hello must
-   * report its term and log position. 0 if the original was seen to run a release that cannot.
+   * The member's recorded boot number at the time of the refusal. Until a later boot is recorded,
+   * each hello from the member must report its term and log position. 0 if the original member was
+   * seen to run a release too old to report them.
    */
   readonly bootNumber: number;
 }
@@ -33,7 +34,7 @@ export function writeRefusedCopy(directory: NodeDirectory, id: NodeId, copy: Ref
   directory.rememberPeer(`(copy of ${id})`, { ...row, bootId: copy.bootId }, () => undefined);
 }
 
-/** Why this directory is excluded from its cluster, or null if it is not. */
+/** Why this data directory is barred from taking part in its cluster, or null if it is not. */
 export function readExclusion(directory: NodeDirectory): string | null {
   return directory.peerIdentity(EXCLUDED_ROW)?.incarnation ?? null;
 }

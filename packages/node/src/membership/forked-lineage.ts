@@ -8,7 +8,10 @@ import type { Replica } from "./replica.ts";
 const QUORUM_WAIT_MS = 3000;
 const QUORUM_RETRY_MS = 100;
 
-/** The changes that a node has applied. */
+/**
+ * How far a node has applied: its revision, and its epochs (the random markers that successive
+ * leaders commit).
+ */
 export interface AppliedRevisions {
   readonly epochs: readonly Epoch[];
   readonly revision: number;
@@ -19,9 +22,9 @@ interface Dependencies extends Replica {
 }
 
 /**
- * Keeps two members apart if they have committed different changes. Raft would let the longer log or
- * the higher term win, although neither shows which lineage has a quorum
- * (docs/internals/decisions/0038-a-copy-excludes-itself.md).
+ * Refuses connections between two members whose lineages (committed histories) have diverged. Raft
+ * would let the longer log or the higher term win, although neither shows which lineage has a
+ * quorum (docs/internals/decisions/0038-a-copy-excludes-itself.md).
  */
 export class ForkCheck {
   readonly #node: Dependencies;
@@ -33,11 +36,15 @@ export class ForkCheck {
     this.#node = node;
   }
 
-  /** The refusal of a peer whose lineage forks from this node's, or null. It excludes neither. */
+  /**
+   * The refusal for a peer whose lineage forks from this node's, or null. The refusal itself does
+   * not permanently ban either node.
+   */
   check(peer: Hello): HelloRefused | null {
     const { identity, store, driver } = this.#node;
     const revision = findForkRevision(store, peer);
-    // Admission has a better reason to refuse a member of another cluster.
+    // A peer with another origin (cluster identity) is left to `Admission`, which refuses it with a
+    // more accurate reason.
     if (revision === null || peer.origin !== driver.view().origin?.id) return null;
     const fork = `${peer.from} continues differently after revision ${revision}`;
     this.#stopIfSuperseded(peer, `${fork}, and this node has reached ${store.revision}`);
@@ -58,7 +65,8 @@ export class ForkCheck {
     const own = driver.view();
     const peerAhead = (configurationIndex ?? 0) - own.configurationIndex;
     const { voters, votersOutgoing } = own.configuration;
-    // A node that is reverted to when it was the only voter always has a quorum: itself.
+    // A node whose disk was reverted to when it was the only voter is its own quorum. A quorum
+    // check would always pass, so the node excludes itself at once.
     if (peerAhead > 0 && [...voters, ...votersOutgoing].every((id) => id === identity.nodeId)) {
       participation.exclude(describeCopy(identity.nodeId, evidence));
     } else if (hasLeader === true && peerAhead >= 0 && !this.#isConfirmingQuorum) {
@@ -72,9 +80,10 @@ export class ForkCheck {
 }
 
 /**
- * The last revision that this node shares with `peer`, or null if one lineage continues the other.
- * Epochs show what terms cannot: a snapshot that ends beyond this node's log, or a term that was used
- * twice. This runs for every message, and takes constant time unless there is a fork.
+ * The last revision that this node shares with the peer, or null if one lineage continues the
+ * other. Comparing epochs detects forks that comparing terms cannot: behind a snapshot that ends
+ * beyond this node's log, or in a term that was used twice. This runs for every message, and takes
+ * constant time unless there is a fork.
  */
 export function findForkRevision(
   own: AppliedRevisions,

@@ -18,16 +18,23 @@ import type { UpgradeHold } from "./upgrade-hold.ts";
 import { RefusalEvents } from "../reports/refusal-events.ts";
 
 /**
- * To fit in a frame, a Hello lists peers only while it has few epochs. With more epochs, clients
- * already know the origin.
+ * To fit in a frame, a Hello lists peers only while it has few epochs (one marker per leader). With
+ * more epochs, clients already know the cluster's origin (the unique id of its history), and do not
+ * need the peers to identify it.
  */
 const PEERS_FOR_CLIENTS_MAX = 16;
 const EPOCHS_BESIDE_PEERS_MAX = 32;
 
 interface HandshakeCallbacks {
-  /** Called once, asynchronously, if a peer shows that this node's lineage was replaced. */
+  /**
+   * Called once, asynchronously, if a peer shows that a recovered or restored cluster has
+   * superseded this node's cluster.
+   */
   readonly onReplaced: (replacement: Replacement) => void;
-  /** A lineage that has a leader lacks changes that this node has applied. */
+  /**
+   * Called if a peer's lineage (committed history) has a leader, but lacks changes that this node
+   * has applied.
+   */
   readonly onContradicted: (evidence: string) => void;
 }
 
@@ -55,11 +62,14 @@ export class Handshakes {
   readonly #admission: Admission;
   readonly #bootstrapPeers: BootstrapPeers;
   readonly #events: RefusalEvents;
-  /** Kept while a peer is down, because etcd's clients replace their endpoints with these. */
+  /**
+   * Each member's etcd API URL. Kept while a peer is down, because etcd's clients replace their
+   * endpoints with this list.
+   */
   readonly #etcdUrls = new Map<NodeId, string | undefined>();
   /**
-   * A peer reported the removal. The leader that removed this node may have failed before notifying
-   * it.
+   * Whether a peer has reported that this node was removed from the cluster. The leader that
+   * removed the node may have failed before notifying it.
    */
   #isReportedRetired = false;
   /** At the last check, the log was empty and the node had joined no lineage. */
@@ -98,7 +108,9 @@ export class Handshakes {
     const hello = createHello(this.#node, { joined, acquaintances }, to, bulk);
     if (to === null) return hello;
     const { exclusion, standing } = this.#node.participation;
-    // An excluded node still dials, to learn of its removal. No release admits it without an incarnation.
+    // A node that is excluded (barred because of its data directory) still dials, to learn of its
+    // removal. It omits its incarnation (data directory id), so that peers of every release refuse
+    // it.
     if (exclusion !== null) return { ...hello, incarnation: null };
     return trimToFit({
       ...hello,
@@ -119,9 +131,11 @@ export class Handshakes {
     const isPeer = hello.role === "peer" && hello.clusterId === this.#node.identity.clusterId;
     if (isPeer) this.#checkReplaced(hello.from, hello);
     const { exclusion } = this.#node.participation;
-    // With the code `wrongIncarnation`, the peer would take the refusal for one of its own data.
+    // Change the code: `wrongIncarnation` would make the peer conclude that its own data directory
+    // was refused.
     if (isPeer && exclusion !== null) return { ...exclusion, code: "wrongNode" };
-    // First, because what a node knows about members holds only within its own lineage.
+    // Check for a fork before admission, because what a node knows about members is valid only
+    // within its own lineage.
     const fork = isPeer ? this.#forks.check(hello) : null;
     if (fork !== null) {
       this.#events.refusesInbound(hello.from, fork, true);
@@ -185,7 +199,8 @@ export class Handshakes {
   /** Whether the core may receive a message. */
   admits(from: NodeId, message: RaftMessage): boolean {
     if (!this.#node.participation.isAllowed) return false;
-    // A node that lagged at the handshake may have applied its way past a fork since.
+    // Check again: if this node lagged at the handshake, the entries that it has applied since may
+    // reveal a fork.
     const hello = this.#admitted.get(from);
     const fork = hello === undefined ? null : this.#forks.check(hello);
     if (fork !== null) {
@@ -209,7 +224,10 @@ export class Handshakes {
     this.recheckPeers();
   }
 
-  /** The origin or the store's level has changed: disconnects the peers that would now be refused. */
+  /**
+   * Call when the origin or the store level (data format version) has changed. Disconnects the
+   * peers that would now be refused.
+   */
   recheckPeers(): void {
     this.#node.transport.recheck((hello) => this.#admission.checkAgain(hello));
   }
@@ -223,13 +241,14 @@ export class Handshakes {
   #refuse(hello: Hello, refusal: HelloRefused, isPeer: boolean): HelloRefused {
     if (hello.role === "peer") this.#events.refusesInbound(hello.from, refusal);
     if (refusal.code === "otherHistory") {
-      // Also close connections that were made to it before its lineage was known. The real member
-      // of that name has another incarnation, and stays connected.
+      // Also close connections that were made to the refused server before its lineage was known.
+      // The real member of that name has another incarnation, and stays connected.
       const isSameServer = ({ from, incarnation }: Hello): boolean =>
         from === hello.from && incarnation === hello.incarnation;
       this.#node.transport.recheck((known) => (isSameServer(known) ? refusal : null));
     }
-    // Sent whatever the reason is: a former member may not have shown its origin.
+    // Every refusal of a peer lists the origins that this cluster has superseded, because a former
+    // member may not have sent its own origin.
     const { replaces } = this.#admission.lineage;
     return isPeer && replaces.length > 0 ? { ...refusal, replaces } : refusal;
   }
@@ -255,15 +274,19 @@ export class Handshakes {
   }
 
   /**
-   * The data directory that `peer` should have. If it has a new one, in a new cluster, it must not
-   * record this node as a member: it would then refuse this node's replacement.
+   * The id of the data directory that this node expects `peer` to have. A peer with a new
+   * directory, in a new cluster, learns from the mismatch not to record this node as a member.
+   * Otherwise it would later refuse this node's replacement.
    */
   #expectedIncarnation(peer: NodeId | null): readonly Founder[] | null {
     const start = peer === null ? null : this.#node.directory.peerIdentity(peer);
     return peer === null || start === null ? null : [{ id: peer, incarnation: start.incarnation }];
   }
 
-  /** A client that knows no origin identifies its cluster by the members' data directories. */
+  /**
+   * Adds the epochs and the members' data directory ids to a hello for a client. A client that
+   * knows no origin identifies its cluster by those ids.
+   */
   #withLineage(own: Hello): Hello {
     const { store, driver } = this.#node;
     const { epochs } = store;

@@ -62,9 +62,10 @@ export class Membership {
   }
 
   /**
-   * Calls `done` once, now or later. A change with `findBlocker` is automatic: it confirms no
-   * provisional member, and a replacement is abandoned if `findBlocker` returns a reason before its
-   * second step.
+   * Calls `done` once, now or later. A change with `findBlocker` is automatic, not an operator's.
+   * It never confirms a provisional member (an automatic replacement that an operator has yet to
+   * approve), and a replacement is abandoned if `findBlocker` returns a reason before its second
+   * step.
    */
   change(
     changeRequest: ChangeMembersRequest,
@@ -101,7 +102,8 @@ export class Membership {
       return;
     }
     if (isReplaced(view.configuration, this.#pending)) {
-      // A repeated request completed it. It can still be lost until its entry is committed.
+      // A repeated request has completed the replacement. Wait until its entry is committed,
+      // because it can still be lost.
       if (view.configurationIndex <= view.commitIndex) this.#endReplacement(null);
       return;
     }
@@ -213,7 +215,9 @@ export class Membership {
     if (risk !== null) return refused("quorumAtRisk", risk);
     if (change.kind === "remove" || change.kind === "updateAddress") return plan;
     const id = change.kind === "replace" ? change.withId : change.id;
-    // The first member of a name is listed too, or an abandoned successor would make it provisional.
+    // Add `id` to the confirmed members, unless this is an automatic change of a provisional
+    // member. The first member with a given name is added too, or a later, abandoned replacement
+    // with that name would make it count as provisional.
     if (request.obstacle !== null && isProvisional(id, view.configuration)) return plan;
     return { ...plan, target: { ...plan.target, ...withConfirmed(id, view.configuration) } };
   }
@@ -264,7 +268,10 @@ function describeLeaderChange(leaderId: NodeId | null): string {
   return leaderId === null ? "this node lost leadership" : `leadership moved to ${leaderId}`;
 }
 
-/** Another request added the new member during the probe. */
+/**
+ * The result if there is no address left to check, because another request added the new member
+ * during the probe.
+ */
 const NO_NEW_ADDRESS: AddressCheckResult = { kind: "fine", steps: [] };
 
 function isPlan(plan: MemberPlan | MembersOutcome): plan is MemberPlan {

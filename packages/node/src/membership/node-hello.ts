@@ -28,8 +28,9 @@ import type { NodeIdentity } from "../reports/node-status.ts";
 import type { Replica } from "./replica.ts";
 
 /**
- * This list is full: a connection adds `bulk` or `tls`, and released decoders refuse more than 16. A
- * new request has a request level, and a new log command a store level.
+ * Do not add to this list: a connection appends `bulk` or `tls`, and released decoders refuse more
+ * than 16 capabilities. Announce a new request by raising `REQUEST_LEVEL`, and a new log command by
+ * raising the store level (data format version).
  */
 const CAPABILITIES: readonly string[] & { readonly length: 14 } = [
   ORIGIN_CAPABILITY,
@@ -50,9 +51,12 @@ const CAPABILITIES: readonly string[] & { readonly length: 14 } = [
 
 /** What the sender of a hello has learned from its handshakes. */
 export interface HelloSender {
-  /** The origin of the lineage that it joined with an empty log, or null. */
+  /**
+   * The origin (unique id of a cluster's history) that the sender adopted when it joined with an
+   * empty log, or null.
+   */
   readonly joined: OriginId | null;
-  /** The nodes that it lists with their incarnations, or null. */
+  /** The nodes to list in the hello, each with its incarnation (data directory id), or null. */
   readonly acquaintances: readonly Founder[] | null;
 }
 
@@ -85,8 +89,9 @@ export function createHello(
 }
 
 /**
- * Leaves out the oldest epochs if the hello is too large, as with the longest names and addresses. The
- * receiver then compares fewer of them, as if the sender had dropped them already.
+ * Drops the oldest epochs (one marker per leader, used to detect diverged histories) until the
+ * hello fits in a frame. That is needed with the longest names and addresses. The receiver then
+ * compares fewer epochs, as if the sender had discarded them already.
  */
 export function trimToFit(hello: Hello): Hello {
   const { epochs = [] } = hello;
@@ -122,7 +127,8 @@ function baseHello(identity: NodeIdentity): Hello {
     newestLevel: NEWEST_LEVEL,
     requestLevel: REQUEST_LEVEL,
     ...(isSlow(identity) ? { isSlow: true } : {}),
-    // Starts are counted only once there is data, or a client would take a restart for a restore.
+    // A node without data reports no boot number, or a client would mistake its restart for a
+    // restore from a backup.
     bootNumber: null,
     configurationIndex: 0,
   };

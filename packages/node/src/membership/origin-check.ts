@@ -10,8 +10,8 @@ import type { Replica } from "./replica.ts";
 const STATUS_TIMEOUT_MS = 2000;
 
 /**
- * Probes an address, and also checks the responding node's data: it must belong to this lineage, or
- * be empty.
+ * Probes an address, and also checks the responding node's data: it must be empty, or have this
+ * cluster's origin (the unique id of the cluster's history).
  */
 export async function probeWithOrigin(
   { probe, identity, driver, store }: Replica & { readonly probe: MemberProbe },

@@ -15,15 +15,15 @@ export interface OriginKeeperOptions {
   ) => Pick<Hello, "incarnation" | "capabilities" | "origin"> | null;
   /** Proposes an origin. Does nothing if that is not possible now. */
   readonly propose: (origin: Origin) => void;
-  /** Called when this node learns the origin of its lineage. */
+  /** Called when this node learns its cluster's origin (see {@link OriginKeeper}). */
   readonly onKnown: () => void;
 }
 
 /**
- * Assigns a lineage its origin (a random id and the list of founders) as soon as every member
- * supports origins. An early 0.1 member would drop the origin from its snapshots and from
- * membership changes that it leads, so the lineage has none until every member is upgraded and
- * connected.
+ * Assigns the cluster its origin as soon as every member supports origins. An origin is a random id
+ * for the cluster's history, plus the founders (the members at that time, with their data directory
+ * ids). An early 0.1 member would drop the origin from its snapshots and from membership changes
+ * that it leads, so the cluster has none until every member is upgraded and connected.
  */
 export class OriginKeeper implements DriverObserver {
   readonly #options: OriginKeeperOptions;
@@ -52,7 +52,8 @@ export class OriginKeeper implements DriverObserver {
       founders.push({ id, incarnation: directory });
       known ??= hello?.origin ?? null;
     }
-    // A member that remembers an origin was down while all others were downgraded to early 0.1.
+    // Reuse an origin that a member still has. That happens if it was down while all others were
+    // downgraded to early 0.1, which drops the origin.
     return { id: known ?? randomOriginId(this.#options.random), founders };
   }
 }

@@ -6,9 +6,9 @@ import type { Replica } from "./replica.ts";
 
 /**
  * Decides whether this node may exchange Raft messages. A restarted node cannot know that its data
- * is current, so it first contacts its peers. If one of them shows that the data is a stale copy,
- * the node permanently stops exchanging Raft messages with all peers, including those that do not
- * know.
+ * is current, so it first contacts its peers. If one of them shows that the data directory is a
+ * stale copy, the node excludes itself: it permanently stops exchanging Raft messages with all
+ * peers, including those that have not detected the copy.
  */
 export class Participation {
   readonly #node: Replica;
@@ -33,8 +33,8 @@ export class Participation {
   }
 
   /**
-   * This node's term, vote and last index. Entries lost to corruption count, because the vote floor
-   * stands in for them.
+   * This node's term, vote and last log index. The index includes entries lost to detected
+   * corruption, because the node still votes as if it had them (the vote floor).
    */
   get standing(): Standing {
     const { currentTerm, votedFor, lastLogIndex, voteFloor } = this.#node.driver.view();
@@ -46,8 +46,8 @@ export class Participation {
   }
 
   /**
-   * The message to send, or null to drop it. A leader acknowledges its own entries in heartbeats, so
-   * that its followers can notice if it loses them.
+   * The message to send, or null to drop it. A leader adds its durable index to heartbeats, so that
+   * its followers can notice if it later loses those entries.
    */
   outbound(message: RaftMessage): RaftMessage | null {
     if (!this.isAllowed) return null;
@@ -56,8 +56,9 @@ export class Participation {
   }
 
   /**
-   * Compares this node with what a peer remembers of it. A virtual machine that is reverted with its
-   * memory keeps its boot id, and only the node can tell its hello from one that was delayed.
+   * Excludes this node if it has less than it once acknowledged to the peer. The peer cannot check
+   * this itself: a virtual machine that is reverted with its memory keeps its boot id, so its hello
+   * looks like a delayed one.
    */
   checkReply({ acknowledged }: Hello): void {
     const loss = acknowledged === undefined ? null : describeLoss(acknowledged, this.standing);

@@ -9,8 +9,8 @@ import { isProvisional, nameOfMember } from "@quorate/wire";
 import { majorityOf } from "../raft/index.ts";
 
 /**
- * Why `id` must not get a vote automatically, or null if it may. A quorum has to remain if every
- * provisional voter vanishes, and no silent one returns.
+ * Why `id` must not become a voter automatically, or null if it may. A quorum must remain even if
+ * every provisional voter is lost and no unresponsive voter returns.
  */
 export function checkPromotionRisk(
   id: NodeId,
@@ -40,7 +40,7 @@ export function checkShrinkRisk(
 ): string | null {
   const isUnconfirmed = (one: NodeId): boolean => isProvisional(one, configuration);
   const removed = configuration.voters.filter((one) => !finalVoters.includes(one));
-  // Removing a provisional voter never makes it worse.
+  // Removing only provisional voters never increases the risk.
   if (finalVoters.length >= configuration.voters.length || removed.every(isUnconfirmed)) {
     return null;
   }
@@ -53,7 +53,10 @@ export function checkShrinkRisk(
   );
 }
 
-/** The `confirmed` list with `id`. Only an id with a suffix needs an entry. */
+/**
+ * The `confirmed` list with `id` added. Only an id with the suffix that an automatic join appends
+ * needs an entry.
+ */
 export function withConfirmed(
   id: NodeId,
   { confirmed = [] }: Configuration,

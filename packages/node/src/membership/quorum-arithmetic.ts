@@ -33,7 +33,8 @@ export function describeQuorum(
   const after = countVotes(voters, live, lagging, newcomers);
   const changes = !sameVoters(view.configuration.voters, voters);
   if (!changes) {
-    // Lag is no reason to refuse such a change: correcting an address may fix it.
+    // A change that keeps the same voters is not refused because of lag: correcting an address may
+    // be what fixes the lag.
     const toleranceAfter = before.tolerance + lagging.length;
     return { lines: [`votes: ${before.text}`], after: before.text, toleranceAfter };
   }

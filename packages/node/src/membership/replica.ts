@@ -23,11 +23,17 @@ export interface NodeDirectory extends Storage {
   readonly snapshots: SnapshotStore;
   /** The member addresses that this node was started with. */
   readonly addresses: ReadonlyMap<NodeId, string>;
-  /** Null if the peer was never recorded. */
+  /**
+   * The recorded identity of the peer's data directory and process, or null if the peer was never
+   * recorded.
+   */
   peerIdentity(id: NodeId): PeerStart | null;
   /** Durable when `done` is called. */
   rememberPeer(id: NodeId, start: PeerStart, done: () => void): void;
-  /** From now on, releases without this level of the store refuse to open the directory. */
+  /**
+   * From now on, releases that do not support this store level (data format version) refuse to open
+   * the directory.
+   */
   requireStoreLevel(level: number): void;
   /** The highest level that was ever required. */
   readonly requiredLevel: number;

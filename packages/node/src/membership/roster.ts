@@ -13,7 +13,10 @@ import { allMembers } from "../raft/index.ts";
 import type { LiveView } from "../raft/index.ts";
 import type { Replica } from "./replica.ts";
 
-/** The highest store level that each member supports. Null for a disconnected one. */
+/**
+ * The highest store level (data format version) that each member supports. Null for a disconnected
+ * member.
+ */
 export type MemberLevels = ReadonlyMap<NodeId, number | null>;
 
 /** What a node knows about the members: where they are, and what they support. */
@@ -63,7 +66,10 @@ export class Roster {
     return Math.min(NEWEST_LEVEL, ...levels) as StoreLevel;
   }
 
-  /** Whether any member serves etcd's API. Null if only a disconnected one might. */
+  /**
+   * Whether any member serves etcd's API. Null if unknown: no connected member does, but some are
+   * disconnected.
+   */
   anyServesEtcd(): boolean | null {
     const { etcdUrl, transport } = this.#node;
     if (etcdUrl !== undefined) return true;
@@ -72,7 +78,10 @@ export class Roster {
     return hellos.includes(null) ? null : false;
   }
 
-  /** The members that this node does not know to speak TLS. It may be one of them. */
+  /**
+   * The members that are not known to use TLS. If this node has no certificate, only its own id is
+   * returned.
+   */
   withoutTls(): readonly NodeId[] {
     const { identity, security, transport } = this.#node;
     if (!security.hasCertificate) return [identity.nodeId];

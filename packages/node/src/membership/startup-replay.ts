@@ -6,8 +6,9 @@ import type { Log } from "../reports/log.ts";
 const LOG_THRESHOLD_MS = 1000;
 
 /**
- * Tells when a started node has applied the entries that it knew to be committed. Until then its
- * store shows an older state, in which neither the node nor its peers could see a fork.
+ * Reports when a restarted node has applied the entries that it knew to be committed. Until then
+ * its store shows an older state, from which neither the node nor its peers could detect that their
+ * histories have diverged.
  */
 export class StartupReplay {
   readonly #clock: Clock;
@@ -46,7 +47,10 @@ export class StartupReplay {
     this.#waiting = null;
   }
 
-  /** Not from a timer, which an application's slow commands would hold up. */
+  /**
+   * Logs the progress. Called per applied entry instead of from a timer, because an application's
+   * slow commands would delay a timer.
+   */
   #report(remaining: number): void {
     const nowMs = this.#clock.nowMs();
     this.#startedMs ??= nowMs;

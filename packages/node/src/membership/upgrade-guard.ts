@@ -6,8 +6,9 @@ import type { PersistBatch } from "../raft/index.ts";
 import type { NodeEnvironment } from "./replica.ts";
 
 /**
- * Keeps an `upgrade` entry from the releases that lack its level, even before it is committed. They
- * would apply it as a no-op, and diverge from every node that applies or replays it in a later release.
+ * Prevents an `upgrade` entry, even an uncommitted one, from reaching releases that do not support
+ * its store level (data format version). Those releases would apply it as a no-op, and diverge from
+ * every node that applies or replays it in a later release.
  */
 export class UpgradeGuard {
   readonly #node: NodeEnvironment;
@@ -54,7 +55,8 @@ export class UpgradeGuard {
 
   #beforePersist({ entries, snapshot }: PersistBatch): void {
     const replacesFrom = snapshot?.keepsLog === false ? 0 : (entries[0]?.index ?? Infinity);
-    // Without the entry, older peers are safe again. The directory keeps its format.
+    // If the `upgrade` entry is truncated, peers on older releases may connect again. The data
+    // directory keeps its upgraded format.
     if (replacesFrom <= this.#logged.index) this.#logged = { index: 0, level: 0 };
     if (this.#scanForUpgrades(entries)) this.#onRaised();
     this.#node.directory.requireStoreLevel(this.#logged.level);

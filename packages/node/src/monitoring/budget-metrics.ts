@@ -5,7 +5,11 @@ import type { StateMetric } from "./state-metrics.ts";
 
 const POOLS = ["users", "strangers"] as const;
 
-/** The port has no authentication, so users appear by rank. The node's log names them. */
+/**
+ * Metrics of the memory held for clients. The pool `strangers` is for unauthenticated connections.
+ * The metrics port has no authentication, so users are labelled by their rank in memory use. The
+ * node's log names them.
+ */
 export const BUDGET_METRICS: readonly StateMetric<MemoryBudget>[] = [
   [
     "quorate_memory_budget_bytes",

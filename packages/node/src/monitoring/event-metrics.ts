@@ -8,7 +8,10 @@ import { rejectionReason } from "../security/rejection-log.ts";
 type Counter = Prometheus.Counter<string>;
 type Histogram = Prometheus.Histogram<string>;
 
-/** In seconds. The alerts' thresholds are among them, so that no quantile is interpolated across one. */
+/**
+ * Histogram bucket bounds, in seconds. They include the alerts' thresholds, so that no quantile is
+ * interpolated across a threshold.
+ */
 const BUCKETS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.15, 0.3, 1, 2.5, 10];
 
 const AUTH_REASONS = [
@@ -21,7 +24,10 @@ const AUTH_REASONS = [
   "tooManyUnauthenticated",
 ];
 
-/** `rate` misses the increase with which a series first appears, so the common ones start at zero. */
+/**
+ * Prometheus's `rate()` misses the first increment of a new series, so the common series are
+ * initialized to zero.
+ */
 const COMMON_TYPES: readonly MeteredType[] = ["Get", "Range", "Put", "Delete", "Txn"];
 const COMMON_CODES: readonly MeteredCode[] = ["ok", "noLeader", "overloaded", "storageFull"];
 
@@ -123,7 +129,10 @@ export class EventMetrics implements Meter {
     this.#loopDelaySeconds.observe(delayMs / 1000);
   }
 
-  /** Drops the series of other peers, or each replaced member would leave one behind. */
+  /**
+   * Records the round-trip times, and removes the series of peers that are not listed. Otherwise
+   * each replaced member would leave a stale series.
+   */
   onRoundTrips(roundTripsMs: ReadonlyMap<NodeId, number>): void {
     for (const peer of this.#peers) {
       if (roundTripsMs.has(peer)) continue;

@@ -14,7 +14,10 @@ import { PROCESS_METRICS } from "./process-metrics.ts";
 import { Sampler } from "./sampler.ts";
 import { registerState } from "./state-metrics.ts";
 
-/** Scrapes that come faster share a rendering, so that no number of them can occupy the node. */
+/**
+ * Minimum interval between two renderings of the metrics. More frequent scrapes share one result,
+ * so that scraping cannot overload the node.
+ */
 const RENDER_PAUSE_MS = 100;
 
 export interface MonitorOptions {
@@ -28,16 +31,20 @@ export interface MonitorOptions {
   readonly log: Log;
 }
 
-/** Loads the libraries only now, so that a node without `http-listen` never does. */
+/**
+ * Loads the HTTP and Prometheus libraries lazily, so that a node without `http-listen` never loads
+ * them.
+ */
 export async function createMonitor(options: MonitorOptions): Promise<Monitor> {
   const { default: library } = await import("@prometheus-io/client");
-  // An `import` of Node's own module would remain in the bundle, which Jest cannot run.
+  // A dynamic `import()` of a built-in module would remain in the bundle, and Jest cannot run
+  // dynamic imports.
   return new Monitor(options, process.getBuiltinModule("node:http"), library);
 }
 
 /** A node's metrics and probes. Available from before the node has data until it has stopped. */
 export class Monitor {
-  /** The owner keeps it up to date. */
+  /** The node's lifecycle phase. The monitor's owner must keep it up to date. */
   phase: NodePhase = { kind: "loading" };
   /** The owner calls `listen` on it. */
   readonly port: HttpPort;
@@ -80,8 +87,9 @@ export class Monitor {
       const { phase } = this;
       const node = "node" in phase ? phase.node : null;
       const status = node === null ? null : { ...node.status(), proposals: node.proposals };
-      // A node that was started with `join` has a directory, but knows no members until it is added.
-      // A removed node has a stale copy, which says nothing about the cluster.
+      // Non-members report no member metrics. A node that was started with `join` has a data
+      // directory, but knows no members until it is added. A removed node has stale data, which
+      // says nothing about the cluster.
       const isNonMember = status !== null && (status.members.length === 0 || status.retired);
       setMember(isNonMember ? null : status);
       setBudget(this.#options.budget);

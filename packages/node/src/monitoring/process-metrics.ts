@@ -78,7 +78,10 @@ function earliestPerKind(expiring: readonly ExpiringCredential[]): ExpiringCrede
   return [...new Map(latestFirst.map((one) => [one.kind, one])).values()];
 }
 
-/** A user's newest certificate counts: an older one stays on record after it was renewed. */
+/**
+ * The earliest expiry among the users' certificates. Only each user's newest certificate counts,
+ * because an older one stays on record after a renewal.
+ */
 function firstUserExpirySeconds(access: AccessState): number | null {
   let firstMs = Infinity;
   for (const { certificates } of access.infoFor(ADMIN_RIGHTS).users) {

@@ -14,9 +14,15 @@ export interface SamplerOptions {
   readonly clock: Clock;
 }
 
-/** Measures what raises no event: the event loop's delay, round trips and free disk space. */
+/**
+ * Periodically samples the values that no event reports: event loop delay, peer round-trip times
+ * and free disk space.
+ */
 export class Sampler {
-  /** Null until it is known. A scrape does not wait for it, because the disk may be what hangs. */
+  /**
+   * Null until the first sample. A scrape reads this cached value instead of querying the disk,
+   * which may be hung.
+   */
   diskFreeBytes: number | null = null;
   readonly #options: SamplerOptions;
   #timer: Timer | null = null;

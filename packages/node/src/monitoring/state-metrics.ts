@@ -25,7 +25,8 @@ export function registerState<Source>(
   return (source) => {
     for (const { read, metric } of metrics) {
       metric.reset();
-      // A reset leaves a zero, which would claim that a waiting node has no leader and an empty store.
+      // Also remove the zero sample that `reset` leaves. It would wrongly report that a node that
+      // is not a member yet has no leader and an empty store.
       metric.remove({});
       const samples = (source === null ? null : read(source)) ?? [];
       for (const [labels, value] of typeof samples === "object"

@@ -59,7 +59,10 @@ export interface SnapshotReceiver {
   abort(): void;
 }
 
-/** An unfinished file is gone: it ran out of space, or somebody else deleted it. */
+/**
+ * Called when an unfinished snapshot file is gone, because the disk ran out of space or something
+ * else deleted the file.
+ */
 export type OnDiscarded = (isOutOfSpace: boolean) => void;
 
 /** A durable snapshot. It stays readable until it is closed, even if a newer one replaces it. */

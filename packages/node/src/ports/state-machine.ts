@@ -29,9 +29,10 @@ export interface StateRestorer {
    */
   write(chunk: Uint8Array): void;
   /**
-   * Call after the last write, and wait for it before {@link finish}. An application's state is
-   * replaced in place, so it is loaded in a second pass over `content`, once the first has verified
-   * all of it. Returns null if there is none. After a rejection, the state machine is unusable.
+   * Loads the state of the user's application. Call after the last write, and await it before
+   * {@link finish}. That state is replaced in place, so it is loaded in a second pass over
+   * `content`, after the first pass has verified the whole snapshot. Returns null if the snapshot
+   * has no application state. After a rejection, the state machine is unusable.
    */
   loadApplication?(content: Chunks, clock: Clock): Promise<void> | null;
   /**
@@ -61,7 +62,10 @@ export interface StateMachine<Result> {
   prepare?(entry: LogEntry): boolean;
   /** Whether {@link prepare} has applied a part of an entry. No snapshot may begin then. */
   readonly isMidEntry?: boolean;
-  /** A running count of work (work.ts). Only a restore resets it. Absent: entries cost nothing. */
+  /**
+   * The CPU cost spent so far, in work units (work.ts). Only a restore resets it. If absent,
+   * entries count as free.
+   */
   readonly work?: number;
   /**
    * Captures everything that `apply` depends on, as of the last applied entry, in O(1). At most one
@@ -84,7 +88,8 @@ export interface StateMachine<Result> {
   restore(): StateRestorer;
   /**
    * Like {@link restore}, but only validates the snapshot, without building a second state. The log
-   * is compacted only behind a snapshot that has passed. Absent: only the file's hash is verified.
+   * is compacted only after its snapshot has passed this check. If absent, only the file's hash is
+   * verified.
    */
   check?(): StateRestorer;
 }

@@ -3,10 +3,10 @@
  * One unit is about what visiting one stored key costs: 50 ns.
  */
 
-/** After this much work, a loop yields to the event loop. About 10 ms. */
+/** The work budget of one event loop iteration: after this much work, a loop yields. About 10 ms. */
 export const TURN_WORK = 200_000;
 
-/** Long work, which yields wherever the event loop should run. */
+/** A long computation, as a generator that yields wherever the event loop should run. */
 export type Steps<Result = void> = Generator<void, Result, void>;
 
 /** The work of copying, hashing or encoding this many bytes. */
@@ -14,7 +14,10 @@ export function workOfBytes(bytes: number): number {
   return bytes >>> 5;
 }
 
-/** For an application's methods, which can only be timed. In a simulated run they take no time. */
+/**
+ * Converts a duration to work units, for an application's methods, whose work can only be timed. In
+ * a simulated run they take no time.
+ */
 export function workOfMs(durationMs: number): number {
   return Math.round((durationMs * TURN_WORK) / 10);
 }

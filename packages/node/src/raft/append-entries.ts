@@ -3,7 +3,10 @@ import { requireAgreement } from "./contradiction.ts";
 import type { RaftState } from "./raft-state.ts";
 import { becomeFollower, recordLeaderContact, mayLead } from "./raft-state.ts";
 
-/** A follower acknowledges nothing new while it has more than this of committed entries to apply. */
+/**
+ * Backpressure: a follower acknowledges no new entries while more than this many bytes of committed
+ * entries wait to be applied.
+ */
 export const UNAPPLIED_MAX_BYTES: number = 32 * 1024 * 1024;
 
 /**
@@ -26,7 +29,8 @@ export function handleAppendEntries(state: RaftState, from: NodeId, request: App
   }
   storeNewEntries(state, request);
   const lastNewIndex = request.prevLogIndex + request.entries.length;
-  // The last index of this message: what follows it in the log was not compared (Raft §5.3).
+  // Commit no further than this message's last entry, because later entries were not compared with
+  // the leader's log (Raft §5.3).
   state.commitIndex = Math.max(state.commitIndex, Math.min(request.leaderCommit, lastNewIndex));
   acknowledge(state, from, request, lastNewIndex);
 }
@@ -70,9 +74,9 @@ function storeNewEntries(state: RaftState, request: AppendEntries): void {
  * A heartbeat is acknowledged at once, up to what is already durable, so that it never waits for
  * the disk. An append is acknowledged once its entries are durable.
  *
- * Entries stay in memory at least until they are applied. So a follower that is far behind with that
- * acknowledges less than it has, which is always safe. The leader's window then fills, and the reply
- * to a later heartbeat opens it again.
+ * Entries stay in memory at least until they are applied. So a follower that is far behind in
+ * applying acknowledges fewer entries than it has, which is always safe. The leader's in-flight
+ * window then fills, and the reply to a later heartbeat opens it again.
  */
 function acknowledge(
   state: RaftState,

@@ -28,7 +28,10 @@ export class ConfigurationLog {
   readonly #codec: ConfigurationCodec;
   #base: IndexedConfiguration;
   #entries: IndexedConfiguration[] = [];
-  /** Remains valid if the entries that proved it are truncated. */
+  /**
+   * The cluster's origin (the unique id of its history), once a later configuration entry has
+   * proved it committed. Remains valid if that entry is truncated.
+   */
   #provenOrigin: Origin | null = null;
 
   constructor(codec: ConfigurationCodec, base: IndexedConfiguration, entries: readonly LogEntry[]) {
@@ -49,7 +52,8 @@ export class ConfigurationLog {
 
   /**
    * The cluster's origin if it is known to be committed, given `commitIndex`; otherwise null. A
-   * later membership change also proves it committed, because a leader starts none before that.
+   * later membership change also proves the origin committed, because a leader starts a change only
+   * after the previous configuration is committed.
    */
   originAt(commitIndex: LogIndex): Origin | null {
     return this.at(commitIndex).configuration.origin ?? this.#provenOrigin;

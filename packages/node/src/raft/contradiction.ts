@@ -17,7 +17,11 @@ export function requireAgreement(state: RaftState, leaderId: NodeId, entry: Entr
   );
 }
 
-/** Terms never decrease along a log, which bounds those of compacted and of later entries. */
+/**
+ * Terms never decrease along a log. So an entry after the commit index cannot have a lower term
+ * than the committed one, and a compacted entry cannot have a higher term than the last compacted
+ * one.
+ */
 function agreesWithCommitted({ log, commitIndex }: RaftState, { index, term }: EntryId): boolean {
   if (index > commitIndex) return term >= (log.termAt(commitIndex) ?? 0);
   if (index < log.beforeFirst.index) return term <= log.beforeFirst.term;

@@ -13,9 +13,10 @@ import {
 import { hasRecentLeader } from "./request-vote.ts";
 
 /**
- * Elections with short timeouts after the leader's process exits, before the usual timeouts apply.
+ * The number of elections that use short timeouts after the leader's process exits, before the
+ * usual timeouts apply again.
  */
-const HURRIED_ELECTIONS = 3;
+const SHORT_TIMEOUT_ELECTIONS = 3;
 
 /** With fast disks, a candidate has its replies within this time. */
 const FAST_REPLY_TICKS = 2;
@@ -30,7 +31,10 @@ export function tickElection(state: RaftState): void {
 
 export type ExpiryResult = "expired" | "isLeader" | "mayNotCampaign" | "leaseMayRun";
 
-/** Ends the election timeout early. Only a lease depends on timing for its safety (Raft §5.6). */
+/**
+ * Ends the election timeout early. That is safe unless a leader lease may be running, since nothing
+ * else depends on timing for safety (Raft §5.6).
+ */
 export function expireTimer(state: RaftState): ExpiryResult {
   if (state.role === "leader") return "isLeader";
   if (!state.mayCampaign) return "mayNotCampaign";
@@ -174,7 +178,7 @@ export function expediteElection(state: RaftState, peer: NodeId): void {
   if (mustWait) return;
   becomeFollower(state, null);
   state.leaderSilenceTicks = state.config.electionTicks;
-  state.hurriedElections = HURRIED_ELECTIONS;
+  state.hurriedElections = SHORT_TIMEOUT_ELECTIONS;
   const rank = allVoters(state.configuration)
     .filter((id) => id !== peer)
     .indexOf(state.nodeId);
@@ -187,8 +191,9 @@ export function expediteElection(state: RaftState, peer: NodeId): void {
 }
 
 /**
- * The first voter in the order cannot split the vote, and every write is waiting for it. The others
- * may refuse because they have not noticed the failure yet, so it retries at the next tick.
+ * The first voter in the fixed order starts at once, because it has no rival yet, and every write
+ * is waiting for a new leader. The others may refuse because they have not noticed the failure yet,
+ * so it retries at the next tick.
  */
 function startImmediatePreVote(state: RaftState): void {
   startPreVote(state, "firstInOrder");
@@ -196,8 +201,8 @@ function startImmediatePreVote(state: RaftState): void {
 }
 
 /**
- * Steps down permanently. The quorum check would not depose a server that believes itself the only
- * voter.
+ * Steps down and never campaigns again. This must be explicit, because the leader's quorum check
+ * would never depose a server that believes itself the only voter.
  */
 export function withdraw(state: RaftState): void {
   if (state.role !== "follower") state.observer?.changes("withdrawn");
@@ -213,7 +218,7 @@ function countVote(state: RaftState, from: NodeId, granted: boolean): void {
 
 function decidePreVote(state: RaftState): void {
   if (hasQuorum(state.configuration, (id) => state.votes.get(id) === true)) {
-    // Its disk may have stalled since it sent the requests.
+    // This server's disk may have stalled since it sent the pre-vote requests.
     if (state.mayCampaign) startElection(state, "preVotesWon");
     else stopCampaign(state, "mayNotCampaign");
   } else if (isLost(state)) {
@@ -225,7 +230,8 @@ function decideElection(state: RaftState): void {
   if (hasQuorum(state.configuration, (id) => state.votes.get(id) === true)) {
     state.observer?.changes("votesWon");
     becomeLeader(state);
-    // Entries of earlier terms commit with it, and reads wait for it (Raft §5.4.2, Diss. §6.4).
+    // Committing this no-op also commits the entries of earlier terms, and reads wait for it (Raft
+    // §5.4.2, Diss. §6.4).
     state.appendOwn("noop", new Uint8Array(0));
   } else if (isLost(state)) {
     stopCampaign(state, "votesLost");

@@ -64,7 +64,7 @@ export function installSnapshot(state: RaftState, from: NodeId, message: Install
   const { lastIncludedIndex, lastIncludedTerm, configuration, configurationIndex } = message;
   const beforeFirst = { index: lastIncludedIndex, term: lastIncludedTerm };
   const point = { lastIncludedIndex, lastIncludedTerm, configuration, configurationIndex };
-  // Its vote requests described the log that is now discarded.
+  // End any campaign, because its vote requests described the log that is now discarded.
   if (state.role !== "follower") {
     state.observer?.changes("mayNotCampaign");
     becomeFollower(state, null);
@@ -136,13 +136,15 @@ export function handleInstallSnapshotReply(
 ): void {
   const progress = state.leader?.progress.get(from);
   if (progress === undefined || reply.lastIncludedIndex > state.log.lastIndex) return;
-  // This rejects a chunk that this server sent as the leader of an earlier term.
+  // Index 0 marks the rejection of a chunk that this server sent as the leader of an earlier term.
+  // Ignore it.
   if (reply.lastIncludedIndex === 0) return;
   progress.heard();
   if (reply.installed) {
     const awaited = progress.state === "snapshot";
     progress.snapshotInstalled(reply.lastIncludedIndex);
-    // The logs match here. A probe's entries would be sent again after the next heartbeat's reply.
+    // The logs match at the snapshot's index, so skip probing. A probe's entries would be sent
+    // again after the next heartbeat's reply.
     if (awaited && state.revision > 1) progress.state = "replicate";
     advanceCommitIndex(state);
   } else if (progress.state === "snapshot") {

@@ -56,8 +56,10 @@ export function isCutOff(state: RaftState): boolean {
 }
 
 /**
- * If only a follower's replies are lost, heartbeats would keep it from campaigning. So a cut-off leader
- * pauses them for three election timeouts in four. It must resume, because not every follower may campaign.
+ * If only a follower's replies are lost, the leader's heartbeats would keep that follower from
+ * campaigning. So a leader without a majority pauses its heartbeats for three of every four
+ * election timeouts. It cannot stop them for good, because not every follower is allowed to
+ * campaign.
  */
 function areHeartbeatsPaused(
   { config: { electionTicks } }: RaftState,
@@ -67,8 +69,8 @@ function areHeartbeatsPaused(
 }
 
 /**
- * Whether the follower lacks the latest commit index, or a round that reads wait for. Both reach it
- * within a tick.
+ * Whether the follower has not been sent the latest commit index, or the heartbeat round that
+ * pending reads wait for. Either is sent within a tick.
  */
 export function needsUpdate(state: RaftState, leader: LeaderState, progress: Progress): boolean {
   const awaitedRound = leader.roundInFlight?.round ?? 0;
@@ -76,8 +78,8 @@ export function needsUpdate(state: RaftState, leader: LeaderState, progress: Pro
 }
 
 /**
- * A stalled disk on the leader would go unnoticed until it is too late, so the leader transfers
- * leadership or steps down. Returns whether this server is still the leader.
+ * Transfers leadership or steps down, because the leader's disk is stalled and the followers would
+ * not notice that in time. Returns whether this server is still the leader.
  */
 function yieldLeadership(state: RaftState, leader: LeaderState): boolean {
   if (leader.transfer !== null) return true;
@@ -105,8 +107,8 @@ export function handleFollowerDown(state: RaftState, leader: LeaderState, id: No
 }
 
 /**
- * Holds a follower one tick short of counting as silent. Reads and leases rely on rounds, not on
- * this.
+ * Keeps a follower one tick short of counting as unresponsive. This is safe, because reads and
+ * leases rely on acknowledged heartbeat rounds, not on this timer.
  */
 export function deferFollowerTimeout(state: RaftState, leader: LeaderState, id: NodeId): void {
   const progress = leader.progress.get(id);

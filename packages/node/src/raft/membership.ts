@@ -5,11 +5,15 @@ import { allMembers, isVoter, majorityOf } from "./quorum.ts";
 import type { LeaderState, RaftState } from "./raft-state.ts";
 import { becomeFollower } from "./raft-state.ts";
 
-/** Catch-up rounds after which the promotion of a staging learner is abandoned (Diss. §4.2.1). */
+/**
+ * Catch-up rounds after which the leader gives up on a staging learner, which is one that awaits
+ * automatic promotion (Diss. §4.2.1).
+ */
 const CATCH_UP_ROUNDS_MAX = 10;
 
 /**
- * Election timeouts of silence after which its promotion is abandoned: its address may be wrong.
+ * Election timeouts without a reply after which a staging learner's promotion is abandoned, since
+ * its address may be wrong.
  */
 const CATCH_UP_SILENCE_ELECTIONS = 20;
 
@@ -19,7 +23,10 @@ export interface ConfigurationTarget {
   readonly learners: readonly NodeId[];
   readonly staging: readonly NodeId[];
   readonly addresses: readonly MemberAddress[];
-  /** Default: as in the current configuration. */
+  /**
+   * The automatically joined members that count as permanent rather than provisional. Default: as
+   * in the current configuration.
+   */
   readonly confirmed?: readonly NodeId[];
 }
 
@@ -81,9 +88,10 @@ export function changeMembers(
 }
 
 /**
- * Sets the cluster's origin permanently, with a configuration entry that changes no member. Every
- * member must be able to read it (docs/internals/decisions/0009-a-lineage-has-an-origin.md), so
- * `founders` must list all members, each with its data directory.
+ * Permanently sets the cluster's origin (the unique id of its history), with a configuration entry
+ * that changes no member. Every member must support origins
+ * (docs/internals/decisions/0009-a-lineage-has-an-origin.md), so `origin.founders` must list all
+ * current members, each with the id of its data directory.
  */
 export function mintOrigin(state: RaftState, origin: Origin): ChangeResult {
   const { leader, configuration } = state;
@@ -128,7 +136,8 @@ function syncProgress(state: RaftState, leader: LeaderState): void {
   const members = new Set(state.peers());
   for (const progress of leader.progress.values()) {
     if (members.has(progress.id)) progress.departedTicks = null;
-    // Keep replicating until it learns of its removal, which it cannot find out otherwise.
+    // Keep replicating to a removed member until it learns of its removal, which it cannot find out
+    // otherwise.
     else progress.departedTicks ??= 0;
   }
   for (const id of members) {
@@ -294,7 +303,10 @@ function promote(state: RaftState, id: NodeId): void {
   changeMembers(state, target, { expectedIndex: null, force: false });
 }
 
-/** It stays a learner. An operator can promote it after finding out why it was slow or silent. */
+/**
+ * Cancels a learner's automatic promotion. An operator can promote it after finding out why it was
+ * slow or unresponsive.
+ */
 function unstage(state: RaftState, id: NodeId): void {
   const { voters, learners, staging, addresses } = state.configuration;
   const target = {

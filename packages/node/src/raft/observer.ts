@@ -39,7 +39,10 @@ export interface Observer {
   /** @param isSilent - whether the request gets no reply */
   refuses(reason: Refusal, isSilent: boolean): void;
   changes(reason: Transition): void;
-  /** One message may give several reasons. */
+  /**
+   * The server is about to adopt a later term, follow a leader or grant a vote. May be called
+   * several times for one message.
+   */
   defers?(reason: FollowReason): void;
   /** The log is truncated at `first`, the leader's entry that conflicts with it. */
   truncates?(first: EntryId): void;

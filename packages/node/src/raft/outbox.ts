@@ -19,7 +19,10 @@ export class Outbox {
   snapshotAcks: SnapshotAck[] = [];
   deferred: DeferredEnvelope[] = [];
 
-  /** Whether there is anything to take, now that batches up to `handedSequence` are handed out. */
+  /**
+   * Whether there is nothing to take, given that the write batches up to `handedSequence` were
+   * handed to the driver.
+   */
   isEmpty(handedSequence: number): boolean {
     return (
       this.messages.length === 0 &&
@@ -45,8 +48,8 @@ export class Outbox {
   }
 
   /**
-   * Takes the messages whose batch is handed out. Until then, what they acknowledge may be
-   * truncated.
+   * Takes the deferred messages whose write batch has been handed to the driver. The others stay,
+   * because the entries that they acknowledge may still be truncated.
    */
   takeDeferred(handedSequence: number): DeferredEnvelope[] {
     const taken = this.deferred.filter(({ afterSequence }) => afterSequence <= handedSequence);
@@ -90,7 +93,7 @@ export function addWaiting(waiting: DeferredEnvelope[], later: DeferredEnvelope)
 /** Acknowledgements of appends are cumulative, and identical rejections are redundant. */
 function isCoveredBy(earlier: DeferredEnvelope, later: DeferredEnvelope): boolean {
   if (earlier.to !== later.to) return false;
-  // The receiver has left that term, or is about to.
+  // A message of an earlier term is obsolete: the receiver has left that term, or is about to.
   if (earlier.message.term < later.message.term) return true;
   return (
     earlier.afterSequence === later.afterSequence &&

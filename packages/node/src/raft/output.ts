@@ -24,13 +24,17 @@ export interface HardState {
 /** What a node finds on its disk when it starts. */
 export interface RecoveredState {
   readonly hardState: HardState;
-  /** The newest snapshot; index and term 0 where there is none, with the bootstrap's members. */
+  /**
+   * The newest snapshot. Without one, its index and term are 0, and it has the bootstrap
+   * configuration.
+   */
   readonly snapshot: SnapshotPoint;
   /** The last entry that was compacted. Invariant: its index <= `snapshot.lastIncludedIndex`. */
   readonly beforeFirst: EntryId;
   /**
-   * The log, contiguous from `beforeFirst.index + 1`. It reaches `snapshot.lastIncludedIndex` at
-   * least: where damage cut it before that, it starts after the snapshot.
+   * The log, contiguous from `beforeFirst.index + 1`. It reaches at least
+   * `snapshot.lastIncludedIndex`. If corruption truncated it before that index, the log starts
+   * after the snapshot instead.
    */
   readonly entries: readonly LogEntry[];
   /**
@@ -53,7 +57,7 @@ export interface SnapshotPoint {
 
 /** Replaces the start of the log with a snapshot, atomically with the rest of a batch. */
 export interface SnapshotSwitch {
-  /** Its file is complete and durable. */
+  /** The snapshot to switch to. Its file is complete and durable. */
   readonly point: SnapshotPoint;
   /** Entries up to here are deleted. Later ones are kept for slow followers. */
   readonly beforeFirst: EntryId;
@@ -96,7 +100,8 @@ export interface Envelope {
 /** A message that promises something which is not durable yet. */
 export interface DeferredEnvelope extends Envelope {
   /**
-   * Send only after the batch with this sequence is durable. It is in flight, or in this output.
+   * Send only after the batch with this sequence is durable. That batch is already in flight, or is
+   * part of this output.
    */
   readonly afterSequence: number;
 }

@@ -76,7 +76,10 @@ export class Persistence {
     return this.#inFlightTicks;
   }
 
-  /** The next batch switches to a snapshot; a newer one replaces one that is not handed out. */
+  /**
+   * Makes the next batch switch to `snapshot`. This replaces any earlier switch that was not handed
+   * to the driver yet.
+   */
   switchTo(snapshot: SnapshotSwitch): void {
     const dropsLog = !snapshot.keepsLog || this.#snapshot?.keepsLog === false;
     this.#snapshot = { ...snapshot, keepsLog: !dropsLog };
@@ -88,7 +91,10 @@ export class Persistence {
     this.#firstUnhandedIndex = lastIncludedIndex + 1;
   }
 
-  /** The next batch removes the vote floor. */
+  /**
+   * Makes the next batch remove the vote floor (the recorded end of a log that corruption
+   * truncated).
+   */
   clearVoteFloor(): void {
     this.#clearsVoteFloor = true;
   }

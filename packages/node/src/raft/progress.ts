@@ -42,7 +42,10 @@ export class Progress {
   silentTicks = 0;
   /** Whether it has ever replied to this leader. */
   hasAnswered = false;
-  /** A rejection of this round or a later one proves that the follower lost what it stored. */
+  /**
+   * Set when the follower rejects entries that it had acknowledged. Another such rejection in this
+   * heartbeat round or a later one proves that it has lost them.
+   */
   doubtedFromRound: number | null = null;
   /** Highest confirmation round that the follower echoed (Diss. §6.4). */
   ackedRound = 0;
@@ -161,8 +164,8 @@ export class Progress {
   }
 
   /**
-   * Also clears the suspicion of a lost log: the follower may have rightly rejected these entries
-   * before it stored them.
+   * Raises `matchIndex`, and clears the suspicion of a lost log: the follower may have rightly
+   * rejected these entries before it stored them.
    */
   #raiseMatch(index: LogIndex): void {
     if (index <= this.matchIndex) return;

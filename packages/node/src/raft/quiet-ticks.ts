@@ -11,7 +11,7 @@ export function countQuietTicks(state: RaftState): number {
   return Math.max(0, ticks);
 }
 
-/** Until the next heartbeat is one tick late. */
+/** A follower can sleep until the leader's next heartbeat is one tick late. */
 function followerTicks(state: RaftState): number {
   if (state.leaderId === null) return 0;
   return Math.min(
@@ -21,17 +21,18 @@ function followerTicks(state: RaftState): number {
   );
 }
 
-/** Until the next heartbeat is due. */
+/** A leader can sleep until its next heartbeat is due. */
 function leaderTicks(state: RaftState, leader: LeaderState): number {
   const { config, configuration } = state;
   const isWaiting = leader.transfer !== null || leader.waitingReads.length > 0;
   if (isWaiting || configuration.staging.length > 0) return 0;
-  // The quorum check must see a new configuration at once.
+  // An uncommitted entry may be a new configuration, which the leader's quorum check must see at
+  // once.
   if (state.commitIndex < state.log.lastIndex) return 0;
   let ticks = config.heartbeatTicks - leader.heartbeatElapsedTicks - 1;
   for (const progress of leader.progress.values()) {
     if (progress.departedTicks !== null || needsUpdate(state, leader, progress)) return 0;
-    // A follower that already counts as silent changes nothing by staying so.
+    // Skip a follower that has already timed out, because its further silence changes nothing.
     if (!progress.wasHeardWithin(config.electionTicks)) continue;
     ticks = Math.min(ticks, ticksBelowHalfTimeout(state, progress.silentTicks));
   }

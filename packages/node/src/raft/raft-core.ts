@@ -88,7 +88,7 @@ export interface RaftView {
   readonly votedFor: NodeId | null;
   readonly leaderId: NodeId | null;
   readonly commitIndex: LogIndex;
-  /** Handed out for applying. */
+  /** The highest index that was handed to the driver for applying. */
   readonly lastApplied: LogIndex;
   readonly firstLogIndex: LogIndex;
   readonly lastLogIndex: LogIndex;
@@ -97,13 +97,16 @@ export interface RaftView {
   readonly configuration: Configuration;
   /** Index of the configuration's entry. */
   readonly configurationIndex: LogIndex;
-  /** The cluster's origin, once it is known to be committed; otherwise null. */
+  /**
+   * The cluster's origin (the unique id of its history), once it is known to be committed;
+   * otherwise null.
+   */
   readonly origin: Origin | null;
   /** Last index of the newest snapshot; 0: there is none. */
   readonly snapshotIndex: LogIndex;
   /** Whether one batch has been in flight to the disk for at least an election timeout. */
   readonly isStalled: boolean;
-  /** See {@link RecoveredState}. */
+  /** The end of the log before corruption truncated it, or null. See {@link RecoveredState}. */
   readonly voteFloor: EntryId | null;
   /** A leader's newest confirmation round, and the newest that a quorum has echoed; else 0. */
   readonly round: number;
@@ -260,8 +263,8 @@ export class RaftCore implements LiveView {
   }
 
   /**
-   * Requests a linearizable read. A current or later output confirms or aborts it by this id. Only a
-   * trace notes whether it is for a client.
+   * Requests a linearizable read. The current or a later output confirms or aborts the read by the
+   * returned id. `_isForClient` is only recorded in traces.
    */
   readIndex(_isForClient = true): RequestId {
     return requestRead(this.#state);

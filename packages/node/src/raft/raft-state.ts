@@ -54,13 +54,16 @@ export interface LeaderState {
   transfer: { readonly target: NodeId; elapsedTicks: number; timeoutNowSent: boolean } | null;
   uncommittedBytes: number;
   /**
-   * False once a TimeoutNow was sent: it may arrive late, and voters grant its election at any
-   * time.
+   * Whether lease reads are allowed. False once a TimeoutNow was sent: it may arrive late, and
+   * voters then elect its target without waiting for the lease to expire.
    */
   mayLease: boolean;
   /** Whether a transfer was already attempted because the disk stalled. */
   triedToYield: boolean;
-  /** How many commits may still be announced before their tick. Absent counts as 0. */
+  /**
+   * How many more times a new commit index may be sent to followers at once, instead of at the next
+   * tick. Absent counts as 0.
+   */
   announcementsLeft?: number;
 }
 
@@ -91,7 +94,10 @@ export class RaftState {
   readonly log: RaftLog;
   readonly configurations: ConfigurationLog;
   snapshot: SnapshotPoint;
-  /** See {@link RecoveredState}; null once the log is whole again. */
+  /**
+   * The end of the log before corruption truncated it (see {@link RecoveredState}). Null once the
+   * log has caught up again.
+   */
   voteFloor: EntryId | null;
 
   // Volatile state on all servers.
@@ -100,7 +106,7 @@ export class RaftState {
   lastApplied: LogIndex;
   /** True while the state machine loads a snapshot. */
   applyingIsPaused = false;
-  /** Its data is known to be out of date, so it never campaigns again. */
+  /** This server's data is known to be out of date, so it never campaigns again. */
   isWithdrawn = false;
   role: Role = "follower";
   /** The leader of `currentTerm`, once it was heard. */
@@ -111,7 +117,10 @@ export class RaftState {
    * Ticks since the leader of `currentTerm` was heard from. Voters refuse others while this is low.
    */
   leaderSilenceTicks: number;
-  /** Elections that are still tried with short timeouts, because the leader is known to be gone. */
+  /**
+   * The number of elections left that use short timeouts, because the leader's process is known to
+   * have exited.
+   */
   hurriedElections = 0;
   forwardedReads: Map<RequestId, ForwardedRead> = new Map();
   nextReadId: RequestId;
@@ -204,7 +213,7 @@ export class RaftState {
     return allMembers(this.configuration).filter((id) => id !== this.nodeId);
   }
 
-  /** Sends a message that promises nothing that is not durable. */
+  /** Sends a message at once. It must not acknowledge any state that is not durable yet. */
   send(to: NodeId, message: RaftMessage): void {
     this.outbox.messages.push({ to, message });
   }
@@ -259,7 +268,10 @@ export function adoptTerm(state: RaftState, term: Term): void {
   becomeFollower(state, null);
 }
 
-/** A later term has a candidate, whose requests may still be waiting for its disk. */
+/**
+ * Ends the short timeouts on entering a later term. That term already has a candidate, whose vote
+ * requests may still be waiting for its disk.
+ */
 function restoreNormalTimeout(state: RaftState): void {
   const { electionTicks } = state.config;
   state.hurriedElections = 0;

@@ -4,7 +4,10 @@ import type { Progress } from "./progress.ts";
 import { entrySizeBytes } from "./raft-log.ts";
 import type { LeaderState, RaftState } from "./raft-state.ts";
 
-/** Enough for a few writes in a row, such as a session, a lease, a lock and a put. */
+/**
+ * The most commit indexes that are sent early in one burst (see {@link announceCommit}). Enough for
+ * a few writes in a row, such as a session, a lease, a lock and a put.
+ */
 const ANNOUNCEMENTS_MAX = 4;
 
 /** Sends each follower what it lacks, as far as its window allows. */
@@ -18,9 +21,10 @@ export function replicate(state: RaftState, leader: LeaderState): void {
 }
 
 /**
- * Sends a new commit index before the next tick, so that watchers at followers need not wait for it.
- * This follows the output that applies the entries, so their writers get a reply first. A busy
- * leader soon runs out of announcements, but its next entries carry the index anyway.
+ * Sends a new commit index before the next tick, so that watchers at followers need not wait for
+ * the tick. This happens only after the entries were output for applying, so their writers get a
+ * reply first. A busy leader soon exhausts its budget of early announcements, but its next entries
+ * carry the commit index anyway.
  */
 export function announceCommit(state: RaftState, leader: LeaderState): void {
   const { announcementsLeft = 0 } = leader;
@@ -32,7 +36,7 @@ export function announceCommit(state: RaftState, leader: LeaderState): void {
   }
 }
 
-/** Allows one more announcement, if no entry is in flight. */
+/** Refills the budget of early announcements by one, if every entry is committed. */
 export function tickAnnouncements(state: RaftState, leader: LeaderState): void {
   if (state.commitIndex < state.log.lastIndex || state.revision < 3) return;
   leader.announcementsLeft = Math.min(ANNOUNCEMENTS_MAX, (leader.announcementsLeft ?? 0) + 1);

@@ -17,9 +17,10 @@ export function hasRecentLeader(state: RaftState): boolean {
 }
 
 /**
- * Whether a request from a later term is ignored for the sake of the current leader (Diss. §4.2.3).
- * Without pre-votes that would not save the leader from a voter, whose next reply carries the term.
- * It still keeps out removed servers, and leases rely on it.
+ * Whether a vote request from a later term is ignored, to protect the current leader (Diss.
+ * §4.2.3). Without pre-votes, ignoring a voter is pointless, because its next reply would depose
+ * the leader with the higher term. Requests are then ignored only from non-voters, such as removed
+ * servers, or if lease reads depend on it.
  */
 export function ignoresCandidate(state: RaftState, from: NodeId, request: RequestVote): boolean {
   if (request.leadershipTransfer || !hasRecentLeader(state)) return false;
@@ -68,8 +69,9 @@ function voteRefusal(state: RaftState, from: NodeId, request: RequestVote): Refu
 }
 
 /**
- * Whether a lease may rely on this voter, in any term: it may have learned of the new term from a
- * reply that overtook the request (Diss. §6.4.1).
+ * Whether a leader's lease may rely on this voter withholding its vote. This is checked even in the
+ * request's own term, because the voter may have learned of that term from a reply that overtook
+ * the request (Diss. §6.4.1).
  */
 function isBoundByLease(state: RaftState, { leadershipTransfer }: RequestVote): boolean {
   return state.config.leaseReads && !leadershipTransfer && hasRecentLeader(state);

@@ -19,7 +19,10 @@ const ENTRY_COST_BYTES = 128;
 
 export interface CopyWriterOptions {
   readonly kept: SealedData;
-  /** In its initial state, to which it is returned after each attempt. */
+  /**
+   * The user's state machine. It must be in its initial state, and is reset to that after each
+   * attempt.
+   */
   readonly application: AnyApplication | null;
   readonly clock: Clock;
   readonly wallMs: () => number;
@@ -47,7 +50,8 @@ export class CopyWriter {
   }
 
   /**
-   * The size of the finished copy. Otherwise null, and the copy is under way.
+   * Returns the size of the finished backup. If there is none yet, starts writing it unless that is
+   * under way, and returns null.
    *
    * @throws the error of the last attempt, once. The next call starts another.
    */
@@ -61,7 +65,7 @@ export class CopyWriter {
     return sizeBytes;
   }
 
-  /** Resolves once neither the kept data nor the application is in use. */
+  /** Aborts the backup. Resolves once neither the node's old data nor the application is in use. */
   async close(): Promise<void> {
     this.#closed.abort();
     await this.#running;

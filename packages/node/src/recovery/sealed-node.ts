@@ -11,7 +11,7 @@ import type {
 import type { Log } from "../reports/log.ts";
 import { StorageError } from "../storage/index.ts";
 import type { CopyWriter } from "./copy-writer.ts";
-import { conflict } from "../service/recovery-desk.ts";
+import { conflict } from "../service/recovery-handler.ts";
 import type { SealedData, SecurityFlags } from "../storage/directory/seal.ts";
 import { formatApplyCommand, checkSurvivor } from "../storage/directory/seal.ts";
 import type { PeerRows } from "../storage/directory/waiting-directory.ts";
@@ -20,7 +20,10 @@ const CHUNK_BYTES = 1024 * 1024;
 
 type Refusal = Pick<ErrorReply, "code" | "message">;
 
-/** A sealed node runs as a waiting node: one that is not a member of any cluster yet. */
+/**
+ * A sealed node is a former member that was stopped for a recovery from quorum loss, with its data
+ * preserved. It runs as a waiting node: one that is not a member of any cluster yet.
+ */
 interface WaitingNodeHandle {
   readonly status: WaitingStatus;
   readonly isStopped: boolean;
@@ -31,7 +34,10 @@ export interface SealedNodeOptions {
   readonly kept: SealedData;
   readonly copy: CopyWriter;
   readonly log: Log;
-  /** The waiting node has stopped. The owner closes its port, and starts the old member. */
+  /**
+   * Called when the recovery is cancelled and the waiting node has stopped. The owner then closes
+   * the port, and restarts the node as a member of its old cluster.
+   */
   readonly onUnsealed: () => void;
 }
 
@@ -46,7 +52,7 @@ export class SealedNode {
     this.#options = options;
   }
 
-  /** Why it waits. Completes a sentence that starts with its name. */
+  /** Why the node is waiting. Completes a sentence that starts with the node's name. */
   get text(): string {
     return `is sealed for a recovery that has not finished: run ${formatApplyCommand(this.#options.kept.seal.plan)}`;
   }
@@ -57,16 +63,17 @@ export class SealedNode {
   }
 
   /**
-   * The stored upgrade hold. A recovery must not finish an upgrade, even if the members that set
-   * the hold are lost.
+   * The stored upgrade hold, which keeps the old data format until an operator finishes the
+   * upgrade. A recovery must preserve it, even if the members that set it are lost.
    */
   get hold(): PeerRows {
     return this.#options.kept.seal.hold ?? [];
   }
 
   /**
-   * Whether the node may accept this reservation to found a cluster. An empty cluster must never
-   * replace its data.
+   * Whether the node may accept this reservation (a promise to be an initial member of a new
+   * cluster). It must be a restore with exactly the planned survivors, because an empty cluster
+   * must never replace the node's data.
    */
   allows({ founders, restore }: Reservation): boolean {
     const names = this.#options.kept.seal.plan.survivors.map(({ name }) => name);
@@ -118,8 +125,8 @@ export class SealedNode {
   }
 
   /**
-   * The node keeps its reservations, which decide whether it may still found a cluster with other
-   * survivors.
+   * Replaces the recovery plan. The node keeps its reservations, which decide whether it may still
+   * create a cluster with other survivors.
    */
   #reseal(plan: RecoverRequest["plan"]): Refusal | null {
     const { kept, log } = this.#options;
@@ -132,7 +139,10 @@ export class SealedNode {
     return null;
   }
 
-  /** Safe only without a reservation: to its old cluster, the node was then merely down for a while. */
+  /**
+   * Cancels the recovery. That is safe only if the node has no reservation: to its old cluster, it
+   * was then merely down for a while.
+   */
   #unseal(node: WaitingNodeHandle): Refusal | null {
     const { kept, log } = this.#options;
     const { name } = kept.seal.log;

@@ -42,7 +42,8 @@ export class DecisionEvents implements Observer {
   }
 
   changes(reason: Transition): void {
-    // This one only continues `timerShortened`.
+    // `firstInOrder` belongs to the same decision as the preceding `timerShortened`, so the two are
+    // reported together.
     if (reason !== "firstInOrder") this.#report();
     if (reason === "timerShortened") this.#downLeader = this.#options.view().leaderId;
     this.#reason = reason;
@@ -217,7 +218,8 @@ export class DecisionEvents implements Observer {
     if (was === is) return;
     if (was !== null) {
       const stillLeads = after.role === "leader";
-      // A transfer ends the term. A leader may also step down within it, or for another candidate.
+      // The transfer succeeded only if the target began a later term. The leader may also have
+      // stepped down in its own term, or for another candidate.
       const moved = after.currentTerm > before.currentTerm && this.#sender === was;
       const failure = stillLeads
         ? `aborted the leadership transfer to ${was}`

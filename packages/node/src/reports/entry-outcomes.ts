@@ -41,7 +41,8 @@ function classifyResult(index: LogIndex, result: KvResult): EntryOutcome {
     if (result.original !== undefined) return "duplicate";
     return (readReplyStatus(result.answer) ?? "ok") === "ok" ? "applied" : "refused";
   }
-  // An entry's description shows only the success branch, which did not run.
+  // Report a failed condition as refused, because an entry's description shows only the success
+  // branch, which did not run.
   if (result.kind === "txnAnswer" && !result.answer.succeeded) return "refused";
   return REFUSALS.has(result.kind) ? "refused" : "applied";
 }

@@ -2,7 +2,7 @@ import type { Clock, Timer } from "../ports/clock.ts";
 import type { EventDraft } from "./event-text.ts";
 
 export const COALESCE_WINDOW_MS = 10_000;
-/** Different events that are reported in one window. Further ones are only counted. */
+/** The most distinct events that are reported in one window. Further ones are only counted. */
 export const DISTINCT_EVENTS_MAX = 32;
 
 /**

@@ -19,7 +19,7 @@ const THROTTLE_MS = 1000;
  * exchanges. It only observes.
  */
 export class EventSource implements DriverObserver {
-  /** Must observe the core. */
+  /** The owner must register this as the Raft core's observer. */
   readonly decisions: DecisionEvents;
   readonly #options: EventSourceOptions;
   #commitReportedMs = Number.NEGATIVE_INFINITY;

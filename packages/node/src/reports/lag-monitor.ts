@@ -34,11 +34,12 @@ interface Follower {
 }
 
 /**
- * Finds the followers that a leader could not commit with in reasonable time. Replying to heartbeats
- * proves too little: a path that drops large packets passes heartbeats and no entries.
+ * Finds the followers that store entries too slowly for a leader to rely on them for commits.
+ * Replies to heartbeats do not show that: a network path that drops large packets passes heartbeats
+ * but no entries.
  *
- * Lag is measured in time, because a number of entries means nothing without the write rate. As for a
- * learner (Diss. §4.2.1), a round lasts until the follower has what was committed at its start.
+ * Lag is measured in time, because a number of entries means nothing without the write rate. As for
+ * a learner (Diss. §4.2.1), a round lasts until the follower has what was committed at its start.
  */
 export class LagMonitor {
   readonly #node: Dependencies;

@@ -5,7 +5,7 @@ import type { Log } from "./log.ts";
 const BURST = 300;
 /** After a burst, one line is allowed per interval. */
 const REFILL_INTERVAL_MS = 500;
-/** Further kinds share one limit. */
+/** The most kinds of log line that get their own rate limit. Further kinds share one. */
 const KINDS_MAX = 256;
 
 type Level = keyof Log;
@@ -38,7 +38,10 @@ export function limitedLog(log: Log, clock: Pick<Clock, "nowMs">): Log {
   return { debug: forLevel("debug"), info: forLevel("info"), warn: forLevel("warn") };
 }
 
-/** Without an event or a code, a line's first words stand for it: names and numbers come later. */
+/**
+ * A line's kind is its event or code, or else its first two words, which precede any variable names
+ * and numbers.
+ */
 function kindOf({ event, code }: Fields, text: string): string {
   const kind = event ?? code;
   return typeof kind === "string" ? kind : text.split(" ", 2).join(" ");

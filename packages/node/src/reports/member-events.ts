@@ -15,7 +15,10 @@ export function memberEvents(nodeId: NodeId, before: RaftView, after: RaftView):
   return events;
 }
 
-/** Whether the new configuration only adds the cluster's origin, and changes no member. */
+/**
+ * Whether the new configuration only adds the cluster's origin (the unique id of its history), and
+ * changes no member.
+ */
 function onlyAddsOrigin(before: Configuration, after: Configuration): boolean {
   const getsOrigin = before.origin === undefined && after.origin !== undefined;
   return getsOrigin && memberText(before) === memberText(after);

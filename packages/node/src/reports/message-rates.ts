@@ -4,7 +4,10 @@ import type { Clock } from "../ports/clock.ts";
 
 const WINDOW_MS = 1000;
 
-/** Counts the Raft messages that reach the core from each peer. Pings and lost messages do not. */
+/**
+ * Counts the Raft messages that reach the core from each peer. Pings and lost messages are not
+ * counted.
+ */
 export class MessageRates implements DriverObserver {
   readonly #clock: Pick<Clock, "nowMs">;
   #startMs: number;
@@ -16,7 +19,10 @@ export class MessageRates implements DriverObserver {
     this.#startMs = clock.nowMs();
   }
 
-  /** Every tick is a step, so a message needs no reading of the clock. */
+  /**
+   * Advances the window. This runs at least once per tick, so `onMessageReceived` need not read the
+   * clock.
+   */
   onStep(): void {
     this.#advance();
   }

@@ -2,7 +2,10 @@ import type { ClientRequest, RequestErrorCode } from "@quorate/wire";
 import type { ConnectionError } from "@quorate/wire/net";
 import type { DriverObserver } from "../driver/driver-outcomes.ts";
 
-/** `none`: a refusal that answers no pending request, as for malformed bytes or an ended stream. */
+/**
+ * The request type in a metric's label. `none` is for an error reply that belongs to no pending
+ * request, as for malformed bytes or an ended stream.
+ */
 export type MeteredType = ClientRequest["type"] | `etcd.${string}` | "none";
 export type MeteredCode = RequestErrorCode | "ok" | "cancelled";
 

@@ -6,7 +6,8 @@ type Hooks<Result> = Required<DriverObserver<Result>>;
 export function combineObservers<Result>(
   observers: readonly DriverObserver<Result>[],
 ): Hooks<Result> {
-  // Looked up once: searching objects of so many shapes for a hook costs more than most hooks do.
+  // The hooks are looked up once, because a property lookup on objects of so many different classes
+  // costs more than most hooks do.
   const fanOut = (name: keyof Hooks<Result>): ((...args: unknown[]) => void) => {
     const hooks = observers.flatMap((one) => one[name]?.bind(one) ?? []);
     return (...args) => {

@@ -21,7 +21,7 @@ export class StoreMonitor {
   readonly #node: Dependencies;
   /** The leader whose state hash differed at the last comparable check; null if none did. */
   differsFrom: NodeId | null = null;
-  #reportedLevel = 0;
+  #reportedFullness = 0;
 
   constructor(node: Dependencies) {
     this.#node = node;
@@ -29,7 +29,7 @@ export class StoreMonitor {
 
   onApplied({ index }: LogEntry, result: KvResult | null): void {
     if (result?.kind !== "maintained") return;
-    this.#reportLevel();
+    this.#reportFullness();
     if (result.isConfirmed === true) this.#clearAlarm(index);
     const { leaderId } = this.#node.driver.view();
     if (result.difference === null || leaderId === null || this.differsFrom === leaderId) return;
@@ -51,8 +51,9 @@ export class StoreMonitor {
   }
 
   /**
-   * A leader passes its own check, so this also clears the alarm of a diverged member that has
-   * become the leader. The same entry raises the alarm on the other members, and they name it.
+   * Clears the divergence alarm. A leader always matches its own hash, so this also clears the
+   * alarm of a diverged member that has become the leader. The same entry then raises the alarm on
+   * the other members, which report that they differ from this leader.
    */
   #clearAlarm(index: number): void {
     if (this.differsFrom === null) return;
@@ -65,13 +66,13 @@ export class StoreMonitor {
     });
   }
 
-  #reportLevel(): void {
+  #reportFullness(): void {
     const { store, config, telemetry } = this.#node;
     const usedBytes = chargedBytes(store, config.storeLimits);
     const { maxBytes } = config.storeLimits;
     const level = usedBytes >= maxBytes ? 2 : usedBytes >= WARNING_FRACTION * maxBytes ? 1 : 0;
-    if (level === this.#reportedLevel) return;
-    this.#reportedLevel = level;
+    if (level === this.#reportedFullness) return;
+    this.#reportedFullness = level;
     const used = `${usedBytes} of ${maxBytes} bytes (--store-max-bytes)`;
     const texts = [
       `has free space in its store again: ${used}`,

@@ -2,10 +2,13 @@ import type { NodeId } from "@quorate/wire";
 import type { PeerStart } from "../transport/peer-admission.ts";
 import type { SecurityFlags } from "../storage/directory/seal.ts";
 
-/** The flags' row in the table of peers. No node can have this id (docs/internals/disk-format.md). */
+/**
+ * The security flags are stored as a row in the table of peers, under this id, which no node can
+ * have (docs/internals/disk-format.md).
+ */
 const ROW = "(security)";
 
-/** The security flags as of one access revision. */
+/** The security flags, with the revision of the access-control state that they belong to. */
 export interface VersionedFlags extends SecurityFlags {
   readonly revision: number;
 }

@@ -11,7 +11,10 @@ export interface ExpiringCredential {
   readonly expiresAtMs: number;
 }
 
-/** Replacing a CA means new credentials for every application, which takes time. */
+/**
+ * How many days before expiry to warn. A CA gets the most, because replacing it means new
+ * credentials for every application.
+ */
 const NOTICE_DAYS = { ca: 180, certificate: 30, crl: 7 } as const;
 
 const DAY_MS = 86_400_000;
@@ -22,7 +25,8 @@ export function expiryWarnings(expiring: readonly ExpiringCredential[], nowMs: n
     if (nowMs < validFromMs) {
       return `${subject} is valid only from ${formatTime(validFromMs)}; correct the clock`;
     }
-    // Tools renew short-lived certificates after two thirds of their life, which is no cause for alarm.
+    // Warn only in the last quarter of the lifetime, because tools routinely renew short-lived
+    // certificates after two thirds of it.
     const noticeMs = Math.min(NOTICE_DAYS[kind] * DAY_MS, (expiresAtMs - validFromMs) / 4);
     if (nowMs < expiresAtMs - noticeMs) return [];
     const verb = nowMs < expiresAtMs ? "expires" : "expired";

@@ -60,7 +60,8 @@ export async function checkExternalCertificate(
   for (const each of [leaf, ...issuers]) checkTimes(fileOf(each), each, nowMs);
   const credentials: TlsCredentials = {
     ca: trusted.map(String),
-    // Of a CA's certificates, a peer remembers only the first, and checks it again later.
+    // Put currently valid certificates first. If a CA has several, a peer remembers only the first,
+    // and rechecks that one later.
     cert: presented
       .filter(({ validTo }) => Date.parse(validTo) > nowMs)
       .toSorted((a, b) => Number(isValidAt(b, nowMs)) - Number(isValidAt(a, nowMs)))

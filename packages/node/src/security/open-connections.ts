@@ -6,9 +6,12 @@ import type { TlsCredentials } from "./tls-identity.ts";
 import type { TlsMaterial } from "./tls-material.ts";
 import { losesTrust, TrustCheck } from "./trust-check.ts";
 
-/** Expiry goes by the wall clock, which may jump, so it is polled. */
+/**
+ * Interval between checks for expired certificates. Expiry depends on the wall clock, which may
+ * jump, so it is polled.
+ */
 const EXPIRY_CHECK_MS = 1000;
-/** Verifying a chain takes up to a millisecond. */
+/** Certificate chains verified per event loop iteration. Each takes up to a millisecond. */
 const CHAINS_PER_TURN = 8;
 /** Well beyond the deadline of any handshake. */
 const HANDSHAKE_MAX_MS = 60_000;
@@ -40,11 +43,17 @@ export class OpenConnections {
   readonly #options: OpenConnectionsOptions;
   readonly #plaintext = new Set<TrackedConnection>();
   readonly #certified = new Set<TrackedConnection>();
-  /** Those that `#trust` has yet to check. */
+  /** The connections whose certificates `#trust` has yet to check. */
   #unchecked = new Set<TrackedConnection>();
-  /** Null until a CA is removed, or a revocation list changes. */
+  /**
+   * The check against the current CAs and revocation lists. Null until a CA is removed, or a
+   * revocation list changes.
+   */
   #trust: { readonly check: TrustCheck; readonly sinceMs: number } | null = null;
-  /** When a CA next becomes valid or expires. Its other certificate may be revoked. */
+  /**
+   * When a CA certificate next becomes valid or expires. All connections are rechecked then,
+   * because their chains may switch to another certificate of that CA, which may be revoked.
+   */
   #recheckAtMs = Infinity;
   readonly #unsubscribe: (() => void) | undefined;
   #expiryTimer: StackTimer | null = null;
@@ -71,12 +80,13 @@ export class OpenConnections {
     });
     if (!connection.isEncrypted) return;
     this.#checkExpirySoon();
-    // Its handshake may have begun before the change.
+    // Check a new connection too if the trusted CAs or revocation lists changed recently: its
+    // handshake may have used the old ones.
     const sinceMs = this.#trust?.sinceMs ?? -Infinity;
     if (this.#options.stack.nowMs() - sinceMs < HANDSHAKE_MAX_MS) this.#checkTrust(connection);
   }
 
-  /** Returns how many it has closed. */
+  /** Closes all plaintext connections, and returns their number. */
   closePlaintext(): number {
     const { size } = this.#plaintext;
     for (const connection of this.#plaintext) connection.close();
@@ -127,7 +137,8 @@ export class OpenConnections {
 
   #changed(before: TlsCredentials, after: TlsCredentials): void {
     if (this.#trust === null && !losesTrust(before, after)) return;
-    // Even if only a CA was added: new connections are checked for a while, and may depend on it.
+    // Update the check even if a CA was only added: new connections are checked for a while, and
+    // may depend on the new CA.
     this.#trust = { check: new TrustCheck(after), sinceMs: this.#options.stack.nowMs() };
     const changeMs = this.#trust.check.nextChangeMs(this.#options.wallMs());
     this.#recheckAtMs = Math.min(this.#recheckAtMs, changeMs);

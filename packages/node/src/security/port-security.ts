@@ -95,12 +95,15 @@ export class PortSecurity implements SecurityFlags {
     });
   }
 
-  /** By the setting `secure`, the data directory or the applied log. */
+  /** True if the setting `secure`, the flags in the data directory or the applied log require TLS. */
   get isTlsRequired(): boolean {
     return this.#options.isSecure || this.#options.flags?.isTlsRequired === true;
   }
 
-  /** By the setting `secure`, the data directory or the applied log. */
+  /**
+   * True if the setting `secure`, the flags in the data directory or the applied log enable
+   * authentication.
+   */
   get isAuthEnabled(): boolean {
     return this.#options.isSecure || this.#options.flags?.isAuthEnabled === true;
   }
@@ -161,8 +164,9 @@ export class PortSecurity implements SecurityFlags {
   }
 
   /**
-   * Applies the rules of {@link PortSecurity.listen} to a client of another port. Returns why it is
-   * refused, or null: the connection is then closed once it is no longer acceptable.
+   * Applies the rules of {@link PortSecurity.listen} to a client of another port. Returns the
+   * refusal, or null if the client is admitted. An admitted connection is tracked, and closed once
+   * it is no longer acceptable.
    */
   admitClient(
     connection: TrackedConnection,

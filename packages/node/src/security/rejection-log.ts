@@ -2,7 +2,10 @@ import type { ConnectionError, NetworkStack } from "@quorate/wire/net";
 import { parseAddress, TLS_REQUIRED } from "@quorate/wire/net";
 import type { Log } from "../reports/log.ts";
 
-/** In each period, a reason is logged once per host, and this many are logged in all. */
+/**
+ * In each period, a reason is logged as a warning once per host, with at most `WARNINGS_MAX`
+ * warnings in total.
+ */
 const PERIOD_MS = 60_000;
 const WARNINGS_MAX = 10;
 
@@ -45,7 +48,10 @@ export class RejectionLog {
   }
 }
 
-/** Null for what needs no operator: port scans, health checks and ordinary refusals. */
+/**
+ * The security-related reason for a rejection. Null if it needs no operator's attention, as for
+ * port scans, health checks and ordinary refusals.
+ */
 export function rejectionReason({ kind, refusal, cause }: ConnectionError): string | null {
   if (refusal?.code === "certificate") return "certificate";
   if (refusal === TLS_REQUIRED) return "plaintext";

@@ -28,7 +28,10 @@ export class RevocationList {
   readonly #signature: Buffer;
   readonly #issuer: Buffer | undefined;
   readonly #serials: ReadonlySet<bigint>;
-  /** By the CA's fingerprint. Hashing a long list takes milliseconds. */
+  /**
+   * Cached results of signature checks, by the CA's fingerprint. Hashing a long list takes
+   * milliseconds.
+   */
   readonly #isSignedBy = new Map<string, boolean>();
 
   constructor(pem: string) {
@@ -49,7 +52,10 @@ export class RevocationList {
     return this.#serials.has(serialNumber.startsWith("-") ? -magnitude : magnitude);
   }
 
-  /** Compares bytes, so it misses a name that is spelled in another string type. */
+  /**
+   * Whether the list and the certificate have the same issuer name. Compares bytes, so it misses a
+   * name that is encoded as another ASN.1 string type.
+   */
   hasIssuerNameOf({ raw }: X509Certificate): boolean {
     const [, issuer] = sequencesOf(parseSignedStructure(raw)[0]);
     return issuer !== undefined && this.#issuer?.equals(issuer.content) === true;
@@ -61,7 +67,10 @@ export class RevocationList {
     return isSigned;
   }
 
-  /** The question is only which key has signed, so trying each scheme replaces a table of their ids. */
+  /**
+   * Whether `key` signed the list. The algorithm does not matter here, so this tries every scheme
+   * instead of decoding the algorithm's OID.
+   */
   #verify(key: KeyObject): boolean {
     const pss = { key, padding: crypto.constants.RSA_PKCS1_PSS_PADDING };
     const schemes = key.asymmetricKeyType === "rsa" ? [{ key }, pss] : [{ key }];
@@ -87,7 +96,10 @@ function parseSignedStructure(der: Buffer): DerElement[] {
   return elementsOf(elementsOf(der)[0]?.content);
 }
 
-/** In both signed parts, the algorithm and the issuer come first. A list's entries follow. */
+/**
+ * The SEQUENCE fields of the signed part of a certificate or a revocation list: the algorithm, the
+ * issuer and, in a list, its entries.
+ */
 function sequencesOf(signed: DerElement | undefined): DerElement[] {
   return elementsOf(signed?.content).filter(({ tag }) => tag === SEQUENCE);
 }

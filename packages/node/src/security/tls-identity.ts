@@ -7,7 +7,7 @@ export interface TlsCredentials {
   /** The node's certificate, followed by any intermediate CAs. */
   readonly cert: string;
   readonly key: string;
-  /** One revocation list each, because Node.js reads only the first of a string. */
+  /** One revocation list per string, because Node.js reads only the first list in a string. */
   readonly crl?: string[];
 }
 

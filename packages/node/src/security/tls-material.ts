@@ -28,7 +28,10 @@ const POLL_MS = 2000;
 const SETTLE_MS = 250;
 const RETRY_MS = 60_000;
 const DAY_MS = 86_400_000;
-/** A certificate is backdated by an hour. Renew it before a clock that was set back leaves that hour. */
+/**
+ * The node renews its certificate if the clock is set back by this much. Certificates are backdated
+ * by only an hour, so a larger step could make the current one not yet valid.
+ */
 const SET_BACK_MAX_MS = 1_800_000;
 
 /**
@@ -44,8 +47,8 @@ export async function openTlsMaterial(
   if (config.security === undefined) return null;
   const { source } = config.security;
   const loaded = await load({ ...config, source }, await readTlsFiles(source), wallMs());
-  // Only at startup. A running node loads a list that revokes its own certificate, or it would keep
-  // accepting the other certificates on it.
+  // A revoked certificate is fatal only at startup. A running node still loads a list that revokes
+  // its own certificate, or it would keep accepting the other certificates on that list.
   if (loaded.revoked !== undefined) throw loaded.revoked;
   return new TlsMaterial({ ...config, source }, { clock, log, wallMs }, loaded);
 }
@@ -77,7 +80,7 @@ type Files = readonly [TlsFile, ...TlsFile[]];
 
 interface LoadedTls extends TlsIdentity {
   readonly files: Files;
-  /** By the wall clock. */
+  /** When the files were loaded, by the wall clock. */
   readonly atMs: number;
 }
 
@@ -128,7 +131,7 @@ export class TlsMaterial {
     return this.#loaded.facts;
   }
 
-  /** What the node cannot renew itself. */
+  /** The certificates, CAs and revocation lists that the node cannot renew itself. */
   get expiring(): TlsIdentity["expiring"] {
     return this.#loaded.expiring;
   }

@@ -13,15 +13,16 @@ export function losesTrust(before: Trust, after: Trust): boolean {
 }
 
 /**
- * Checks a chain outside a handshake: that of an open connection after the CAs or the revocation lists
- * have changed, or that of a token. It must agree with TLS, or it closes connections that TLS accepts.
+ * Checks a certificate chain outside a TLS handshake: the chain of an open connection after the CAs
+ * or the revocation lists have changed, or the chain of a token. The result must agree with TLS, or
+ * the node would close connections that TLS accepts.
  */
 export class TrustCheck {
   readonly #authorities: readonly X509Certificate[];
   readonly #lists: readonly RevocationList[];
   /** The times at which a CA becomes valid or expires. */
   readonly #changesMs: readonly number[];
-  /** Whether each CA is trusted. Valid until the next of those times. */
+  /** Whether each CA is trusted. Valid until the next time in `#changesMs`. */
   #cache = { untilMs: Infinity, isInForce: new Map<X509Certificate, boolean>() };
 
   constructor({ ca, crl = [] }: Trust) {
@@ -47,7 +48,7 @@ export class TrustCheck {
     return Math.min(...this.#changesMs.filter((atMs) => atMs > nowMs));
   }
 
-  /** Checks from the top, so that the lists are only ever compared with trusted CAs. */
+  /** Checks from the root down, so that revocation lists are only ever compared with trusted CAs. */
   #acceptsLinks([link, ...above]: readonly X509Certificate[], nowMs: number): boolean {
     if (link === undefined) return false;
     const isTrustedIssuer = (ca: X509Certificate): boolean =>
@@ -66,9 +67,10 @@ export class TrustCheck {
   }
 
   /**
-   * `tls-ca` may also hold intermediate CAs, which their own issuers can revoke. `visited` keeps CAs
-   * that have signed each other from vouching for each other. Nobody revokes a CA's expired
-   * certificate, so it must not stand in for the current one.
+   * Whether `authority` has a valid, unrevoked path to a root. `tls-ca` may also hold intermediate
+   * CAs, which their own issuers can revoke. `visited` keeps cross-signed CAs from vouching for
+   * each other. An expired certificate of a CA does not count: nobody revokes it, so it would hide
+   * the revocation of the CA's current certificate.
    */
   #leadsToRoot(authority: X509Certificate, nowMs: number, visited: Set<X509Certificate>): boolean {
     if (visited.has(authority) || !isValidAt(authority, nowMs)) return false;
@@ -82,8 +84,9 @@ export class TrustCheck {
   }
 
   /**
-   * A CA's list has its name and its signature, because two CAs may share a name or a key. If no list
-   * has both, either one counts, so that a revocation is never missed.
+   * A revocation list belongs to the issuer if it has both the issuer's name and its signature,
+   * because two CAs may share a name or a key. If no list has both, a list with either one counts,
+   * so that a revocation is never missed.
    */
   #isRevoked(certificate: X509Certificate, issuer: X509Certificate): boolean {
     const hasSerial = (list: RevocationList): boolean => list.hasSerialOf(certificate);

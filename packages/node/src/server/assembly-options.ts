@@ -8,7 +8,7 @@ import type { ExitHandlers } from "../faults/aimed-faults.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { NodeEnvironment } from "../membership/replica.ts";
 import type { RaftConfig } from "../raft/index.ts";
-import type { SealOptions } from "../service/recovery-desk.ts";
+import type { SealOptions } from "../service/recovery-handler.ts";
 import type { NodeTls } from "../security/port-security.ts";
 import type { NodeTrace } from "../trace/node-trace.ts";
 import type { PeerLinkLimits } from "../transport/link-limits.ts";
@@ -19,7 +19,10 @@ import type { FailureBoundary } from "./failure-boundary.ts";
 export interface PeerRefusal {
   readonly peer: NodeId;
   readonly refusal: HelloRefused;
-  /** Whether this node knows the origin of its own lineage. */
+  /**
+   * Whether this node knows its cluster's origin: the id that distinguishes the cluster from a
+   * restored or re-created one.
+   */
   readonly hasOrigin: boolean;
 }
 
@@ -45,7 +48,10 @@ export interface NodeAssemblyOptions extends NodeEnvironment {
   readonly raft: RaftConfig;
   /** Default: the driver's. */
   readonly snapshotChunkMaxBytes?: number;
-  /** Default: a new one, for the quota on a host without a memory limit. */
+  /**
+   * The memory budget for clients. Default: a new budget, sized for the store's quota on a host
+   * without a memory limit.
+   */
   readonly budget?: MemoryBudget;
   readonly port: PortLimits;
   /**
@@ -54,15 +60,21 @@ export interface NodeAssemblyOptions extends NodeEnvironment {
    */
   readonly tls?: NodeTls | null;
   readonly links: PeerLinkLimits;
-  /** Absent if the node has no process of its own. It then accepts no faults. */
+  /**
+   * How injected faults terminate the process. Absent if the node has no process of its own; fault
+   * injection is then disabled.
+   */
   readonly exits?: ExitHandlers;
   /**
-   * Without a boundary, an exception terminates the process. With one, `clock` must be the
-   * boundary's.
+   * Catches the node's exceptions. Without a boundary, an exception terminates the process. With
+   * one, `clock` must be `boundary.clock`.
    */
   readonly boundary?: FailureBoundary | undefined;
   readonly onRefused?: ((refused: PeerRefusal) => void) | undefined;
-  /** The node's lineage was replaced. The owner must halt it, and never start it on this data again. */
+  /**
+   * A recovered or restored cluster has superseded this node's cluster. The owner must halt the
+   * node, and never start it on this data again.
+   */
   readonly onReplaced?: (replacement: Replacement) => void;
   /**
    * The leader contradicts what this node has committed. The node has stopped storing anything, and
@@ -70,8 +82,8 @@ export interface NodeAssemblyOptions extends NodeEnvironment {
    */
   readonly onContradicted?: (evidence: string) => void;
   /**
-   * Lets `quorate recover` seal the node. Absent if nothing would restart it afterwards; it then
-   * refuses to be sealed.
+   * Lets `quorate recover` seal the node: stop it durably, with its log frozen for a recovery.
+   * Absent if nothing would restart the node afterwards; it then refuses to be sealed.
    */
   readonly sealing?: SealOptions | undefined;
   /** The trace of the core that `createCore` returns. Absent if the node keeps none. */

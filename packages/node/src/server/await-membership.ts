@@ -39,15 +39,19 @@ export interface WaitingDependencies {
   readonly tls?: NodeTls | null;
   readonly monitor?: OpenMonitor | null;
   readonly etcd?: OpenEtcd | null;
-  /** Present if the node waits as a survivor of a recovery. */
+  /**
+   * Present if `quorate recover` has sealed this node (stopped it and frozen its log), and the node
+   * waits for the recovery to finish.
+   */
   readonly sealed?: SealedNode;
   readonly signal?: AbortSignal | undefined;
   readonly onWaiting?: ((listenAddress: string) => void) | undefined;
 }
 
 /**
- * Returns once the data directory holds a member's data, or a volume is mounted over it. Until then
- * the node holds the directory's lock and its port as a waiting node.
+ * Returns `member` once the data directory holds a member's data, or `covered` if a volume is
+ * mounted over it. Until then the node holds the directory's lock, and listens on its port without
+ * being a member.
  *
  * @throws StorageError, ListenError, or the reason of `signal`.
  */
@@ -65,7 +69,8 @@ export async function awaitMembership(
   dependencies.etcd?.enter({ kind: "waiting" });
   const meter = monitor?.meter;
   await using resources = new AsyncDisposableStack();
-  // The member is about to load the state that a restore may just have written.
+  // Collect garbage on return: the member is about to load the state that a restore may just have
+  // written.
   resources.defer(collectDropped);
   resources.defer(() => directory.close());
   const security = createPortSecurity(config, dependencies);
@@ -117,8 +122,9 @@ function createPortSecurity(
 }
 
 /**
- * If `quorate recover` has sealed the data directory, waits until it is a member's again: of the new
- * lineage, or of the old one if the recovery is cancelled. Returns the configuration to go on with.
+ * If `quorate recover` has sealed the data directory, waits until it holds a member's data again:
+ * of the recovered cluster, or of the old cluster if the recovery is cancelled. Returns the
+ * configuration to continue with.
  *
  * @throws StorageError, ListenError, or the reason of `signal`.
  */
@@ -130,9 +136,9 @@ export async function awaitRecovery(
   const seal = readSeal(dataDirectory);
   if (seal === null) return config;
   checkOwner(config, seal);
-  const kept = await SealedDirectory.open(dataDirectory);
-  if (kept !== null) {
-    await waitSealed(config, kept, dependencies);
+  const sealedDirectory = await SealedDirectory.open(dataDirectory);
+  if (sealedDirectory !== null) {
+    await waitSealed(config, sealedDirectory, dependencies);
     await SealedDirectory.open(dataDirectory);
   }
   return { ...config, bootstrap: false, join: false };
@@ -140,13 +146,18 @@ export async function awaitRecovery(
 
 async function waitSealed(
   config: NodeConfig,
-  kept: SealedDirectory,
+  sealedDirectory: SealedDirectory,
   dependencies: WaitingDependencies,
 ): Promise<void> {
   const { clock, log, signal: stopped, application = null } = dependencies;
   const unsealed = new AbortController();
-  const copy = new CopyWriter({ kept, application, clock, log, wallMs: Date.now });
-  const sealed = new SealedNode({ kept, copy, log, onUnsealed: () => unsealed.abort() });
+  const copy = new CopyWriter({ kept: sealedDirectory, application, clock, log, wallMs: Date.now });
+  const sealed = new SealedNode({
+    kept: sealedDirectory,
+    copy,
+    log,
+    onUnsealed: () => unsealed.abort(),
+  });
   const signal = AbortSignal.any([unsealed.signal, ...(stopped === undefined ? [] : [stopped])]);
   try {
     const end = await awaitMembership(config, { ...dependencies, sealed, signal });

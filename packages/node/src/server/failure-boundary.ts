@@ -3,8 +3,9 @@ import type { Storage } from "../ports/storage.ts";
 import type { Transport } from "../ports/transport.ts";
 
 /**
- * Catches the exceptions of a node that shares its process. A daemon exits on an uncaught exception.
- * A host may have a handler that carries on, and the node would then run on a half-changed state.
+ * Catches the exceptions of a node that is embedded in another program. A daemon exits on an
+ * uncaught exception, but the embedding program may have a handler that carries on, and the node
+ * would then run on a half-changed state.
  */
 export class FailureBoundary {
   /** Callbacks run inside the boundary, and timers end with {@link FailureBoundary.close}. */

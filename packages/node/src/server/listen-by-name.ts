@@ -48,8 +48,9 @@ export interface ListenByNameOptions {
 }
 
 /**
- * One of a real node's ports. `setting` is `host:port`, or a port on the host of `listenAddress`.
- * `members` adds to those that the node was configured with.
+ * Creates one of the ports of a real (not simulated) node. `setting` is `host:port`, or a port on
+ * the host of `listenAddress`. `members` returns known members in addition to those of
+ * `initialCluster`.
  */
 export function createPort(
   setting: string,
@@ -102,7 +103,10 @@ export class ListenByName {
     this.#timer?.cancel();
   }
 
-  /** Returns why it failed, or null. */
+  /**
+   * Resolves the host name and listens on its first local address. Returns the reason for a
+   * failure, or null.
+   */
   async #tryName(): Promise<string | null> {
     const { address, listen, stack } = this.#options;
     const ips = await resolveHost(address.host, stack);

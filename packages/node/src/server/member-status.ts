@@ -57,7 +57,8 @@ export function buildStatus(node: Dependencies, measured: Measurements): NodeSta
     keyCount: store.keyCount,
     clientConnections: connections.filter((one) => one.remoteHello.role === "client").length,
     storageBytes: directory.sizeBytes(),
-    // After an interrupted finish, the directory is ahead of the store, and cannot go back.
+    // If finishing a held (operator-confirmed) upgrade was interrupted, the directory already
+    // requires a newer format than the store uses, and cannot be downgraded.
     format: formatOf(hold.isHeld ? directory.requiredLevel : store.level),
     newestFormat: formatOf(NEWEST_LEVEL),
     isUpgradeHeld: hold.isHeld,

@@ -21,7 +21,7 @@ import { Housekeeper } from "../maintenance/housekeeper.ts";
 import { SecureSetting } from "../maintenance/secure-setting.ts";
 import { AddressUpdater } from "../membership/address-updater.ts";
 import { Handshakes } from "../membership/handshakes.ts";
-import { JoinHandler } from "../membership/join-desk.ts";
+import { JoinHandler } from "../membership/join-handler.ts";
 import { MemberProbe } from "../membership/member-probe.ts";
 import { Membership } from "../membership/membership.ts";
 import { OriginKeeper } from "../membership/origin-keeper.ts";
@@ -54,7 +54,7 @@ import { LeadershipWaits } from "../service/leadership-waits.ts";
 import type { ServiceDependencies } from "../service/member-parts.ts";
 import { NodeService } from "../service/node-service.ts";
 import { ProgressMonitor } from "../service/progress-monitor.ts";
-import { RecoveryHandler } from "../service/recovery-desk.ts";
+import { RecoveryHandler } from "../service/recovery-handler.ts";
 import { RequestRouter } from "../service/request-router.ts";
 import { WatchHub } from "../service/watch/watch-hub.ts";
 import { ClusterClock, newestStampMs } from "../service/writes/cluster-clock.ts";
@@ -64,9 +64,9 @@ import type { NodeAssemblyOptions } from "./assembly-options.ts";
 import { buildStatus } from "./member-status.ts";
 
 /**
- * Creates the parts of one node, and passes the driver's events to them. Each part is given this
- * object, through an interface that names only the parts below it. The owner supplies the
- * environment (real or simulated), and starts and stops the node.
+ * Creates the components of one node, and passes the driver's events to them. Each component is
+ * given this object, through an interface that names only the components in lower layers. The owner
+ * supplies the environment (real or simulated), and starts and stops the node.
  */
 export class NodeAssembly implements ServiceDependencies {
   readonly config: EffectiveConfig;
@@ -223,7 +223,7 @@ export class NodeAssembly implements ServiceDependencies {
     return this.#listener;
   }
 
-  /** What the front end for etcd's API runs on. */
+  /** The components that the front end for etcd's API depends on. */
   etcdParts(): NodeParts {
     const { identity, store, clock, random, log } = this.#options;
     return {
@@ -263,7 +263,10 @@ export class NodeAssembly implements ServiceDependencies {
     if (this.participation.exclusion !== null) this.driver.withdraw();
   }
 
-  /** An application's hash may take long to compute. */
+  /**
+   * The node's current status. The hash of the application's state is optional, because it may take
+   * long to compute.
+   */
   status({ hashesApplication = true }: { hashesApplication?: boolean } = {}): NodeStatus {
     return buildStatus(this, {
       uptimeMs: Math.round(this.clock.nowMs() - this.#startedMs),
@@ -451,7 +454,8 @@ export class NodeAssembly implements ServiceDependencies {
         if (result?.kind === "upgraded") this.#enforceLevel();
         else if (result?.kind === "epochBegun") this.#updateClients();
       },
-      // The compacted entries are in the old generation, so only a full collection frees them.
+      // The compacted entries are in V8's old generation, so only a full garbage collection frees
+      // them.
       onSnapshotTaken: (_name, { bytes }) => noteDropped(dueBytes(0, bytes)),
       onSnapshotInstalled: () => {
         this.storeMonitor.replaced();
@@ -466,8 +470,9 @@ export class NodeAssembly implements ServiceDependencies {
     this.#replay.applied(this.driver.lastApplied);
     this.access.applied();
     this.router.applied();
-    // The round then runs between the dispatch and the flush of the write's reply, so a connection
-    // gets that reply and its events in one socket write, and its client can react to both at once.
+    // Scheduling replies here makes the watch events go out between the dispatch and the flush of
+    // the write's reply. A connection then gets that reply and its events in one socket write, and
+    // its client can react to both at once.
     if (this.watches.applied()) this.#replyScheduler.schedule();
     this.backups.applied();
   }
@@ -501,7 +506,10 @@ export class NodeAssembly implements ServiceDependencies {
     });
   }
 
-  /** Keeps releases that lack the store's level from opening the directory or receiving the log. */
+  /**
+   * Keeps releases that do not support the store level (data format version) from opening the
+   * directory or receiving the log.
+   */
   #enforceLevel(): void {
     this.directory.requireStoreLevel(this.store.level);
     this.handshakes.recheckPeers();

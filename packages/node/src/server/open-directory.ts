@@ -40,7 +40,10 @@ export async function openDirectory(
   return storage;
 }
 
-/** The address of each listed name. A member id with a suffix has the address of its name. */
+/**
+ * The configured address of each node name, including this node's. A member whose id is a name plus
+ * a suffix uses the address of that name.
+ */
 export function startupAddresses(config: NodeConfig): Map<NodeId, string> {
   const addresses = new Map(config.initialCluster.map(({ id, address }) => [id, address]));
   return addresses.set(config.nodeId, config.advertiseAddress);

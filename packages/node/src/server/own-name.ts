@@ -21,12 +21,12 @@ const THIS_MACHINE: Machine = {
   resolve: (host) => resolveHost(host, systemStack),
 };
 
-/** A listed host does not resolve, and may be this one. A restart may help. */
+/** A host in `initial-cluster` does not resolve, and may be this machine. A restart may help. */
 export class NoNameYetError extends ConfigError {}
 
 /**
- * Fills in the name and the addresses that `auto-join` lets the settings leave open: from the data
- * directory, or else by finding this machine in `initial-cluster`.
+ * With `auto-join`, the settings may omit the node's name and addresses. This fills them in from
+ * the data directory, or else by finding this machine in `initial-cluster`.
  *
  * @throws ConfigError if no member is this machine, or several are.
  * @throws StorageError if the directory has data that cannot be read.
@@ -60,7 +60,10 @@ async function storedName({ dataDirectory, initialCluster }: NodeConfig): Promis
   return initialCluster.some((member) => member.id === id) ? id : nameOfMember(id);
 }
 
-/** Tries the most specific evidence first: members on one machine differ only in their ports. */
+/**
+ * Finds this machine's name in `initial-cluster`. Tries the full address first, because members on
+ * one machine differ only in their ports.
+ */
 async function listedName(config: NodeConfig, machine: Machine): Promise<string> {
   const { initialCluster: members, advertiseAddress, listenAddress } = config;
   const given = members.find(({ address }) => [advertiseAddress, listenAddress].includes(address));

@@ -9,7 +9,10 @@ import type { QuorateServer } from "./server.ts";
 export const EXIT = {
   stopped: 0,
   configuration: 2,
-  /** The directory or the port is in use, or the directory is another node's or was replaced. */
+  /**
+   * The directory or the port is in use, or the directory belongs to another node, or to a cluster
+   * that a restore or recovery has superseded.
+   */
   conflict: 9,
   /** A broken invariant, a failed application, or an unexpected exception. */
   bug: 70,
@@ -135,7 +138,10 @@ export class SignalHandler {
     );
   }
 
-  /** Takes the default action. PID 1 of a container has none, so it stops once it has started. */
+  /**
+   * Takes the signal's default action. PID 1 of a container has no default actions, so there the
+   * stop is deferred until the server has started.
+   */
   #stopDuringStartup(signal: NodeJS.Signals): void {
     const mustWait = process.pid === INIT_PID && this.#pendingSignal === null;
     this.#pendingSignal = signal;

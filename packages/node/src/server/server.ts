@@ -24,7 +24,7 @@ import { ResidentMemory } from "../reports/resident-memory.ts";
 import { StartProgress } from "../reports/start-progress.ts";
 import { KEY_MISSING } from "../security/port-security.ts";
 import { openTlsMaterial, type TlsMaterial } from "../security/tls-material.ts";
-import type { SealOptions } from "../service/recovery-desk.ts";
+import type { SealOptions } from "../service/recovery-handler.ts";
 import type { SqliteStorage } from "../storage/index.ts";
 import {
   contradictedError,
@@ -75,20 +75,25 @@ export interface ServerDependencies {
    */
   readonly onHalted?: (error: Error) => void;
   /**
-   * Called once, after the server has halted because a restore or recovery has replaced its lineage,
-   * or because the leader contradicts its committed entries. It cannot rejoin with this data directory.
+   * Called once, after the server has halted because a restored or recovered cluster has superseded
+   * its cluster, or because the leader contradicts its committed entries. The server cannot rejoin
+   * with this data directory.
    */
   readonly onReplaced?: (error: Error) => void;
   /**
-   * Called once the server has stopped because `quorate recover` has sealed it. The handler calls
-   * {@link startServer} again, which returns after the recovery. Default: the server refuses the seal.
+   * Called once the server has stopped because `quorate recover` has sealed it (frozen its log for
+   * a recovery). The handler calls {@link startServer} again, which returns after the recovery.
+   * Default: the server refuses to be sealed.
    */
   readonly onSealed?: () => void;
   /** Called when a peer refuses a connection from this server. */
   readonly onRefused?: (refused: PeerRefusal) => void;
   /** Called when a node with `autoJoin` and without data is listening, and begins to wait. */
   readonly onWaiting?: (listenAddress: string) => void;
-  /** Ends that wait. {@link startServer} then rejects with the signal's reason. */
+  /**
+   * Aborts the wait that `onWaiting` reports. {@link startServer} then rejects with the signal's
+   * reason.
+   */
   readonly signal?: AbortSignal;
 }
 
@@ -118,7 +123,7 @@ export async function startServer(
   const config = await withOwnName(withDefaults(given) as NodeConfig);
   const { clock = systemClock } = dependencies;
   const log = limitedLog(dependencies.log ?? silentLogger(), clock);
-  // First, so that a bad key leaves no new data directory behind.
+  // Open the TLS files first, so that a bad key leaves no new data directory behind.
   const { tls = await openTlsMaterial(config, { clock, log }) } = dependencies;
   const budget = openBudget(config, { clock, log });
   let monitor: OpenMonitor | null = null;
@@ -316,7 +321,7 @@ export class QuorateServer {
     return this.#etcd?.address ?? null;
   }
 
-  /** Whether it has the setting `slow`. */
+  /** Whether the server runs in slow mode (the setting `slow`). */
   get isSlow(): boolean {
     return this.#node.config.slow;
   }
@@ -326,7 +331,10 @@ export class QuorateServer {
     return this.#failure;
   }
 
-  /** The origin of its lineage, or null until it knows that. */
+  /**
+   * The id that distinguishes this cluster from a restored or re-created one, or null until the
+   * server has learned it.
+   */
   get origin(): string | null {
     return this.#node.driver.view().origin?.id ?? null;
   }
@@ -362,14 +370,15 @@ export class QuorateServer {
   }
 
   #haltAsReplaced(replacement: Replacement, { onReplaced }: ServerDependencies): void {
-    // The directory may already have been released, and be another lineage's by now.
+    // A stopping server may already have released the directory, which may belong to the new
+    // cluster by now.
     if (this.#stopped !== null) return;
     const { dataDirectory, autoJoin = false } = this.#config;
     try {
       this.#storage.guard.check();
       markReplaced(dataDirectory, { ...replacement, time: new Date().toISOString() });
     } catch (error) {
-      // It stops anyway, and finds out again after a restart.
+      // The server stops anyway. After a restart it learns again that its cluster was superseded.
       this.#log.warn({ err: error }, "could not record that its lineage was replaced");
     }
     const error = replacedError(dataDirectory, autoJoin);
@@ -380,7 +389,7 @@ export class QuorateServer {
   #sealingFor({ onSealed }: ServerDependencies): SealOptions | undefined {
     if (onSealed === undefined) return undefined;
     const { nodeId: name, dataDirectory } = this.#config;
-    // Deferred, so that the reply to the seal is sent first.
+    // Deferred, so that the reply to the seal request is sent first.
     const stop = (): void =>
       this.#clock.soon(() => {
         this.#etcd?.halt();
@@ -404,8 +413,8 @@ export class QuorateServer {
   }
 
   /**
-   * The core's most recent inputs and outputs as lines of a recording, and the data directory's
-   * incarnation.
+   * The Raft core's most recent inputs and outputs as lines of a recording, and the data
+   * directory's unique id (`incarnation`).
    */
   trace(): { readonly incarnation: string; readonly lines: Uint8Array } {
     return { incarnation: this.#storage.identity.incarnation, lines: this.#trace.whole() };
@@ -431,7 +440,8 @@ export class QuorateServer {
     const deadlineMs = this.#clock.nowMs() + leaderWaitMs;
     for (;;) {
       const outcome = await new Promise<ReadOutcome>((done) => this.#node.driver.readIndex(done));
-      // Checked even after `ready`: a later entry in the same turn may have failed halfway.
+      // Checked even after `ready`: a later entry in the same event loop iteration may have failed
+      // while half applied.
       if (this.#failure !== null) throw this.#failure;
       if (outcome.kind === "ready") return;
       const code = outcome.code === "stopping" ? "stopping" : "noLeader";
@@ -484,7 +494,8 @@ export class QuorateServer {
     this.#port?.stop();
     this.#joiner?.stop();
     const { electionTimeoutMs, slow = false } = this.#config;
-    // If all nodes stop together, a slow leader would wait for many seconds.
+    // If all nodes stop together, a leader in slow mode would otherwise wait many seconds for a
+    // successor.
     const isAlone = (): boolean => slow && !this.status().peers.some((peer) => peer.connected);
     await Promise.race([
       this.#halted.promise,

@@ -14,8 +14,8 @@ const awakeClock: Clock = {
     return { cancel: () => clearTimeout(timeout) };
   },
 
-  // The check phase: after every socket that was ready in this turn has been read. A microtask
-  // would run after each socket's callback.
+  // Runs in the event loop's check phase, after every socket that was ready in this iteration has
+  // been read. A microtask would run after each socket's callback.
   soon(fn: () => void): void {
     setImmediate(fn);
   },

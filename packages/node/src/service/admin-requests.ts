@@ -71,7 +71,10 @@ function isEligible(node: ServiceDependencies, target: MoveLeaderRequest["target
   return target === null || (target !== leaderId && configuration.voters.includes(target));
 }
 
-/** Enables the newest store level, if every member is connected and supports it. */
+/**
+ * Enables the newest store level (data format version), if every member is connected and supports
+ * it.
+ */
 export function finishUpgrade(
   node: ServiceDependencies,
   { requestId, dryRun }: FinishUpgradeRequest,
@@ -89,7 +92,8 @@ export function finishUpgrade(
   if (store.level === level) return done(reply);
   const refusal = checkMemberLevels(levels, level) ?? node.disk.refuseWrites();
   if (refusal !== null) return done(refusal);
-  // The origin comes first, as in the housekeeper, and is about to be committed.
+  // The cluster's origin (its unique id) must be committed before an upgrade, as in `Housekeeper`.
+  // That is about to happen, so the client should retry.
   if (origin === null) return done({ code: "notReady" });
   if (dryRun) return done(reply);
   proposer.propose({ kind: "upgrade", level }, null, (outcome) => {

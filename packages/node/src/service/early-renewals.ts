@@ -13,17 +13,18 @@ interface Renewal {
 }
 
 /**
- * A keep-alive must have waited this long: looking ahead decodes entries a second time, which a
- * short backlog is not worth.
+ * A keep-alive gets an early reply only after waiting this long. Looking ahead decodes entries a
+ * second time, which is not worthwhile for a short backlog.
  */
 const WAIT_MS = 100;
 /** Approximate bytes of entries decoded in one step. */
 const STEP_BYTES = 64 * 1024;
 
 /**
- * Finds the result of keep-alives that are committed, but wait behind an entry that takes long to apply.
- * It reads only committed entries, and reports a renewal only if every member will make it when it gets
- * there. So an early reply promises exactly what the later one would, whoever leads by then.
+ * Predicts the result of lease keep-alives that are committed, but wait behind an entry that takes
+ * long to apply. It reads only committed entries, and reports a renewal only if every member is
+ * certain to renew the lease on applying the keep-alive. So an early reply promises exactly what
+ * the normal reply would, even if the leader changes.
  */
 export class EarlyRenewals {
   readonly #node: ServiceDependencies;
@@ -101,7 +102,8 @@ export class EarlyRenewals {
     for (const id of ids) {
       const lease = store.leaseOf(id);
       if (lease === null || lease.endsAtMs <= timeMs || this.#revokedAt.has(id)) continue;
-      // Another user's right depends on the lease's keys, which the entries ahead may change.
+      // Only root and the lease's owner are certain to succeed. Another user's permission depends
+      // on the lease's keys, which unapplied entries may change.
       if (mayRenewAll || rights?.owner === store.leaseOwner(id)) ttls.set(id, lease.ttlMs);
     }
     return ttls;

@@ -30,7 +30,10 @@ export function errorReply(
   };
 }
 
-/** A node without its files follows no leader. Clients try another node, or report this. */
+/**
+ * The message for a `noLeader` error from a node that has lost its data files, and therefore
+ * follows no leader. Clients try another node, or report this message.
+ */
 function describeLoss(
   { identity, disk }: ServiceDependencies,
   code: Refusal["code"],

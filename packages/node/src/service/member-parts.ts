@@ -3,7 +3,7 @@ import type { MemoryBudget } from "../budget/memory-budget.ts";
 import type { ReadFreshness } from "../driver/read-freshness.ts";
 import type { AimedFaults } from "../faults/aimed-faults.ts";
 import type { Handshakes } from "../membership/handshakes.ts";
-import type { JoinHandler } from "../membership/join-desk.ts";
+import type { JoinHandler } from "../membership/join-handler.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { Replica } from "../membership/replica.ts";
 import type { Roster } from "../membership/roster.ts";

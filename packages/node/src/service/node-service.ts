@@ -50,9 +50,15 @@ type Reply = (reply: ClientReply) => void;
 /** The node's API for front ends. Every request and stream is checked against the policy here. */
 export class NodeService {
   readonly access: AccessControl;
-  /** Front ends must end their watches while the member is stuck. */
+  /**
+   * Reports whether this member is stuck (not applying committed entries). Front ends must end
+   * their watches while it is.
+   */
   readonly progress: ProgressMonitor;
-  /** This node's setting. The leader's applies to every write, and etcd's API checks this one first. */
+  /**
+   * This node's limit on operations per transaction. The leader's limit applies to every write, but
+   * etcd's API checks this node's first.
+   */
   readonly maxTxnOps: number;
   readonly #node: Dependencies;
   readonly #replyMemory: ReplyMemory;
@@ -105,7 +111,7 @@ export class NodeService {
     this.#replyMemory.admit(request, context, serve, this.#createDone(request.requestId, reply));
   }
 
-  /** Separate, so that the closure does not retain the request. */
+  /** A separate method, so that the closure does not retain the request. */
   #createDone(requestId: RequestId, reply: Reply): (result: ClientReply | Refusal) => void {
     return (result) => reply("type" in result ? result : this.refuse(requestId, result));
   }
@@ -177,7 +183,10 @@ export class NodeService {
     return Object.assign(stream, { recheck: () => this.#authorize(request, caller) });
   }
 
-  /** Separate from `handle`, so that the closure does not retain the request. */
+  /**
+   * Wraps `reply` to audit refusals, and to reduce a status that the caller may not see in full.
+   * Separate from `handle`, so that the closure does not retain the request.
+   */
   #guarded(type: UnaryRequest["type"], caller: Caller, reply: Reply): Reply {
     return (outgoing) => {
       const { policy, audit } = this.access;

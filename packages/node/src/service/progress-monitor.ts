@@ -54,7 +54,10 @@ export class ProgressMonitor implements DriverObserver {
     return this.#isStuck;
   }
 
-  /** Null unless the member is stuck. At this code, every released client looks for another node. */
+  /**
+   * The error for reads while the member is stuck, or null. Its code is `noLeader`, which makes
+   * every released client try another node.
+   */
   refusal(): FailedRead | null {
     if (!this.isStuck) return null;
     const { identity, driver } = this.#node;
@@ -94,8 +97,8 @@ export class ProgressMonitor implements DriverObserver {
   }
 
   /**
-   * Time spent applying a large entry does not count, because every member needs it. Nor does it
-   * end the wait.
+   * Called after part of a large entry was applied. That time does not count as waiting, because
+   * every member spends it too. The time already waited is kept.
    */
   onAppliedPart(): void {
     if (this.#lastStepMs !== null) this.#lastStepMs = this.#node.clock.nowMs();
@@ -111,7 +114,8 @@ export class ProgressMonitor implements DriverObserver {
     const { clock, identity, log } = this.#node;
     const nowMs = clock.nowMs();
     if (this.#lastStepMs === null) this.#awaitedIndex = this.#leaderCommit;
-    // After a pause of the process, the entries may be waiting in a socket.
+    // Cap the time counted per step: after a pause of the process, the entries may already be
+    // waiting in a socket.
     this.#waitedMs += Math.min(nowMs - (this.#lastStepMs ?? nowMs), 2 * identity.electionTimeoutMs);
     this.#lastStepMs = nowMs;
     if (this.#waitedMs < this.#limitMs) return;
@@ -126,7 +130,8 @@ export class ProgressMonitor implements DriverObserver {
     const { driver, disk, handshakes, participation } = this.#node;
     if (role === "leader") return false;
     if (driver.lastApplied < this.#leaderCommit) return true;
-    // These members will never hear of another commit.
+    // A member that has lost its files, was removed or is banned by its peers will never learn of
+    // another commit.
     const hasLeft = disk.loss !== null || handshakes.isRetired || participation.exclusion !== null;
     return hasLeft && leaderId === null;
   }

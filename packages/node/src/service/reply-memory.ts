@@ -8,7 +8,10 @@ import type { Refusal } from "./refusal.ts";
 import type { Caller, CallerMemory, RequestContext } from "./request-context.ts";
 import { isEssential, traitsOf } from "./request-traits.ts";
 
-/** A smaller reply needs no reservation: it is of the order of what its pending request is charged. */
+/**
+ * A smaller reply needs no reservation: the memory already charged for its pending request roughly
+ * covers it.
+ */
 const SMALL_BYTES = 2048;
 /**
  * Rate limit on command replies that exceed their reservation, while unread replies fill a quarter
@@ -37,8 +40,9 @@ interface Allocation {
 }
 
 /**
- * Reserves memory for replies that cannot wait for their client: a write's exists once its entry is
- * applied, and a forwarded one once the leader has sent it.
+ * Reserves memory for replies that cannot be postponed until the client is ready to read them. A
+ * write's reply exists as soon as its entry is applied, and a forwarded reply as soon as the leader
+ * has sent it.
  */
 export class ReplyMemory {
   readonly #node: Dependencies;
@@ -104,12 +108,16 @@ export class ReplyMemory {
     };
   }
 
-  /** Writes that were ahead in the log may have made the reply larger than its estimate. */
+  /**
+   * Charges the bytes by which a reply exceeds its reservation. Earlier writes in the log may have
+   * made the reply larger than its estimate.
+   */
   #chargeExcess(allocation: Allocation, reply: ClientReply): Refusal | null {
     const bytes = bytesOf(reply) - allocation.reservedBytes;
     if (bytes <= SMALL_BYTES) return null;
     const memory = this.#memoryOf(allocation);
-    // Unlike a transaction's reply, a command's cannot be built again for a retry.
+    // Unlike a transaction's reply, the reply to an application command cannot be rebuilt for a
+    // retry, so it is charged as essential.
     const isCommand = reply.type === "ApplyReply";
     const shortfall = memory.tryCharge("pending", bytes, allocation.isEssential || isCommand);
     if (shortfall === null) {
@@ -123,7 +131,10 @@ export class ReplyMemory {
     return { code: shortfall.code, outcome: "unknown", message };
   }
 
-  /** More commands without a reservation may be in the log, so clients get time to read. */
+  /**
+   * Delays applying entries, so that clients get time to read their replies: the log may hold more
+   * commands whose replies have no reservation.
+   */
   #paceCommands(excessBytes: number): void {
     const { budget, driver } = this.#node;
     const { usage, capacityBytes } = budget.users;
@@ -132,7 +143,8 @@ export class ReplyMemory {
   }
 
   #memoryOf(allocation: Allocation): CallerMemory {
-    // The account holds only pending memory, which is never taken back.
+    // No eviction handler is needed: the account holds only memory for pending requests, which is
+    // never evicted.
     return (
       allocation.memory ??
       (allocation.account ??= this.#node.access.openAccount(allocation.caller, () => undefined))

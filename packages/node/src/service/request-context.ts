@@ -1,7 +1,10 @@
 import type { ClientRequest, HistoryUpdate, Principal, RequestId } from "@quorate/wire";
 import type { Account } from "../budget/account.ts";
 
-/** The sender of a request. It is immutable: a login replaces it, and open streams keep theirs. */
+/**
+ * The sender of a request. It is immutable: a login creates a new Caller, and open streams keep the
+ * one that opened them.
+ */
 export interface Caller {
   /** The name that the client gives itself. It is not authenticated. */
   readonly name: string;
@@ -27,14 +30,14 @@ export interface RequestContext {
   /** Whether a follower forwards its requests to the leader, instead of replying `notLeader`. */
   readonly allowsForwarding: boolean;
   /**
-   * Where the service reserves memory for the reply to a write. The front end must charge that
-   * reply as soon as it gets it. Default: an account of the caller's user, until promise callbacks
-   * run.
+   * The account in which the service reserves memory for the reply to a write. The front end must
+   * charge that reply as soon as it gets it. Default: a temporary account of the caller's user,
+   * which is closed in a microtask after the reply.
    */
   readonly memory?: CallerMemory;
   /**
-   * Receives the leader's epochs. A forwarded reply may belong to one that this node has not
-   * applied yet.
+   * Receives the leader's list of epochs (leadership periods, by which clients detect a restored
+   * cluster). A forwarded reply may belong to an epoch that this node has not applied yet.
    */
   onLineage(update: HistoryUpdate): void;
   /** Backpressure: calls `build` once the caller can accept the reply, or refuses `request` itself. */

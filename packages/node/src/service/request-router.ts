@@ -19,7 +19,7 @@ import { addedBytes } from "./request-traits.ts";
 import type { Gates } from "../faults/gates.ts";
 import type { LabRequests } from "./lab-requests.ts";
 import { LeaseRequests } from "./lease-requests.ts";
-import { conflict, type RecoveryHandler } from "./recovery-desk.ts";
+import { conflict, type RecoveryHandler } from "./recovery-handler.ts";
 import { QueryRequests } from "./reads/query-requests.ts";
 import { ReadPacer } from "./reads/read-pacer.ts";
 import { ReadRequests } from "./reads/read-requests.ts";
@@ -73,8 +73,8 @@ export class RequestRouter {
     Upload: (_request, done) => done(this.#alreadyInitialized()),
     Join: (request, reply) => void this.#node.joins.join(request).then(reply),
     Recover: (request, done, { caller }) => done(this.#node.recovery.handle(request, caller)),
-    // A concurrent recovery may just have made this node a member, so the caller checks its state
-    // again.
+    // Only a node that is stopped for a recovery serves ReadCopy. A concurrent recovery may just
+    // have made this node a member, so the error makes the caller check the node's state again.
     ReadCopy: (_request, done) =>
       done({ code: "stopping", message: `${this.#node.identity.nodeId} is not sealed` }),
     SetFaults: (request, done) => setFaults(this.#node, request, done),
@@ -132,7 +132,8 @@ export class RequestRouter {
       }
       node.forwarder.forward(member, { type: "Status", requestId }, context, (reply) => {
         const { members } = node.roster;
-        // A node that waits to be added knows no members, and so cannot tell.
+        // A node that waits to be added knows no members, and so cannot tell whether `member` is
+        // one.
         if ("type" in reply || members.length === 0 || members.includes(member)) done(reply);
         else done({ code: "invalid", message: `${member} is not a member of this cluster` });
       });
@@ -276,7 +277,8 @@ export class RequestRouter {
 
   #write(request: WriteRequest, reply: Reply, context: RequestContext): void {
     const { caller } = context;
-    // It will be refused, so estimating, copying and queueing it would be wasted.
+    // A transaction that is too long will be refused, so estimating, copying and queueing it would
+    // be wasted.
     const isTooLong = request.type === "Txn" && this.#writes.lengthRefusal(request) !== null;
     const work = isTooLong ? null : this.#workWindow.estimateWork(request, caller);
     if (work !== null) this.#writeThroughWorkWindow(request, reply, work, context);

@@ -1,6 +1,6 @@
 /* How the server admits, paces and audits each request. Its handler is in request-router.ts. */
 import type { ClientRequest } from "@quorate/wire";
-import type { Action } from "../kv/access/needs.ts";
+import type { Action } from "../kv/access/required-permissions.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import { copyRange, isOneKey } from "../kv/mvcc/key-range.ts";
 import { countSteps } from "../kv/transaction/transaction-check.ts";
@@ -8,7 +8,10 @@ import { writesIn } from "../kv/transaction/transaction-size.ts";
 import type { WorkEstimate } from "../kv/work-estimate.ts";
 import { changesText, membersChangeText } from "./access/audit-text.ts";
 
-/** A decoded request, its callbacks and its place in a queue. These overheads were measured. */
+/**
+ * The memory of a decoded request, its callbacks and its place in a queue. The overheads in this
+ * file were measured.
+ */
 const REQUEST_BYTES = 1024;
 /** The same for a read, with the timer of its wait for a revision. */
 const READ_BYTES = 1792;
@@ -24,9 +27,15 @@ const UNKNOWN_BYTES = 256 * 1024;
 type Condition<Request> = boolean | ((request: Request) => boolean);
 type Store = Pick<KvStateMachine, "replySize" | "leaseCount" | "applicationCost">;
 
-/** `Copy` is a parameter of its own, so that the shared rows below fit every request. */
+/**
+ * The properties of one request type. `Copy` is a separate type parameter, so that the shared
+ * defaults below fit every request.
+ */
 interface Traits<Request, Copy = Request> {
-  /** For the permission `keys`: what the store must allow. Without it, only root may send the request. */
+  /**
+   * For a request that needs the permission `keys`: the key access that the store must authorize.
+   * If null, only root may send the request.
+   */
   readonly action: ((request: Request) => Action) | null;
   /** It must never cross a connection without TLS. */
   readonly carriesPassword: Condition<Request>;
@@ -35,17 +44,23 @@ interface Traits<Request, Copy = Request> {
   /** What its audit event says besides its type. */
   readonly auditDetail: (request: Request) => string | null;
 
-  /** It keeps a lease alive or frees something, and so may use the memory budget's reserve. */
+  /**
+   * The request keeps a lease alive or frees resources, and so may use the memory budget's
+   * emergency reserve.
+   */
   readonly isEssential: Condition<Request>;
-  /** Its memory until the reply. `bodyBytes` is the size of its frame, if it retains that. */
+  /**
+   * The memory that the request holds until its reply. `bodyBytes` is the size of its frame, which
+   * counts if the request retains the frame.
+   */
   readonly pendingBytes: (request: Request, bodyBytes: number) => number;
   /** Copies the keys of a read, which may wait, so that it does not retain a whole read buffer. */
   readonly withOwnKeys: ((request: Request) => Copy) | null;
   /** The memory that the records of its reply would take, if that were built now. */
   readonly replyBytes: (request: Request, store: Store) => number;
   /**
-   * When its reply may be large and cannot wait for the client, so that memory is reserved
-   * beforehand.
+   * When to reserve memory for the reply in advance. That is needed if the reply may be large, and
+   * cannot be postponed until the client is ready.
    */
   readonly reservesReply: "never" | "ifForwarded" | "always";
 
@@ -53,9 +68,15 @@ interface Traits<Request, Copy = Request> {
   readonly isReadOnly: boolean;
   /** It may visit many keys, however small its reply is. */
   readonly isScan: Condition<Request>;
-  /** Its reply takes so long to build that it is charged the reply budget of a whole iteration. */
+  /**
+   * The reply takes so long to build that it uses up the reply budget of a whole event loop
+   * iteration.
+   */
   readonly isSlow: boolean;
-  /** It is for keys or leases, and only the leader serves it. The reply has the leader's revision. */
+  /**
+   * The request is for keys or leases, and only the leader serves it. The reply has the leader's
+   * revision.
+   */
   readonly usesLeadersStore: boolean;
 
   /** About how much it may add to the state on disk. */
@@ -204,7 +225,8 @@ const TRAITS: { readonly [Request in ClientRequest as Request["type"]]: Traits<R
     isScan: true,
   },
 
-  // A client needs a session for its deletes, and the status to find the leader.
+  // These are essential, because a client needs a session for its deletes, and the status to find
+  // the leader.
   OpenSession: { ...CONTROL, isEssential: true },
   KeepSession: { ...CONTROL, isEssential: true },
   CloseSession: { ...CONTROL, isEssential: true },
@@ -247,8 +269,8 @@ const TRAITS: { readonly [Request in ClientRequest as Request["type"]]: Traits<R
 };
 
 /*
- * Puts and gets are the hot path. The functions below name their rows, so that V8 can inline what
- * would otherwise be a lookup and an indirect call.
+ * Puts and gets are the hot path. The functions below access `TRAITS.Put` and `TRAITS.Get`
+ * directly, so that V8 can inline what would otherwise be a lookup and an indirect call.
  */
 
 /** The row's functions take only requests of this type, which TypeScript cannot check. */

@@ -2,7 +2,10 @@ import { FairQueue } from "@quorate/wire/net";
 import type { Clock } from "../ports/clock.ts";
 import { TURN_WORK } from "../ports/work.ts";
 
-/** A job may only start work that is charged later, so one iteration runs at most this many. */
+/**
+ * The maximum number of jobs per event loop iteration. The work budget alone is not enough, because
+ * a job may start work that is charged only later.
+ */
 const JOBS_PER_TURN_MAX = 512;
 
 /**

@@ -78,7 +78,8 @@ export async function openStorage(options: OpenStorageOptions): Promise<SqliteSt
  */
 export async function readOwner(directory: string): Promise<NodeId> {
   try {
-    // No node has an empty id, so the opening ends at the first row that it reads.
+    // No node has an empty id, so opening fails at the first row that it reads, with an error that
+    // names the owner.
     await openStorage({ directory, expect: { nodeId: "" }, onFailure: () => undefined });
   } catch (error) {
     if (error instanceof StorageError && error.owner !== undefined) return error.owner;
@@ -107,7 +108,8 @@ async function openOnce(directory: string, options: OpenStorageOptions): Promise
 }
 
 function startThread(memory: SharedArrayBuffer, options: StorageThreadOptions): Worker {
-  // A worker inherits its process's options, and with --input-type Node.js refuses to run a file.
+  // Start from a data URL: a worker inherits its process's options, and with --input-type Node.js
+  // refuses to run a file.
   const program = `import ${JSON.stringify(import.meta.resolve("#storage-thread"))}`;
   const entryPoint = new URL(`data:text/javascript,${encodeURIComponent(program)}`);
   return new Worker(entryPoint, { name: "storage", workerData: { options, memory } });

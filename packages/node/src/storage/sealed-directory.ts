@@ -34,7 +34,10 @@ type SealState = "sealing" | "sealed" | "unsealing" | "recovered";
 const UNFINISHED: readonly SealState[] = ["sealing", "sealed", "unsealing"];
 const COPY_FILE = "copy.backup";
 
-/** The seal of a recovery that has not finished in `directory`, or null. Changes nothing. */
+/**
+ * The seal (the record that `quorate recover` has stopped this member) of an unfinished recovery in
+ * `directory`, or null. Changes nothing.
+ */
 export function readSeal(directory: string): Seal | null {
   return UNFINISHED.reduce<Seal | null>((seal, stage) => seal ?? read(directory, stage), null);
 }
@@ -47,7 +50,7 @@ export function isMovingData(directory: string): boolean {
   return read(directory, "sealing") !== null || read(directory, "unsealing") !== null;
 }
 
-/** The seal of the member that has `directory` open. Its methods throw a StorageError. */
+/** Where the member that has `directory` open stores its seal. Its methods throw a StorageError. */
 export function sealStoreOf(
   directory: string,
   guard: DirectoryGuard = new DirectoryGuard(directory),
@@ -58,7 +61,8 @@ export function sealStoreOf(
       try {
         write(directory, "sealing", seal);
       } catch (error) {
-        // The member carries on, so a later start must not find a seal for a log that has grown.
+        // Sealing failed and the member keeps running. Remove the file, so that a later start does
+        // not find a seal for a log that has grown since.
         fs.rmSync(pathOf(directory, "sealing"), { force: true });
         throw error;
       }
@@ -67,7 +71,8 @@ export function sealStoreOf(
       try {
         return read(directory, "recovered")?.plan ?? null;
       } catch {
-        // It only lets a repeated command report success.
+        // Ignore an unreadable file: the plan only lets a repeated `quorate recover` report
+        // success.
         return null;
       }
     },
@@ -75,8 +80,8 @@ export function sealStoreOf(
 }
 
 /**
- * The data directory of a surviving member during a recovery: it has left the old lineage, and has
- * not joined the new one.
+ * The data directory of a surviving member during a recovery: the member has left the old cluster,
+ * and has not joined the recovered one.
  */
 export class SealedDirectory implements SealedData {
   readonly #directory: string;
@@ -134,7 +139,8 @@ export class SealedDirectory implements SealedData {
   async read(listener: DirectoryListener): Promise<RecoveredState> {
     this.#guard.check();
     const expect = { clusterId: this.#seal.clusterId };
-    // Nothing is written after the opening, which reports its own failures.
+    // No handler is needed: `openStorage` throws its own failures, and nothing is written
+    // afterwards.
     const onFailure = (): void => undefined;
     const storage = await openStorage({ directory: this.#folder, expect, listener, onFailure });
     await storage.close();
@@ -149,7 +155,7 @@ export class SealedDirectory implements SealedData {
   snapshotTimeMs(): number {
     const folder = join(this.#folder, SNAPSHOTS_FOLDER);
     const all = fs.existsSync(folder) ? fs.readdirSync(folder) : [];
-    // A partly received file is newer than anything that this node has applied.
+    // Ignore partly received snapshots, which are newer than anything that this node has applied.
     const names = all.filter((name) => name.endsWith(".snap"));
     return Math.ceil(Math.max(0, ...names.map((name) => fs.statSync(join(folder, name)).mtimeMs)));
   }
@@ -192,7 +198,7 @@ function finishUnsealing(directory: string): void {
   const kept = keptFolder(directory, seal);
   removeWaitingRecord(directory);
   if (fs.existsSync(kept)) moveMemberFiles(kept, directory);
-  // The copy goes too: the log is about to grow.
+  // This also deletes the backup copy, which will be outdated once the log grows again.
   fs.rmSync(kept, { recursive: true, force: true });
   syncFolder(join(directory, RECOVERY_FOLDER));
   fs.rmSync(pathOf(directory, "unsealing"));
@@ -209,7 +215,7 @@ function moveMemberFiles(from: string, to: string): void {
   syncFolder(from);
 }
 
-/** Includes the partial files that a crash has left. */
+/** Deletes the backup copy of the old data, including partial files that a crash has left. */
 function removeCopies(folder: string): void {
   for (const name of fs.readdirSync(folder)) {
     if (name.startsWith(COPY_FILE)) fs.rmSync(join(folder, name), { force: true });

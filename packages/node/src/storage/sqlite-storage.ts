@@ -41,7 +41,10 @@ export interface OpenedDirectory {
   readonly sizeBytes: number;
 }
 
-/** The persistent state of Figure 2 in one SQLite file, written by a dedicated thread. */
+/**
+ * Raft's persistent state (Figure 2 of the paper) in one SQLite file, written by a dedicated
+ * thread.
+ */
 export class SqliteStorage implements Storage {
   readonly identity: DirectoryIdentity;
   #recovered: RecoveredState;
@@ -49,7 +52,10 @@ export class SqliteStorage implements Storage {
   readonly warning: string | null;
   /** The snapshot files that a batch's `snapshot` refers to. Closed together with the storage. */
   readonly snapshots: FileSnapshotStore;
-  /** Check it before writing any other file in the directory. */
+  /**
+   * Detects that the directory's path now leads elsewhere. Check it before writing any other file
+   * in the directory.
+   */
   readonly guard: DirectoryGuard;
   readonly volume: Volume;
   readonly #disk: SnapshotDisk;
@@ -173,7 +179,10 @@ export class SqliteStorage implements Storage {
     this.#requests.send({ kind: "rememberPeer", ticket, nodeId, peer });
   }
 
-  /** The store level of the directory's format, including a raise that is not durable yet. */
+  /**
+   * The store level (version of the command set) that a release must support to open this
+   * directory, including an increase that is not durable yet.
+   */
   get requiredLevel(): number {
     return this.#requiredLevel;
   }
@@ -243,8 +252,9 @@ export class SqliteStorage implements Storage {
   async close(): Promise<void> {
     assert(this.#state !== "closing", "the storage was closed twice");
     this.#monitor.stop();
-    // Closing deletes the socket and the write-ahead log by path. SQLite first checks that its file has
-    // not moved, but only by the inode number, which can be the same on another file system.
+    // Do not close if a mount has hidden the directory: closing deletes the socket and the
+    // write-ahead log by path. SQLite first checks that its file has not moved, but only by the
+    // inode number, which can be the same on another file system.
     if (this.guard.isCovered()) this.#fail(coveredError(this.guard.directory));
     else await this.#lock.release();
     if (this.#state === "failed") {
@@ -308,7 +318,10 @@ export class SqliteStorage implements Storage {
     }
   }
 
-  /** An operation may trip over a missing file before the next check does. */
+  /**
+   * Reports a failed snapshot operation as a lost file if one is missing: the operation may notice
+   * that before the periodic check does.
+   */
   async #onSnapshotFailure(error: Error): Promise<void> {
     const loss = this.guard.findLoss() ?? (await this.snapshots.findLoss());
     if (loss === null) this.#fail(error);

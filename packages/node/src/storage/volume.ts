@@ -13,7 +13,10 @@ import { isOutOfSpace } from "./failures/storage-error.ts";
  */
 export const RESERVE_BYTES: number = 16 * 1024 * 1024;
 const RESERVE_STEP_BYTES = 256 * 1024;
-/** For a log on another file system than the snapshots. Each start deletes files with this prefix. */
+/**
+ * The reserve file for a log that is on another file system than the snapshots. Each start deletes
+ * files with this prefix.
+ */
 const LOG_RESERVE_FILE = `${DATABASE_FILE}${UNFINISHED_SUFFIX}${RESERVE_FILE}`;
 /**
  * The log gets a reserve only with this much free space, so that the reserve does not itself cause
@@ -38,7 +41,10 @@ export interface Volume {
   measure(done: (space: VolumeSpace | null) => void): void;
   /** Begins to free the log's unused pages, old and lost snapshots, and a partial one that nobody is sending. */
   reclaim(): void;
-  /** Begins to create or delete a file of {@link RESERVE_BYTES} on each, unless that is under way or done. */
+  /**
+   * Begins to create (`isHeld`) or delete a reserve file of {@link RESERVE_BYTES} on each file
+   * system, unless that is under way or done.
+   */
   setReserve(isHeld: boolean): void;
 }
 
@@ -47,7 +53,10 @@ export class DataVolume implements Volume {
   readonly #disk: SnapshotDisk;
   readonly #snapshots: FileSnapshotStore;
   readonly #shrinkLog: () => void;
-  /** Null at first, because an earlier process may have left the file. */
+  /**
+   * Whether the reserve file exists. Null (unknown) at first, because an earlier process may have
+   * left it.
+   */
   #isHeld: boolean | null = null;
   #isChanging = false;
 

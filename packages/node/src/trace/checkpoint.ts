@@ -23,8 +23,8 @@ export class Checkpoint {
   readonly #configurations: (readonly [LogIndex, string])[] = [];
 
   /**
-   * Entries that were committed at the checkpoint `before` are copied from it, because a log may
-   * have millions.
+   * Reuses the data of the previous checkpoint, `before`, for the entries that were committed then,
+   * because a log may have millions.
    */
   constructor(core: RaftCore, before: Checkpoint | null) {
     const { firstLogIndex: first, lastLogIndex, commitIndex } = core.view();

@@ -26,7 +26,7 @@ export interface TraceLine {
 }
 
 interface Segment {
-  /** Number of cells in all earlier segments. */
+  /** Number of cells (the values that make up trace rows) in all earlier segments. */
   readonly start: number;
   readonly checkpoint: Checkpoint;
   readonly cells: Cells;
@@ -47,11 +47,15 @@ const SEGMENT_CELLS = 128 * 1024;
 /** A page of this size takes one or two milliseconds to build. */
 const PAGE_CELLS = 16 * 1024;
 /**
- * The checkpoint of a longer log may not fit in a frame, and compressing it would delay heartbeats.
+ * The longest log whose checkpoint is sent to a client. A larger checkpoint may not fit in a frame,
+ * and compressing it would delay heartbeats.
  */
 const SENT_ENTRIES_MAX = 1_000_000;
 const TICKS_BETWEEN_TIMES = 10;
-/** The part of a segment, before and after a new term, that is taken to hold its election. */
+/**
+ * An election is assumed to extend this fraction of a segment before and after the start of its
+ * term.
+ */
 const ELECTION_SHARE = 1 / 8;
 
 /**
@@ -103,8 +107,9 @@ export class NodeTrace implements TraceSink {
   }
 
   /**
-   * The driver sends these, so they are no output of the core. They extend a `time` row, because
-   * released readers ignore extra cells but reject a new kind of row.
+   * Records a snapshot chunk, which the driver sends and is therefore no output of the core. It is
+   * appended to a `time` row, because the trace readers of released versions ignore extra cells but
+   * reject a new kind of row.
    */
   chunkSent(to: NodeId, message: InstallSnapshot): void {
     this.cells.push("time", this.#options.wallMs(), to);
@@ -209,7 +214,10 @@ export class NodeTrace implements TraceSink {
   }
 }
 
-/** A page never separates an input from its effects. */
+/**
+ * Whether an input row begins at `at`. Pages end only there, so that an input is never separated
+ * from its effects.
+ */
 function beginsInput(cells: Cells, at: number): boolean {
   return cells[at - 1] === END && !isEffect(cells[at]);
 }

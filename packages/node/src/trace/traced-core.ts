@@ -24,7 +24,7 @@ export interface TraceSink {
   /** The core has no pending output, so a replay could start here. */
   atRest(core: RaftCore): void;
   beforeTick(): void;
-  /** Precedes the inputs whose time a reader wants to know to the millisecond. */
+  /** Called before each input that should get a timestamp accurate to the millisecond. */
   beforeInput?(): void;
   /** The core has entered a term, or has become the leader. */
   electionSeen?(): void;
@@ -58,7 +58,10 @@ export class TracedCore extends RaftCore {
     super.tick();
   }
 
-  /** A reader takes the time before a tick as that tick's, so these ticks get none. */
+  /**
+   * Records ticks that an idle node slept through. They get no timestamps, because a trace reader
+   * would take those for the times at which the ticks were due.
+   */
   override passQuietTicks(count: number): void {
     this.#isCatchingUp = true;
     super.passQuietTicks(count);

@@ -8,9 +8,9 @@ const KNOWN_PEERS_MAX = 24;
  *
  * At first, members know each other only by id and address. If an address is wrong, a node of
  * another new cluster may reply under the expected id. No single pair of nodes can detect this, but
- * majorities formed from such pairs need not overlap (Raft §5.2). So until the cluster has an
- * origin, members exchange the incarnations they know, and two nodes that know different
- * incarnations for one id reject each other.
+ * majorities formed from such pairs need not overlap (Raft §5.2). So until the cluster has
+ * committed its origin (its unique id), members exchange the incarnations they know, and two nodes
+ * that know different incarnations for one id reject each other.
  */
 export class BootstrapPeers {
   readonly #self: NodeId;
@@ -34,8 +34,8 @@ export class BootstrapPeers {
   /**
    * Rejects a sender that belongs to another new cluster; otherwise returns null.
    *
-   * @param isAtMemberAddress it has dialed this node, and has its member's address, so both
-   * addresses are right.
+   * @param isAtMemberAddress The sender has dialed this node, and advertises the address configured
+   * for its id, so neither node's address is misconfigured.
    */
   check(hello: Hello, isAtMemberAddress = false): HelloRefused | null {
     const { from, acquaintances = [] } = hello;

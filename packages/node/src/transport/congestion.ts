@@ -1,8 +1,9 @@
 import type { Connection } from "@quorate/wire/net";
 
 /**
- * A packet that is dropped twice stalls its stream for two retransmission timeouts. On a fast link
- * this many round trips are far less than an election timeout, and change nothing.
+ * How long a stall may last, in round trips: a packet that is dropped twice stalls its stream for
+ * two retransmission timeouts. On a fast link this is far less than an election timeout, and so has
+ * no effect on elections.
  */
 const STALL_ROUND_TRIPS = 12;
 const STALL_MAX_MS = 1500;

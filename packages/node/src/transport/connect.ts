@@ -1,4 +1,4 @@
-/* The connection setup of a node's process. Every outgoing connection starts from one of these. */
+/* Every outgoing connection of a node's process is created through one of these two functions. */
 import { QuorateClient, type QuorateClientOptions } from "@quorate/client/lib";
 import { type ConnectionSetup, Dialer } from "@quorate/wire/net";
 

@@ -1,11 +1,17 @@
 import type { HelloRefused, NodeId } from "@quorate/wire";
 
-/** `evidence` completes the sentence. */
+/**
+ * The message for a member that runs on a wiped, outdated or copied data directory. `evidence` says
+ * how that was detected.
+ */
 export function describeCopy(id: NodeId, evidence: string): string {
   return `${id} has lost its data, was restored from an older copy, or is a copy: ${evidence}`;
 }
 
-/** The refusal of a data directory that is, or once was, the member's own. */
+/**
+ * The handshake refusal for a node that runs on a copy, or an older state, of the member's data
+ * directory.
+ */
 export function copyRefusal(id: NodeId, message: string): HelloRefused {
   const remedy =
     `stop it; if the original ${id} is gone, run quorate member replace ${id} NEW-ID HOST:PORT, ` +
@@ -13,17 +19,23 @@ export function copyRefusal(id: NodeId, message: string): HelloRefused {
   return { type: "HelloRefused", code: "wrongIncarnation", message, remedy, isCopy: true };
 }
 
-/** Whether the refused node is a copy, and must exclude itself. */
+/**
+ * Whether the refusal says that the dialing node runs on a copied data directory, and must stop
+ * taking part in Raft.
+ */
 export function excludesDialer({ code, isCopy }: HelloRefused): boolean {
   return isCopy === true && code === "wrongIncarnation";
 }
 
-/** Whether the refusing node is itself excluded, which says nothing about the refused one. */
+/**
+ * Whether the refusing node has itself withdrawn from Raft as a copy. Such a refusal says nothing
+ * about the dialing node.
+ */
 export function isFromCopy({ code, isCopy }: HelloRefused): boolean {
   return isCopy === true && code === "wrongNode";
 }
 
-/** The reason and the repair in one line. */
+/** The refusal's message and remedy in one line. */
 export function describeRefusal({ message, remedy }: HelloRefused): string {
   return `${message}; ${remedy}`;
 }

@@ -10,7 +10,10 @@ export class Inbound {
   readonly #connections = new Map<string, Connection>();
   readonly #missedRounds = new WeakMap<Connection, number>();
 
-  /** Replaces an older connection of the same peer and kind, and all of another process. */
+  /**
+   * Adds a connection. Closes the peer's older connection of the same kind, and all connections
+   * from any other process with that peer's id.
+   */
   add(connection: Connection): void {
     const { from, bootId } = connection.remoteHello;
     for (const other of this.of(from)) {
@@ -60,7 +63,10 @@ export class Inbound {
     return counts.includes(2);
   }
 
-  /** `id` is reached at its address, so its current connections never point to a wrong one. */
+  /**
+   * Records that `id` was dialed successfully. {@link noteMissed} then never reports a wrong
+   * address for its current connections.
+   */
   noteReached(id: NodeId): void {
     for (const connection of this.of(id)) this.#missedRounds.set(connection, Infinity);
   }

@@ -26,8 +26,9 @@ export interface AdmissionRules {
   members(): KnownMembers;
   addressOf(id: NodeId): string | null;
   /**
-   * Null if `id` was never admitted. The record under this node's own id holds the origin of the
-   * cluster that it joined, in the `incarnation` field.
+   * The identity of the process of `id` that was last admitted; null if there is none. The record
+   * under this node's own id instead holds the origin (unique id) of the cluster that it joined, in
+   * the `incarnation` field.
    */
   peerStart(id: NodeId): PeerStart | null;
   /** The nodes known during bootstrap; null afterwards. */
@@ -62,17 +63,18 @@ export class Admission {
   }
 
   /**
-   * The origin of the cluster that this node joined; null for a founding member. Its first entries
-   * may predate the origin's entry, and alone would not distinguish it from a separately
-   * bootstrapped server.
+   * The origin of the cluster that this node joined; null for an initial member. It is stored
+   * separately, because the node's first entries may predate the origin's entry, and would not
+   * distinguish the node from a separately bootstrapped server.
    */
   get joined(): OriginId | null {
     return this.lastStartOf(this.#rules.nodeId)?.incarnation ?? null;
   }
 
   /**
-   * An origin that is not known to be committed counts here: if a successor lineage names it, that
-   * proves it was committed.
+   * This node's lineage: its cluster's origin, and the origins that a restore or recovery has
+   * superseded. An origin that is not known to be committed counts too: if a successor cluster
+   * claims to replace it, that proves that it was committed.
    */
   get lineage(): OwnLineage {
     const { origin, configuration } = this.#rules.members();
@@ -112,7 +114,8 @@ export class Admission {
         `use an address of the other cluster, or the cluster id ${clusterId}`,
       );
     }
-    // Before the name is compared: a successor may have another id at a former member's address.
+    // Check this before the node id: a restored or recovered cluster may have a node with another
+    // id at a former member's address.
     const succession = hello.role === "peer" ? checkSuccession(this.lineage, hello) : null;
     if (succession !== null) return succession;
     if (hello.to !== nodeId && (hello.to !== null || hello.role === "peer")) {
@@ -164,7 +167,8 @@ export class Admission {
     }
     const known = this.#rules.members();
     const { voters, retired } = known.configuration;
-    // A member of another lineage would believe that its own cluster had removed it.
+    // Never tell a node with another origin that it was removed: it would believe that its own
+    // cluster had removed it.
     const isForeign =
       known.origin !== null && (hello.origin ?? known.origin.id) !== known.origin.id;
     if (known.isCommitted && retired.includes(from) && !isForeign) {
@@ -213,7 +217,8 @@ export class Admission {
     if (incarnation === null) return lostData(from, "its handshake identifies no data directory");
     const start: PeerStart = { incarnation, bootNumber: bootNumber ?? 0, bootId };
     const before = this.lastStartOf(from);
-    // A node that joined while a founder was down knows that founder only from the log.
+    // Also check the initial members that the origin lists: a node that joined while one of them
+    // was down knows its data directory only from the log.
     const founder = this.#rules.members().origin?.founders.find(({ id }) => id === from);
     if (founder !== undefined && founder.incarnation !== incarnation) {
       return this.#otherDirectory(hello);
@@ -231,7 +236,11 @@ export class Admission {
     return this.remember(from, start);
   }
 
-  /** A node at another address may be of another cluster, and says nothing about the member's data. */
+  /**
+   * Rejects a peer with an unexpected data directory. If the peer is not at the member's address,
+   * it may belong to another cluster, so the refusal does not claim that the member has lost its
+   * data.
+   */
   #otherDirectory({ from, advertiseAddress }: Hello): HelloRefused {
     const address = this.#rules.addressOf(from);
     if (address === null || (advertiseAddress ?? address) === address) {
@@ -244,12 +253,15 @@ export class Admission {
     );
   }
 
-  /** The start of `id` that is on record, even if that is not durable yet. */
+  /**
+   * The identity of the process of `id` that was last admitted, even if that record is not durable
+   * yet.
+   */
   lastStartOf(id: NodeId): PeerStart | null {
     return this.#pending.get(id)?.start ?? this.#rules.peerStart(id);
   }
 
-  /** Puts a start on record, and resolves once that is durable. */
+  /** Records the identity of an admitted process, and resolves once that is durable. */
   remember(id: NodeId, start: PeerStart): Promise<null> {
     const durable = this.#rules.rememberPeer(id, start).then(() => {
       if (this.#pending.get(id)?.start === start) this.#pending.delete(id);

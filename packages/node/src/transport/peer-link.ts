@@ -19,7 +19,7 @@ export interface PeerLinkEvents {
    * Called once per lost connection, and again with `refused` if the peer's port is then closed.
    */
   onDown(refused: boolean): void;
-  /** Called after each round in which no address led to the peer. */
+  /** Called after each round of dials in which every address of the peer failed. */
   onMissed(): void;
   /** A dial failed without a rejection. Each distinct error is reported once per outage. */
   onUnreachable(error: ConnectionError): void;
@@ -37,14 +37,14 @@ export interface CutDirections {
 }
 
 export interface PeerLinkOptions {
-  /** The directions of this link that are currently cut. */
+  /** The directions of this link that an injected fault currently cuts. */
   readonly lost: () => CutDirections;
   readonly peer: NodeId;
   /** Shared by all links to the peer. */
   readonly candidates: AddressCandidates;
   /** Builds the Hello for each new connection. */
   readonly hello: () => Hello;
-  /** The start with which the peer was last admitted; null if it has never connected. */
+  /** The identity of the peer process that was last admitted; null if the peer has never connected. */
   readonly start: () => PeerStart | null;
   /** Validates the Hello that the dialed node replied with. */
   readonly validate: (hello: Hello) => HelloRefused | null;
@@ -55,7 +55,10 @@ export interface PeerLinkOptions {
   readonly dialer: Dialer;
 }
 
-/** Redials without backoff after a lost connection: a dying process may still accept one. */
+/**
+ * The number of redials without backoff after a lost connection: a dying process may still accept a
+ * connection before its port closes.
+ */
 const QUICK_REDIALS = 3;
 
 /** Messages held until the connection is up: as many as a snapshot transfer has in flight. */
@@ -198,8 +201,8 @@ export class PeerLink {
     this.#connection?.flush();
   }
 
-  setCut(lost: CutDirections): void {
-    this.#connection?.lose(lost);
+  setCut(cutDirections: CutDirections): void {
+    this.#connection?.lose(cutDirections);
   }
 
   /** Validates the peer's Hello again, and closes the connection if it is now rejected. */
@@ -266,12 +269,15 @@ export class PeerLink {
       (error: unknown) => {
         if (!(error instanceof ConnectionError)) throw error;
         if (error.refusal !== null && excludesDialer(error.refusal)) {
-          // The newer epochs may show a fork, across which no node is excluded.
+          // The peer has banned this node as a copy, but our epochs (leadership history) changed
+          // during the dial. Redial: if they show that the histories diverged, the ban does not
+          // apply.
           if (sent.epochs?.at(-1)?.id !== hello().epochs?.at(-1)?.id) {
             if (this.#attempt === attempt) this.dialNow();
             return;
           }
-          // Reported at once: the end of the round may find another refusal, or none.
+          // Report the ban at once: by the end of the round of dials, another refusal or a success
+          // may have replaced it.
           this.#noteRefusal(error.refusal);
         }
         if (this.#attempt === attempt) this.#failed(error, address);
@@ -366,7 +372,10 @@ export class PeerLink {
     this.#options.events.onUnreachable(error);
   }
 
-  /** False for an earlier process of the peer, or a copy of it. */
+  /**
+   * Whether the connection leads to the peer's current process, and not to an earlier one or one
+   * started from a copy of its data directory.
+   */
   #isPeer({ remoteHello }: Connection): boolean {
     return isSameServer(remoteHello, this.#options.start());
   }
@@ -408,7 +417,8 @@ function rejectionError({ remoteAddress }: Connection, refusal: HelloRefused): C
 }
 
 /**
- * The error for a connection to a dead process or a copy: the peer connects from another process.
+ * The error for a connection to an earlier process of the peer, or to one started from a copy of
+ * its data directory.
  */
 function stalePeerError({ remoteAddress }: Connection, kind: ConnectionErrorKind): ConnectionError {
   const message = "this address belongs to an earlier process of the peer, or to a copy";

@@ -25,7 +25,7 @@ export class PeerOutbox {
       this.#dropSent(0);
     }
     if (message.type === "AppendEntries") this.#sendAppend(connection, message);
-    // Copied, because the snapshot's buffer is reused.
+    // `send` copies the chunk, because the snapshot's buffer is reused.
     else if (message.type === "InstallSnapshot") connection.send(message);
     else connection.sendUrgent(message);
   }
@@ -35,7 +35,8 @@ export class PeerOutbox {
     if (entries.length === 0) {
       const next = this.#queued[0];
       connection.sendUrgent(next === undefined ? message : heartbeatBefore(next, message));
-      // A follower commits no further than a message's last index, so it may need the original too.
+      // A follower commits no further than a message's last index, so it may also need the original
+      // heartbeat, queued behind the entries.
       if (next === undefined || message.leaderCommit <= next.prevLogIndex) return;
     }
     // Entries never change: all followers are sent the same bytes.

@@ -31,13 +31,13 @@ const NO_EVENTS: PeerLinkEvents = {
  * snapshots, so that a heartbeat never queues behind their bytes.
  */
 export class Peer {
-  /** The link for messages. Its state stands for both. */
+  /** The link for messages. Only its state is reported as the peer's connection state. */
   readonly link: PeerLink;
   /** The message link, and the snapshot link once it exists. */
   readonly links: PeerLink[];
   readonly #options: PeerOptions;
   readonly #candidates: AddressCandidates;
-  /** The start with which the peer was last admitted; null if it has never connected. */
+  /** The identity of the peer process that was last admitted; null if the peer has never connected. */
   #start: PeerStart | null = null;
   #bulk: PeerLink | null = null;
   #isClosed = false;

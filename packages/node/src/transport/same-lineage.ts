@@ -17,24 +17,31 @@ import {
   ORIGIN_CAPABILITY,
 } from "@quorate/wire";
 
-/** What a node knows about its own log, to decide whether a peer's log has the same lineage. */
+/**
+ * What a node knows about its own log, to decide whether a peer's log has the same lineage: whether
+ * both descend from the same bootstrap or restore.
+ */
 export interface OwnLog {
   readonly clusterId: ClusterId;
   readonly nodeId: NodeId;
   readonly configuration: Configuration;
   /** Whether the configuration is committed. Until then its removals are not final. */
   readonly isCommitted: boolean;
-  /** Null until an origin is known to be committed. */
+  /**
+   * The unique id of the lineage, which a leader writes to the log. Null until it is known to be
+   * committed.
+   */
   readonly origin: Origin | null;
   /**
-   * The origin of the cluster that this node joined; null if it had none, or for a founding member.
+   * The origin of the cluster that this node joined; null if that cluster had none yet, or for an
+   * initial member.
    */
   readonly joined: OriginId | null;
   /** The node has no log entries and no snapshot. */
   readonly isEmpty: boolean;
   /** False while entries that were lost to corruption have not been replicated again. */
   readonly isWhole: boolean;
-  /** The store's feature level. Absent: below 3. */
+  /** The store's feature level (data format version). Absent if it is below 3. */
   readonly level?: number;
 }
 
@@ -64,7 +71,7 @@ function checkVersion(
 ): HelloRefused | null {
   const needed = neededCapability(level);
   const isCapable = needed === null || hello.capabilities.includes(needed);
-  // The levels after 7 have no capability.
+  // Levels above 7 have no capability flag: the peer reports them in `newestLevel`.
   if (isCapable && level <= (hello.newestLevel ?? 7)) return null;
   return {
     type: "HelloRefused",

@@ -2,8 +2,8 @@ import type { Hello } from "@quorate/wire";
 import type { PeerStart } from "./peer-admission.ts";
 
 /**
- * Whether `hello` comes from the known data directory, at the same or a later start, and not from
- * an older state or a copy of it. True if nothing is known yet.
+ * Whether `hello` comes from the known data directory, and from the known process or a later one.
+ * False for an older state or a copy of that directory. True if nothing is known yet.
  */
 export function isSameServer(hello: Hello, known: PeerStart | null): boolean {
   if (known === null) return true;

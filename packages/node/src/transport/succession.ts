@@ -1,17 +1,20 @@
 import type { Hello, HelloRefused, NodeId, OriginId } from "@quorate/wire";
 
-/** Evidence that a node's lineage was replaced by a restore or a recovery. */
+/**
+ * Evidence that a restored or recovered cluster has superseded a node's cluster. Each such
+ * generation of a cluster is a lineage, and its unique id is its origin.
+ */
 export interface Replacement {
-  /** The node's own lineage. */
+  /** The origin of the node's own, superseded lineage. */
   readonly origin: OriginId;
   /**
-   * The member of the new lineage that reported the replacement, or the member at whose address it
-   * replied.
+   * The member of the new lineage that reported the replacement. If this node dialed, it is the old
+   * member whose address was dialed.
    */
   readonly witness: NodeId;
 }
 
-/** A node's lineage, and those that it has replaced. */
+/** The origin of a node's lineage, and the origins of the lineages that it has superseded. */
 export interface OwnLineage {
   readonly nodeId: NodeId;
   readonly origin: OriginId | null;

@@ -56,9 +56,9 @@ export interface TcpTransportOptions {
    */
   readonly onRefused: (peer: NodeId, refusal: HelloRefused, byPeer: boolean) => void;
   /**
-   * A peer was reached at `address` instead of `expected`, its configured address. Null: it
-   * connects to this node but cannot be reached at any address; reported once per inbound
-   * connection.
+   * A peer was reached at `address` instead of `expected`, its configured address. If `address` is
+   * null, the peer connects to this node but cannot be reached at any address; that is reported
+   * once per inbound connection.
    */
   readonly onElsewhere?: (peer: NodeId, address: string | null, expected: string) => void;
   /** A dial failed. Each distinct failure is reported once until the peer is connected again. */
@@ -268,8 +268,8 @@ export class TcpTransport implements Transport {
   }
 
   /**
-   * Validates all connections again after this node has learned more about its lineage, and closes
-   * those that are now rejected.
+   * Validates all connections again after this node has learned more about its cluster's identity,
+   * and closes those that are now rejected.
    */
   recheck(validate: (hello: Hello) => HelloRefused | null): void {
     for (const link of this.#links()) link.recheck(validate);
@@ -304,7 +304,11 @@ export class TcpTransport implements Transport {
     return [...this.#members].every((id) => this.#peers.get(id)?.link.isTried !== false);
   }
 
-  /** `exclusion` is reported in place of the peer's own refusal. An excluded peer reports its own. */
+  /**
+   * The state of the link to `id`. `exclusion` is the refusal that has banned this node from Raft,
+   * if any, and is reported in place of the link's refusal. A refusal from a peer that is itself
+   * banned is omitted, because that peer reports it.
+   */
   contact(id: NodeId, exclusion: HelloRefused | null = null): PeerContact {
     const link = this.#peers.get(id)?.link;
     const lastMs = this.#lastContactMs.get(id);
@@ -420,7 +424,8 @@ export class TcpTransport implements Transport {
     if (this.#closed) return;
     this.#lastContactMs.set(id, this.#options.clock.nowMs());
     if (this.#options.filter?.admits(id, message) === false) return;
-    // First, so that the batch ends before a step that the message schedules, and causes no second one.
+    // Schedule the batch end first, so that it runs before any driver step that the message
+    // schedules, and causes no second step.
     this.#scheduleBatchEnd();
     handlers.onMessage(id, message);
   }

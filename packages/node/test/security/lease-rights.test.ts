@@ -5,7 +5,7 @@ import { checkAction } from "../../src/kv/state/authorize.ts";
 import { NO_OWNER, keyRightsOf, Rights } from "../../src/kv/access/rights.ts";
 import { KvState } from "../../src/kv/state/kv-state.ts";
 import { KeyChecks } from "../../src/kv/access/key-checks.ts";
-import type { Action } from "../../src/kv/access/needs.ts";
+import type { Action } from "../../src/kv/access/required-permissions.ts";
 import { bytes } from "../kv/store-under-test.ts";
 import { ADMIN, certificate, putStep, rangeOf, SecuredStore, txn, user } from "./secured-store.ts";
 

@@ -9,7 +9,7 @@ import type {
   SessionOperation,
   Transaction,
 } from "@quorate/wire";
-import type { Action } from "../../src/kv/access/needs.ts";
+import type { Action } from "../../src/kv/access/required-permissions.ts";
 import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";

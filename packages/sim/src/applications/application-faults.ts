@@ -15,7 +15,7 @@ const DURATION_MEAN_MS = 1200;
 const OPERATOR_GAP_MEAN_MS = 2500;
 /** An outage outlasts a 2 s lease. */
 const OUTAGE_MIN_MS = 2500;
-/** By then, the backlog of a rollback has been delivered. */
+/** How long a disk rollback takes, including the delivery of the replies and events that it delays. */
 const ROLLBACK_MS = 2500;
 
 export interface FaultTargets {
@@ -23,9 +23,12 @@ export interface FaultTargets {
   /** Every deployment. Foreign clusters that take over an address are appended. */
   readonly deployments: Deployment[];
   readonly programs: readonly SimProgram[];
-  /** The programs that only watch. In a rollback, their connections always have a backlog. */
+  /** The programs that only watch. During a disk rollback, their incoming traffic is always delayed. */
   readonly watchers?: readonly SimProgram[];
-  /** Called when the cluster is rebuilt or restored, and so has a new lineage. Absent: it never is. */
+  /**
+   * Called when the cluster is rebuilt or restored, and so starts a new history. If absent, the
+   * cluster is never rebuilt or restored.
+   */
   readonly onReplaced?: () => void;
 }
 
@@ -36,7 +39,7 @@ export interface FaultTargets {
 export class ApplicationFaults {
   /** When the random faults begin. */
   readonly delayMs: number = 0;
-  readonly #stage: Testbed;
+  readonly #testbed: Testbed;
   readonly #targets: FaultTargets;
   readonly #random: SeededRandom;
   readonly #backups: Backup[] = [];
@@ -46,22 +49,22 @@ export class ApplicationFaults {
   readonly #occupied = new Set<string>();
   readonly #phase: FaultPhase;
 
-  constructor(stage: Testbed, plan: SimulationPlan, targets: FaultTargets) {
-    this.#stage = stage;
+  constructor(testbed: Testbed, plan: SimulationPlan, targets: FaultTargets) {
+    this.#testbed = testbed;
     this.#targets = targets;
-    this.#random = stage.random.fork("faults");
-    this.#phase = new FaultPhase(stage, this.#random);
+    this.#random = testbed.random.fork("faults");
+    this.#phase = new FaultPhase(testbed, this.#random);
     const faults: readonly (readonly [Fault, () => void])[] = [
       ["crash", () => this.#crash(this.#randomServer())],
       ["crashLeader", () => this.#crash(targets.cluster.leader ?? this.#randomServer())],
       ["pause", () => this.#pause(this.#randomServer())],
       [
         "partition",
-        () => this.#scheduleRepair(stage.cut(this.#randomServer().host, targets.cluster.hosts)),
+        () => this.#scheduleRepair(testbed.cut(this.#randomServer().host, targets.cluster.hosts)),
       ],
       ["diskStall", () => this.#randomServer().stallDisk(this.#durationMs())],
-      ["streamReset", () => stage.streams.breakOne()],
-      ["halfOpen", () => stage.streams.blackholeOne()],
+      ["streamReset", () => testbed.streams.breakOne()],
+      ["halfOpen", () => testbed.streams.blackholeOne()],
       ["clientCut", () => this.#cut(this.#random.pick(targets.programs))],
       ["clientPause", () => this.#stall(this.#random.pick(targets.programs))],
     ];
@@ -76,7 +79,7 @@ export class ApplicationFaults {
     if (onReplaced !== undefined && this.#random.chance(0.7)) {
       this.delayMs = ROLLBACK_MS;
       this.#rollBack(onReplaced);
-      stage.after(ROLLBACK_MS, begin);
+      testbed.after(ROLLBACK_MS, begin);
     } else begin();
   }
 
@@ -97,7 +100,7 @@ export class ApplicationFaults {
 
   #scheduleRepair(repair: () => void, durationMs: number = this.#durationMs()): void {
     this.#repairs.add(repair);
-    this.#stage.after(durationMs, () => {
+    this.#testbed.after(durationMs, () => {
       if (this.#repairs.delete(repair)) repair();
     });
   }
@@ -118,20 +121,22 @@ export class ApplicationFaults {
   }
 
   #pause({ process, host }: SimNode): void {
-    this.#stage.trace.record("pause", host, 0);
+    this.#testbed.trace.record("pause", host, 0);
     process?.pause();
     this.#scheduleRepair(() => process?.resume());
   }
 
   #cut({ name }: SimProgram): void {
     const hosts = this.#random.shuffle(this.#targets.cluster.hosts);
-    this.#scheduleRepair(this.#stage.cut(name, this.#random.chance(0.5) ? hosts : hosts.slice(1)));
+    this.#scheduleRepair(
+      this.#testbed.cut(name, this.#random.chance(0.5) ? hosts : hosts.slice(1)),
+    );
   }
 
   #stall(program: SimProgram): void {
     if (this.#occupied.has(program.name)) return;
     this.#occupied.add(program.name);
-    this.#stage.coverage.add("programsStalled");
+    this.#testbed.coverage.add("programsStalled");
     const resume = this.#random.chance(0.5)
       ? program.blockLoop(this.#random.pick([100, 500, 900]))
       : program.pause();
@@ -153,7 +158,7 @@ export class ApplicationFaults {
       "outage",
     ] as const);
     if (step === "outage") {
-      const end = beginOutage(this.#stage, cluster, this.#random.pick(OUTAGE_KINDS), (host) =>
+      const end = beginOutage(this.#testbed, cluster, this.#random.pick(OUTAGE_KINDS), (host) =>
         this.#startAt(host),
       );
       this.#scheduleRepair(end, OUTAGE_MIN_MS + this.#durationMs());
@@ -169,14 +174,15 @@ export class ApplicationFaults {
     }
     if (step === "rebuild") {
       cluster.rebuild();
-      this.#stage.coverage.add("clustersRebuilt");
+      this.#testbed.coverage.add("clustersRebuilt");
       onReplaced();
     } else if (step === "restore" && this.#backups.length > 0) {
       cluster.restore(this.#random.pick(this.#backups));
-      this.#stage.coverage.add("clustersRestored");
+      this.#testbed.coverage.add("clustersRestored");
       onReplaced();
     } else if (cluster.lineage.epochRevision < Infinity) {
-      // Without epochs, a client can miss a restore (decision 0017).
+      // Back up only once a leader has logged an epoch (a random id for its leadership). Before
+      // that, a client cannot always detect a restore (decision 0017).
       this.#backups.push(cluster.backUp());
     }
     this.#startAll();
@@ -184,7 +190,7 @@ export class ApplicationFaults {
 
   #startAll(): void {
     for (const host of this.#targets.cluster.hosts) {
-      this.#stage.after(this.#random.below(300), () => this.#startAt(host));
+      this.#testbed.after(this.#random.below(300), () => this.#startAt(host));
     }
   }
 
@@ -194,31 +200,34 @@ export class ApplicationFaults {
    */
   #rollBack(onReplaced: () => void): void {
     const { cluster, programs, watchers = [] } = this.#targets;
-    // Without epochs, a client can miss a rollback (decision 0017).
+    // Before the first epoch, a client cannot always detect a rollback (decision 0017).
     if (cluster.lineage.epochRevision === Infinity) return;
     const slow = programs.filter((one) => watchers.includes(one) || this.#random.chance(0.3));
-    const held = slow.map(({ name }) => this.#random.shuffle(this.#stage.streams.hold(name)));
+    const held = slow.map(({ name }) => this.#random.shuffle(this.#testbed.streams.hold(name)));
     const disks = cluster.snapshotDisks();
     const rollBack = (): void => {
       if (this.#phase.isActive) {
         cluster.restore(disks);
-        this.#stage.coverage.add("disksRolledBack");
+        this.#testbed.coverage.add("disksRolledBack");
         onReplaced();
         this.#startAll();
-        this.#stage.after(this.#random.between(500, 800), () => this.#checkHealth(slow));
+        this.#testbed.after(this.#random.between(500, 800), () => this.#checkHealth(slow));
       }
       for (const [first, ...others] of held) {
         first?.reset();
         // A client closes a connection that has been silent for 2 s.
         for (const { release } of others) {
-          this.#stage.after(this.#random.between(700, 1200), release);
+          this.#testbed.after(this.#random.between(700, 1200), release);
         }
       }
     };
     this.#scheduleRepair(rollBack, this.#random.between(150, 350));
   }
 
-  /** The programs ask every node for its status, and so meet nodes that they would not use yet. */
+  /**
+   * The programs ask every node for its status, and so connect to nodes that they would not
+   * otherwise use yet.
+   */
   #checkHealth(programs: readonly SimProgram[]): void {
     for (const program of programs) {
       for (const endpoint of this.#targets.cluster.endpoints) {
@@ -235,9 +244,9 @@ export class ApplicationFaults {
     if (cluster.hosts.length < 3 || cluster.hosts.some((one) => this.#occupied.has(one))) return;
     server.crash(true);
     this.#occupied.add(host);
-    this.#stage.coverage.add("addressesTakenOver");
+    this.#testbed.coverage.add("addressesTakenOver");
     const name = `stranger${deployments.length}`;
-    const foreign = new Deployment(this.#stage, { name, hosts: [host], clusterId: "main" });
+    const foreign = new Deployment(this.#testbed, { name, hosts: [host], clusterId: "main" });
     deployments.push(foreign);
     foreign.start();
     this.#scheduleRepair(() => {

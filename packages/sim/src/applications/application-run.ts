@@ -40,10 +40,10 @@ const FAULT_FREE_TURNS = 15;
  * second cluster runs alongside. Then the faults end, and every program must work again without a
  * restart.
  */
-export async function runApplications(stage: Testbed, plan: SimulationPlan): Promise<void> {
-  stage.coverage.add("applicationRuns");
+export async function runApplications(testbed: Testbed, plan: SimulationPlan): Promise<void> {
+  testbed.coverage.add("applicationRuns");
   const commands: CommandLedger = new CommandLedger(() => cluster.lineages.length);
-  const { cluster, neighbour } = deploy(stage, plan, commands);
+  const { cluster, neighbour } = deploy(testbed, plan, commands);
   const deployments = [cluster, neighbour];
   let ledger = new LockLedger();
   let permits = new PermitLedger();
@@ -55,8 +55,10 @@ export async function runApplications(stage: Testbed, plan: SimulationPlan): Pro
     }
   };
   const program = (name: string, endpoints = cluster.endpoints, sessions = true): SimProgram =>
-    new SimProgram(name, stage, stage.random.fork(name), { endpoints, sessions });
-  const mixed = stage.random.fork("mixed").shuffle([...cluster.endpoints, ...neighbour.endpoints]);
+    new SimProgram(name, testbed, testbed.random.fork(name), { endpoints, sessions });
+  const mixed = testbed.random
+    .fork("mixed")
+    .shuffle([...cluster.endpoints, ...neighbour.endpoints]);
   const writers: Writer[] = [
     program("w1"),
     program("w2", cluster.endpoints.slice(-1), false),
@@ -69,14 +71,14 @@ export async function runApplications(stage: Testbed, plan: SimulationPlan): Pro
   const services = new SimServices(program);
   const lockers = ["l1", "l2", "l3"].map((name) => new SimLockUser(program(name), () => ledger));
   const permitUsers = ["p1", "p2"].map((name) => new SimPermitUser(program(name), () => permits));
-  const values = new ValueUsers(stage, cluster, [
+  const values = new ValueUsers(testbed, cluster, [
     program("v1"),
     program("v2", cluster.endpoints, false),
   ]);
-  await requireProgress(stage, writers, [...lockers, ...permitUsers], 1);
+  await requireProgress(testbed, writers, [...lockers, ...permitUsers], 1);
 
-  stage.streams.faults = { ...(plan.streams ?? CALM_STREAMS), slowReaderChance: 0 };
-  const faults = new ApplicationFaults(stage, plan, {
+  testbed.streams.faults = { ...(plan.streams ?? CALM_STREAMS), slowReaderChance: 0 };
+  const faults = new ApplicationFaults(testbed, plan, {
     cluster,
     deployments,
     programs: [...writers, ...caches, ...mirrors, ...lockers, ...lockers, ...permitUsers]
@@ -88,73 +90,78 @@ export async function runApplications(stage: Testbed, plan: SimulationPlan): Pro
       permits = new PermitLedger();
     },
   });
-  await stage.runFor(faults.delayMs + (plan.safetyUs / 1000) * FAULT_TIME_FACTOR);
+  await testbed.runFor(faults.delayMs + (plan.safetyUs / 1000) * FAULT_TIME_FACTOR);
   faults.stop();
   for (const user of [...mirrors, services]) user.stop();
 
-  await requireProgress(stage, writers, [...lockers, ...permitUsers, querier], 1);
+  await requireProgress(testbed, writers, [...lockers, ...permitUsers, querier], 1);
   for (const user of [...permitUsers, querier]) user.stop();
   for (const locker of lockers) locker.releasesAtOnce = true;
-  await requireProgress(stage, [], lockers, FAULT_FREE_TURNS);
+  await requireProgress(testbed, [], lockers, FAULT_FREE_TURNS);
   for (const user of [...writers, ...lockers]) user.stop();
-  await stage.runFor(100);
+  await testbed.runFor(100);
   requireInvariant(
-    await stage.runUntil(() => caches.every(({ isCaughtUp }) => isCaughtUp), LIVENESS_LIMIT_MS),
+    await testbed.runUntil(() => caches.every(({ isCaughtUp }) => isCaughtUp), LIVENESS_LIMIT_MS),
     "Watches Tell All",
     () => "a watcher of a healed cluster lacks a change",
   );
   await values.finish();
-  for (const mirror of mirrors) await mirror.check(stage);
-  await services.check(stage);
-  if (stage.random.fork("has outages").chance(0.5)) await checkOutages(stage, cluster, program);
-  await checkBusyHolder(stage, cluster, (endpoints) => program("busy", endpoints));
-  await checkSpecialCluster(stage);
+  for (const mirror of mirrors) await mirror.check(testbed);
+  await services.check(testbed);
+  if (testbed.random.fork("has outages").chance(0.5)) await checkOutages(testbed, cluster, program);
+  await checkBusyHolder(testbed, cluster, (endpoints) => program("busy", endpoints));
+  await checkSpecialCluster(testbed);
 }
 
 /** Some runs end with a situation that needs a cluster of its own. */
-async function checkSpecialCluster(stage: Testbed): Promise<void> {
-  if (stage.random.fork("has a tight budget").chance(TIGHT_BUDGET_CHANCE)) {
-    await checkTightBudget(stage);
-  } else if (stage.random.fork("has a slow member").chance(SLOW_MEMBER_CHANCE)) {
-    await checkSlowMember(stage);
-  } else if (stage.random.fork("lacks a founder").chance(MISSING_FOUNDER_CHANCE)) {
-    await checkMissingFounder(stage);
+async function checkSpecialCluster(testbed: Testbed): Promise<void> {
+  if (testbed.random.fork("has a tight budget").chance(TIGHT_BUDGET_CHANCE)) {
+    await checkTightBudget(testbed);
+  } else if (testbed.random.fork("has a slow member").chance(SLOW_MEMBER_CHANCE)) {
+    await checkSlowMember(testbed);
+  } else if (testbed.random.fork("lacks a founder").chance(MISSING_FOUNDER_CHANCE)) {
+    await checkMissingFounder(testbed);
   } else {
-    await checkForeignNode(stage);
+    await checkForeignNode(testbed);
   }
 }
 
-/** While a cluster is down, another with the same id has one of its three addresses. */
-async function checkForeignNode(stage: Testbed): Promise<void> {
-  const own = new Deployment(stage, { name: "own", hosts: ["own1", "own2", "own3"] });
+/**
+ * Checks that a client does not use a foreign cluster that has the same id, and takes over one of
+ * three addresses while the client's cluster is down.
+ */
+async function checkForeignNode(testbed: Testbed): Promise<void> {
+  const own = new Deployment(testbed, { name: "own", hosts: ["own1", "own2", "own3"] });
   own.start();
   const { endpoints } = own;
-  const user = new SimProgram("loyal", stage, stage.random.fork("loyal"), { endpoints });
+  const user = new SimProgram("loyal", testbed, testbed.random.fork("loyal"), { endpoints });
   let isDone = false;
   user.run(async () => {
     if (!((await resultOrError(user.client.put("k", "v"))) instanceof Error)) {
       own.stop();
-      new Deployment(stage, { name: "stranger", hosts: ["own1"], clusterId: "own" }).start();
-      // A call during which the client changes its lineage fails anyway.
+      new Deployment(testbed, { name: "stranger", hosts: ["own1"], clusterId: "own" }).start();
+      // Ignore the first read: it would fail even if the client wrongly switched to the foreign
+      // cluster.
       await resultOrError(user.client.get("k"));
       const read = await resultOrError(user.client.get("k"));
       requireInvariant(read instanceof Error, "One History", () => "a client followed a stranger");
     }
     isDone = true;
   });
-  await stage.runUntil(() => isDone, LIVENESS_LIMIT_MS);
+  await testbed.runUntil(() => isDone, LIVENESS_LIMIT_MS);
 }
 
 /**
- * A cluster has no origin until all its founders have been up, which in other runs takes an instant.
- * Meanwhile only its members tell it from another cluster with the same id.
+ * A cluster has no origin (unique id) until all its initial members have been up, which in other
+ * runs takes an instant. Until then, a client can tell it from another cluster with the same
+ * cluster id only by its members.
  */
-async function checkMissingFounder(stage: Testbed): Promise<void> {
-  const young = new Deployment(stage, { name: "young", hosts: ["young1", "young2", "young3"] });
-  const twin = new Deployment(stage, { name: "twin", hosts: ["twin"], clusterId: "young" });
+async function checkMissingFounder(testbed: Testbed): Promise<void> {
+  const young = new Deployment(testbed, { name: "young", hosts: ["young1", "young2", "young3"] });
+  const twin = new Deployment(testbed, { name: "twin", hosts: ["twin"], clusterId: "young" });
   for (const server of young.servers.slice(1)) server.start();
   const endpoints = [...young.endpoints.slice(-1), ...twin.endpoints];
-  const user = new SimProgram("early", stage, stage.random.fork("early"), { endpoints });
+  const user = new SimProgram("early", testbed, testbed.random.fork("early"), { endpoints });
   let isDone = false;
   user.run(async () => {
     // Without a reply, the client belongs to no cluster yet.
@@ -170,41 +177,46 @@ async function checkMissingFounder(stage: Testbed): Promise<void> {
     }
     isDone = true;
   });
-  await stage.runUntil(() => isDone, LIVENESS_LIMIT_MS);
+  await testbed.runUntil(() => isDone, LIVENESS_LIMIT_MS);
 }
 
 function deploy(
-  stage: Testbed,
+  testbed: Testbed,
   plan: SimulationPlan,
   commands: CommandLedger,
 ): Record<"cluster" | "neighbour", Deployment> {
-  const random = stage.random.fork("deployments");
+  const random = testbed.random.fork("deployments");
   const size = plan.configuration.voters.length;
-  const cluster: Deployment = new Deployment(stage, {
+  const cluster: Deployment = new Deployment(testbed, {
     name: "main",
     hosts: nodeNames(size === 1 ? 1 : Math.min(5, Math.max(3, size - 1))),
     storeLimits: plan.store?.limits ?? STORE_LIMITS,
     applicationOf: (boot) =>
       new SimApplication(boot, (execution) => {
-        // The node would take a violation for a failure of its application.
+        // Fail the run directly: the node would mistake a thrown violation for a failure of its
+        // application.
         try {
           commands.recordExecution(execution);
         } catch (error) {
-          stage.promises.failed(error);
+          testbed.promises.failed(error);
         }
       }),
   });
   const clusterId = random.pick(["main", "other"]);
-  const neighbour = new Deployment(stage, { name: "neighbour", hosts: ["other"], clusterId });
+  const neighbour = new Deployment(testbed, { name: "neighbour", hosts: ["other"], clusterId });
   cluster.start();
-  // A client whose first request finds two clusters refuses both, and would never write.
-  stage.after(Math.max(100, random.below(2000)), () => neighbour.start());
+  // Start the neighbour later: a client whose first request finds two clusters refuses both, and
+  // would never write.
+  testbed.after(Math.max(100, random.below(2000)), () => neighbour.start());
   return { cluster, neighbour };
 }
 
-/** Every writer must get a write acknowledged, and every other user must get `turns` turns. */
+/**
+ * Every writer must get a write acknowledged, and every other user must complete `turns` lock
+ * acquisitions or queries.
+ */
 async function requireProgress(
-  stage: Testbed,
+  testbed: Testbed,
   writers: readonly Writer[],
   lockers: readonly (SimLockUser | SimPermitUser | SimQuerier)[],
   turns: number,
@@ -217,7 +229,7 @@ async function requireProgress(
       ...lockers.filter((locker, at) => locker.turns < (turnGoals[at] ?? 0)),
     ].map(({ program }) => program.name);
   requireInvariant(
-    await stage.runUntil(() => late().length === 0, LIVENESS_LIMIT_MS),
+    await testbed.runUntil(() => late().length === 0, LIVENESS_LIMIT_MS),
     "Liveness",
     () => `a healthy cluster does not serve ${late().join(", ")}`,
   );

@@ -7,19 +7,28 @@ export function describeChange({ type, kv }: Pick<WatchEvent, "type" | "kv">): s
   return type === "put" ? `put ${key} ${Buffer.from(kv.value).toString()}` : `delete ${key}`;
 }
 
-/** The changes that the nodes of one lineage have applied, by revision. */
+/**
+ * The changes that the nodes of one lineage have applied, by revision. A lineage is a cluster's
+ * life until it is rebuilt or restored.
+ */
 export class AppliedChanges {
   /** The cluster that has, or had, this lineage. */
   readonly cluster: string;
   revision = 0;
-  /** The revision at which its first epoch began; Infinity: it has none yet. */
+  /**
+   * The revision at which a leader first logged an epoch, the marker by which clients detect a
+   * restore. Infinity if none has yet.
+   */
   epochRevision: number = Infinity;
   /** When a restore or a rebuild replaced it. */
   endedAtMs: number = Infinity;
   /** At index R: when the first node went past revision R. */
   readonly #passedAtMs: number[] = [];
   readonly #changes = new Map<number, readonly string[]>();
-  /** The lineage that this one was restored from. It has the changes in the backup's snapshots. */
+  /**
+   * The lineage that this one was restored from. It supplies the changes that the backup's
+   * snapshots cover, which are never applied here.
+   */
   readonly #original: AppliedChanges | null;
 
   constructor(cluster: string, original: AppliedChanges | null = null) {
@@ -32,7 +41,10 @@ export class AppliedChanges {
     return this.#changes.get(revision) ?? this.#original?.changesAt(revision) ?? [];
   }
 
-  /** From when on a copy at `revision` was out of date. Infinity: it still is up to date. */
+  /**
+   * The time at which a client's copy of the store at `revision` became out of date, or Infinity if
+   * it is still current.
+   */
   outdatedAtMs(revision: number): number {
     return this.#passedAtMs[revision] ?? this.endedAtMs;
   }

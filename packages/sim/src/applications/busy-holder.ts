@@ -57,7 +57,10 @@ export async function checkBusyHolder(
   );
 }
 
-/** A failover may need no handshake, so the first connection is made on a blocked loop. */
+/**
+ * Checks that a program can connect while it blocks its event loop. The later failover may not test
+ * that, because it may need no new handshake.
+ */
 async function checkConnects(testbed: Testbed, program: SimProgram): Promise<void> {
   let isServed = false;
   const unblock = program.blockLoop(LONG_BLOCK_MS);
@@ -71,7 +74,8 @@ async function checkConnects(testbed: Testbed, program: SimProgram): Promise<voi
     () => `a program that blocks for ${LONG_BLOCK_MS} ms cannot connect`,
   );
   unblock();
-  // The loop's last scheduled turn must not interrupt a later block.
+  // Wait for the last timer of `blockLoop`, which would otherwise resume the process during a later
+  // block.
   await testbed.runFor(LONG_BLOCK_MS);
 }
 

@@ -7,9 +7,15 @@ import type { Execution } from "./sim-application.ts";
  * received.
  */
 export class CommandLedger {
-  /** By lineage and index. */
+  /**
+   * The reply of each executed command, by lineage and log index. Each rebuild or restore of the
+   * cluster starts a new lineage.
+   */
   readonly #replyAt = new Map<string, string>();
-  /** By command. A restore can undo one, so it has at most one reply in each lineage. */
+  /**
+   * The replies by command id. A restore can undo a command, so it may have several replies, but at
+   * most one in each lineage.
+   */
   readonly #replies = new Map<string, Set<string>>();
   readonly #notApplied = new Set<string>();
   /** Every state that an application has been in. */
@@ -75,7 +81,8 @@ export class CommandLedger {
 
   checkResult(id: string, result: Uint8Array | RequestError): void {
     if (result instanceof RequestError) {
-      // These replies are too small and too few to be dropped.
+      // An applied command fails as `invalid` if the store has discarded its reply. That must not
+      // happen here, where replies are small and few.
       requireInvariant(
         result.code !== "invalid" || !this.#replies.has(id),
         "Exactly Once",

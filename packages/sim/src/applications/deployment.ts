@@ -37,7 +37,10 @@ export interface Backup {
 /** A cluster at fixed addresses, which an operator may rebuild, back up and restore. */
 export class Deployment {
   readonly hosts: readonly string[];
-  /** The current lineage is the last. */
+  /**
+   * The changes applied in each lineage, the current one last. Each rebuild or restore starts a new
+   * lineage.
+   */
   readonly lineages: AppliedChanges[] = [];
   onChange: (event: WatchEvent) => void = () => undefined;
   readonly #testbed: Testbed;

@@ -7,9 +7,9 @@ import type { AppliedChanges } from "./applied-changes.ts";
 const CURRENT_MAX_AGE_MS = 6000;
 
 /**
- * Checks that a mirror does not understate its age. Its real age is the time since any node applied
- * its next revision, or since its lineage was replaced. `lineages` are those that it may be a copy
- * of.
+ * Checks that a mirror (a client's local copy of some keys) does not understate its age. Its real
+ * age is the time since any node applied the next revision, or since the cluster was rebuilt or
+ * restored. `lineages` are the cluster histories that the mirror may have been copied from.
  */
 export function checkMirrorAge(
   { name, world }: SimProgram,

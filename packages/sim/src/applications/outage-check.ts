@@ -13,7 +13,7 @@ const TTLS_MS = [2000, 3000, 5000];
  * change it.
  */
 const GRACE_MS = 10_000;
-/** An election, a client's reconnection, and the leader's next check. */
+/** Time for an election, a client's reconnection, and the leader's next check for expired leases. */
 const SLACK_MS = 3000;
 const SETUP_LIMIT_MS = 30_000;
 /** gRPC's reconnect backoff, up to the longest pause that the grace period covers. */

@@ -64,7 +64,10 @@ export class SimApplication implements StreamingApplication, QueryHandler {
     }
   }
 
-  /** It loads in place, so a command that is applied meanwhile gets a wrong reply. */
+  /**
+   * Loads in place, so that a command that is wrongly applied during the load gets a detectably
+   * wrong reply.
+   */
   async loadChunks(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     this.#ids = [];
     for await (const chunk of chunks) {

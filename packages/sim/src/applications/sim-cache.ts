@@ -7,7 +7,7 @@ import { describeChange, type AppliedChanges } from "./applied-changes.ts";
 
 /**
  * Lists the writers' keys and then watches them, like a cache. Everything that one watch delivers
- * must be consistent with a single lineage.
+ * must be consistent with a single lineage (the cluster's history until a rebuild or restore).
  */
 export class SimCache {
   readonly program: SimProgram;
@@ -17,7 +17,7 @@ export class SimCache {
   /** Each change that the current watch has delivered, by revision. */
   #seen = new Map<number, string>();
   #startRevision = 0;
-  /** Lineages that one of those changes contradicts. */
+  /** Lineages that contradict a change that the current watch has delivered. */
   #excluded = new Set<AppliedChanges>();
 
   constructor(program: SimProgram, deployment: Deployment) {
@@ -53,7 +53,8 @@ export class SimCache {
       this.#seen.set(change.revision, change.events.map(describeChange).join());
       const matching = this.#deployment.lineages.filter((lineage) => {
         const matches = this.#matches(lineage, this.#startRevision, change.revision);
-        // A restored cluster applies the end of its log again only once it has a leader.
+        // Rule out a lineage only once it has reached this revision: a restored cluster reapplies
+        // the end of its log only when it has a leader.
         if (!matches && lineage.revision >= change.revision) this.#excluded.add(lineage);
         return matches && !this.#excluded.has(lineage);
       });

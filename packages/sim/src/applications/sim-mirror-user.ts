@@ -14,14 +14,17 @@ const CATCH_UP_LIMIT_MS = 30_000;
 type Content = ReadonlyMap<string, string>;
 
 /**
- * Keeps a mirror, changes its keys in transactions, and compacts the store. The mirror, and a copy
- * that a slow loop builds from its changes, must equal the store at their revisions. The mirror must
- * never understate its age.
+ * Keeps a mirror (the client library's local copy of some keys), changes those keys in
+ * transactions, and compacts the store. The mirror, and a second copy that a slow loop builds from
+ * its changes, must equal the store at their revisions. The mirror must never understate its age.
  */
 export class SimMirrorUser {
   readonly program: SimProgram;
   readonly #deployment: Deployment;
-  /** For each lineage, the mirrored keys at each revision. */
+  /**
+   * For each lineage (the cluster's history until a rebuild or restore), the mirrored keys at each
+   * revision.
+   */
   readonly #contents = new Map<AppliedChanges, Content[]>();
   readonly #copy = new Map<string, string>();
   #mirror: Mirror<string> | null = null;
@@ -38,7 +41,10 @@ export class SimMirrorUser {
     });
   }
 
-  /** On a healthy cluster, the mirror says that it is current, and both copies are. */
+  /**
+   * On a healthy cluster, the mirror must report the state `current`, and both it and the second
+   * copy must match the store.
+   */
   async check(testbed: Testbed): Promise<void> {
     requireInvariant(
       await testbed.runUntil(() => this.#isCaughtUp(), CATCH_UP_LIMIT_MS),
@@ -61,7 +67,10 @@ export class SimMirrorUser {
     this.#isActive = false;
   }
 
-  /** Runs outside the process, so it also sees what a paused program would read first. */
+  /**
+   * Runs outside the simulated process, so it also checks the age that a paused program would read
+   * on resuming.
+   */
   #checkAge(mirror: Mirror<string>): void {
     if (!this.#isActive) return;
     const { program } = this;

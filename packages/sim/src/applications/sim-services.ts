@@ -75,8 +75,9 @@ export class SimServices {
   }
 
   /**
-   * On a healthy cluster, each id is listed with the latest value of the one process that says it
-   * is registered, and stays so without a write. As the processes leave, so do their keys.
+   * On a healthy cluster, each id must be listed with the latest value of the one process that
+   * reports being registered, and the listing must then stay unchanged. When a process deregisters,
+   * its key must disappear.
    */
   async check(testbed: Testbed): Promise<void> {
     const requireListed = async (): Promise<void> => {

@@ -11,7 +11,10 @@ interface AcknowledgedWrite {
   readonly cluster: string;
 }
 
-/** Puts unique values, and checks each acknowledgement against all lineages. */
+/**
+ * Puts unique values, and checks each acknowledgement against all lineages: the histories that the
+ * clusters have had between rebuilds and restores.
+ */
 export class SimWriter {
   readonly program: SimProgram;
   writes = 0;
@@ -75,8 +78,8 @@ export class SimWriter {
       );
     }
     this.#last = { revision, change, cluster: lineage.cluster };
-    // Before a lineage's first epoch, a client may not distinguish it from its successor (decision
-    // 0017).
+    // Until a leader has logged the lineage's first epoch (a random id for its leadership), a
+    // client may fail to notice a restore or rebuild (decision 0017).
     this.#mayChangeLineage = revision <= lineage.epochRevision;
     this.writes += 1;
   }

@@ -14,7 +14,10 @@ export interface Receipt {
   readonly saw: string;
 }
 
-/** A value under {@link EXPIRING}. Null: it is permanent. */
+/**
+ * A value under {@link EXPIRING}. `dueMs` is when the key should expire, or null if it is
+ * permanent.
+ */
 export interface ExpiringValue {
   readonly dueMs: number | null;
 }
@@ -27,8 +30,8 @@ export function describeAccounts(accounts: Iterable<readonly [string, string]>):
 }
 
 /**
- * Compares the results that programs received with a replay of each lineage that the cluster has
- * had.
+ * Compares the results that programs received with a replay of each lineage (history until a
+ * rebuild or restore) that the cluster has had.
  */
 export class ValueLedger {
   /** The outcomes of transactions that wrote, by id. */

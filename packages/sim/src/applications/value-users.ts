@@ -160,7 +160,8 @@ export class ValueUsers {
     await using watch = space.watch(keys, { startRevision: revision, timeoutMs: TTL_MS });
     const seen = [...(await space.list(keys)).kvs];
     seen.push(...(await space.deleteRange(keys, { prevKv: true })).prevKvs);
-    // The watch may have opened in a new lineage, which has no such put.
+    // Wait with a timeout: the cluster may have been rebuilt or restored before the watch opened,
+    // and then lacks the put.
     const first = await Promise.race([resultOrError(watch.next()), this.#after(TTL_MS)]);
     if (first !== null && !(first instanceof RequestError)) {
       seen.push(...(first.value?.events.map(({ kv }) => kv) ?? []));
@@ -177,7 +178,7 @@ export class ValueUsers {
     return new Promise((resolve) => this.#testbed.after(delayMs, () => resolve(null)));
   }
 
-  /** The keys of the current lineage whose value was put with a TTL. */
+  /** The keys that exist in the cluster now, and whose value was put with a TTL. */
   #expiringKeys(): string[] {
     const { lineage } = this.#cluster;
     const keys = new Set<string>();

@@ -14,7 +14,8 @@ import type { Clock } from "@quorate/node/internal/ports/clock";
 import type { CreateCore } from "@quorate/node/internal/driver/raft-driver";
 import type { NodeParts } from "../machine/node-settings.ts";
 
-// Cores and stores with one deliberate bug each, for the canaries.
+// Raft cores and stores with one deliberate bug each. canaries.ts uses them to verify that the
+// checkers detect bugs.
 
 /** Adding this to a term gives one that no node has reached. */
 const FUTURE_TERM_OFFSET = 100;
@@ -174,7 +175,7 @@ export class WrongValueStore extends KvStateMachine {
   }
 }
 
-/** Reports that a duplicate took effect at the duplicate's own index. */
+/** Reports that a retried write took effect at the retry's log index, instead of the original's. */
 export class RepeatingStore extends KvStateMachine {
   override apply(entry: LogEntry): KvResult {
     const result = super.apply(entry);

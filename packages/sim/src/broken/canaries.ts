@@ -171,7 +171,8 @@ const TRIES = 8;
 
 /**
  * Runs the canaries. Returns a message for each planted bug that the checkers missed or
- * misreported, and for coverage marks that are never enforced. Empty if there are none.
+ * misreported, and for coverage marks (situations that runs must reach) whose absence would never
+ * be reported. Empty if there are none.
  */
 export async function blindSpots(firstSeed = 1): Promise<string[]> {
   const problems: string[] = [];
@@ -206,7 +207,10 @@ async function findFirstFailure(
   return null;
 }
 
-/** The marks reported missing by campaigns in which nothing happened, or only a prerequisite. */
+/**
+ * The coverage marks that are reported as missing when a campaign of seeds reaches none, or reaches
+ * only the prerequisite of a rare mark.
+ */
 function findEnforcedMarks(): ReadonlySet<CoverageMark> {
   const thresholds = Object.values(RARE_MARKS);
   const minCount = Math.max(EFFECTIVE_SEEDS_MIN, ...thresholds.map(({ atLeast }) => atLeast));

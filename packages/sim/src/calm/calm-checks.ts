@@ -12,7 +12,10 @@ const FORCED_COMPACTION_FACTOR = 4;
 /** Allowance for entries applied in one batch, or while a snapshot is being written. */
 const SLACK_BYTES = 64 * 1024;
 
-/** Writes have stopped, so this only has to cover one snapshot of a small store. */
+/**
+ * Time allowed for compaction. Writes have stopped, so this only has to cover one snapshot of a
+ * small store.
+ */
 const COMPACTION_US = 5_000_000;
 
 const STALL_US = 20_000_000;
@@ -85,10 +88,10 @@ export async function stallLeader(cluster: SimCluster): Promise<void> {
 }
 
 /**
- * No Disruption (Diss. §4.2.3, §9.6): in a calm cluster, one server after another is cut off and
- * rejoins, including removed ones. The leader keeps its quorum throughout, so it must keep its
- * term. Skipped with clock drift, which makes timeouts unreliable. With plain elections, only
- * servers that are not voters are harmless.
+ * No Disruption (Diss. §4.2.3, §9.6): in a calm (fault-free) cluster, one server after another is
+ * cut off and rejoins, including removed ones. The leader keeps its quorum throughout, so it must
+ * keep its term. Skipped with clock drift, which makes timeouts unreliable. With plain elections
+ * (no pre-vote), a rejoining voter may disrupt the leader, so only non-voters are cut off.
  */
 export async function checkNoDisruption(
   cluster: SimCluster,
@@ -96,7 +99,7 @@ export async function checkNoDisruption(
   random: SeededRandom,
 ): Promise<void> {
   if (plan.faults.has("clockDrift")) return;
-  // One delayed message from the fault phase holds back all later ones on its link.
+  // Wait for delayed messages from the fault phase: each holds back all later messages on its link.
   if (plan.faults.has("longDelay")) {
     await cluster.runUntil(() => false, plan.network.longDelayMaxUs);
   }
@@ -197,8 +200,9 @@ export async function checkLeadershipTransfer(
   );
   if (targets.length === 0) return;
   const target = random.pick(targets);
-  // Without pre-votes, a removed server's term grows, and only a server that has a current leader
-  // ignores its vote requests (Diss. §4.2.3). No server has one during the target's election.
+  // Block removed servers. Without pre-votes, their terms grow, and only a server that has a
+  // current leader ignores their vote requests (Diss. §4.2.3). No server has a leader during the
+  // target's election.
   const members = allMembers(before.configuration);
   const disruptive = cluster.nodes.filter(
     ({ id }) => plan.raft.plainElections === true && !members.includes(id),
@@ -233,8 +237,8 @@ export async function checkOneWayPartition(
   if (oldLeader === null || before === null) return;
   if (!hasQuorum(before.configuration, (id) => id !== oldLeader.id)) return;
   const others = cluster.nodes.filter((node) => node !== oldLeader);
-  // Without pre-votes, it campaigns forever, and each vote for it resets the voter's timer
-  // (Raft Fig. 2). So some other voter must be able to time out first.
+  // Without pre-votes, the old leader campaigns forever, and each vote for it resets the voter's
+  // timer (Raft Fig. 2). So some other voter must be able to time out first.
   const hasOtherCandidate = others.some(
     ({ id, settings }) =>
       isVoter(before.configuration, id) &&

@@ -16,9 +16,10 @@ const STEP_LIMIT_US = 30_000_000;
 const UNREACHABLE_ADDRESS = "nowhere.calm:7001";
 
 /**
- * Operator mistakes in a calm cluster with only a bare majority responding. A change that would
- * lose the quorum is refused, and so is another member's address. A wrong address that was forced
- * does not stop the cluster, even after the affected nodes restart, and can be corrected.
+ * Checks operator mistakes in a fault-free cluster with only a bare majority responding. A change
+ * that would lose the quorum must be refused, and so must giving a member another member's address.
+ * A wrong address that was forced must not stop the cluster, even after the affected nodes restart,
+ * and must be correctable.
  */
 export async function checkOperatorMistakes(cluster: SimCluster, newNode: SimNode): Promise<void> {
   // During a joint configuration, a majority of the new voters is not a quorum.
@@ -46,7 +47,8 @@ function isChangeComplete(cluster: SimCluster): boolean {
 }
 
 /**
- * Pauses as many voters as can be spared, except these two, until the leader finds them inactive.
+ * Pauses as many voters as the quorum can spare, except `leader` and `newNode`, and waits until the
+ * leader finds them inactive.
  */
 async function pauseMinority(
   cluster: SimCluster,
@@ -91,7 +93,8 @@ async function tryAddresses(
   { id }: SimNode,
   leader: SimNode,
 ): Promise<void> {
-  // One mistake at a time: when two servers restart, one must know the other's address.
+  // First correct the leader's own address, so that only one is wrong at a time: when two servers
+  // restart, one must know the other's address.
   const toOwnAddress = moveTo(leader.id, simAddress(leader.id));
   await requireReply(administrator, { change: toOwnAddress }, "done");
   const toLeaderAddress = moveTo(id, `${leader.id}.other:7001`);

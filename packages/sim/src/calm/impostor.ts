@@ -28,9 +28,9 @@ const DIAL_LIMIT_US = 30_000_000;
 const OBSERVATION_US = 300_000;
 
 /**
- * Two lineages must never mix. A server with its own data is added to a calm cluster, without any
- * prior check. Like 0.1, it accepts every peer, so the nodes that dial it must detect the mismatch.
- * None of them may send it a message.
+ * Checks that the logs of separately bootstrapped clusters never mix. A server with its own data is
+ * added to a fault-free cluster, without any prior check. Like version 0.1, it accepts every peer,
+ * so the nodes that dial it must detect the mismatch. None of them may send it a message.
  */
 export async function addImpostor(cluster: SimCluster): Promise<void> {
   const { streams, scheduler } = cluster;
@@ -86,7 +86,10 @@ function isBeingNotified(cluster: SimCluster): boolean {
   );
 }
 
-/** Every member supports origins and is reachable, so the cluster must get one. */
+/**
+ * Waits for the cluster to commit its origin (unique id). It must do so, because every member
+ * supports origins and is reachable.
+ */
 async function requireOrigin(cluster: SimCluster): Promise<void> {
   const hasOrigin = (): boolean => (cluster.leader()?.view()?.origin ?? null) !== null;
   requireInvariant(

@@ -32,7 +32,7 @@ import type { SimStreams } from "../network/sim-streams.ts";
 
 const CONNECT_TIMEOUT_MS = 2000;
 const PROBES_LIMIT_US = 60_000_000;
-/** The retry of a write, and time to catch up after it. */
+/** Time for a node to retry a write that found the disk full, and to catch up afterwards. */
 const DISK_CATCH_UP_US = (FULL_RETRY_MS + 100) * 1000;
 
 type RefusalCode = HelloRefused["code"];

@@ -5,7 +5,10 @@ import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { SimLibraryClient } from "../clients/sim-library-client.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 
-/** Mean delay between a write and the start of the silence. */
+/**
+ * Mean delay between a write and the start of the client's silence (a pause, or a partition from
+ * all nodes).
+ */
 const SILENT_AFTER_MEAN_US = 3_000;
 /** The longest silence, in session TTLs. Clocks run at half to double speed. */
 const SILENCE_MAX_TTLS = 4;

@@ -17,7 +17,10 @@ const STEP_LIMIT_US = 120_000_000;
 const LEADER_TRANSFER_LIMIT_US = 10_000_000;
 /** With a longer delay, TCP needs more than an election timeout to recover from a lost packet. */
 const LOCAL_DELAY_US = 1_000;
-/** Two confirmation rounds behind short queues, regardless of how much bulk data is waiting. */
+/**
+ * Time limit for a linearizable read: two heartbeat rounds behind short queues, regardless of how
+ * much bulk data is waiting.
+ */
 const READ_LIMIT_US = 800_000;
 const STALL_US = 400_000;
 const STALL_AFTER_BYTES = 200_000;
@@ -120,7 +123,10 @@ function keepReading(cluster: SimCluster, leader: SimNode): () => void {
   };
 }
 
-/** The target needs several election timeouts to receive the last entry. */
+/**
+ * Checks that a leadership transfer succeeds even if the target needs several election timeouts to
+ * receive the last entry.
+ */
 async function transferLeadershipAfterLargeEntry(
   cluster: SimCluster,
   leader: SimNode,

@@ -12,7 +12,10 @@ import { overrideArguments } from "./plan-overrides.ts";
 import type { SimulationFailure, SimulationResult } from "./simulation.ts";
 import { simulate } from "./simulation.ts";
 
-/** A smaller campaign may miss a rare event by chance, so it is never reported as vacuous. */
+/**
+ * A campaign with fewer seeds may miss a rare event by chance, so its missing coverage is never
+ * reported.
+ */
 export const EFFECTIVE_SEEDS_MIN = 250;
 
 /** The result of a run, as plain data. */
@@ -64,7 +67,10 @@ export class Campaign {
     return this.#failures.toSorted((one, other) => one.seed - other.seed);
   }
 
-  /** The coverage marks that this kind of run is expected to reach. */
+  /**
+   * The coverage marks (counters of noteworthy situations) that this kind of run is expected to
+   * reach.
+   */
   get marks(): readonly CoverageMark[] {
     if (this.coverage.count("etcdRuns") > 0) return ETCD_MARKS;
     if (this.coverage.count("permissionRuns") > 0) return PERMISSION_MARKS;

@@ -52,7 +52,7 @@ const STORE_SHARE = 2 / 3;
 /** Share of plans over byte streams, which take several times as long to run. */
 const STREAMS_SHARE = 1 / 12;
 
-/** Share of the remaining plans that use thin links, and transfer megabytes. */
+/** Share of the remaining plans that use thin (low-bandwidth) links, and transfer megabytes. */
 const THIN_SHARE = 1 / 100;
 
 /** Share of plans that draw from {@link ELECTION_FAULTS}. */
@@ -69,8 +69,8 @@ function drawFabric(random: SeededRandom): Fabric {
 }
 
 /**
- * Draws a plan. Omitting the faults in `without` changes nothing else in it. The fabric is random
- * unless given.
+ * Generates a random plan. Omitting the faults in `without` changes nothing else in it. The fabric
+ * (network model) is random unless given.
  */
 export function drawPlan(
   random: SeededRandom,

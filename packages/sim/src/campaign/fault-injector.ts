@@ -194,7 +194,10 @@ export class FaultInjector {
     this.#later(PAUSE_MEAN_US, () => node.resume());
   }
 
-  /** Log-uniform between 100 ms and a minute. The calm phase ends the pause early. */
+  /**
+   * Pauses the node for a log-uniform time between 100 ms and a minute, or until the fault phase
+   * ends.
+   */
   #pauseLong(node: SimNode): void {
     if (!node.isRunning || node.isPaused) return;
     this.#cluster.coverage.add("longPauses");

@@ -10,7 +10,11 @@ import type {
 } from "./simulation-plan.ts";
 import { FAULTS, nodeNames } from "./simulation-plan.ts";
 
-/** Activities other than faults that a run can omit. */
+/**
+ * Activities other than faults that a run can omit. `changes` are membership changes, `leases` are
+ * lease reads, `expiry` is session expiry, `promptReads` read a write back at once, and `meetings`
+ * force a snapshot that conflicts with the receiver's log.
+ */
 const ACTIVITIES = [
   "changes",
   "snapshots",

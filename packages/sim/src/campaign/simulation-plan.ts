@@ -53,7 +53,10 @@ export const STREAM_FAULTS = [
   "strangers",
 ] as const;
 
-/** Faults of a few runs. Plain elections count as a fault, since they disrupt leaders. */
+/**
+ * Faults that only a few runs enable. Plain elections (without pre-vote) count as a fault, since
+ * they disrupt leaders.
+ */
 export const ELECTION_FAULTS = ["plainElections", "earlyTimeout"] as const;
 
 export type Fault = (typeof COMMON_FAULTS | typeof STREAM_FAULTS | typeof ELECTION_FAULTS)[number];
@@ -94,7 +97,10 @@ export interface SimulationPlan {
   /** Null: machines have unlimited bandwidth. */
   readonly thinLinks: ThinLinks | null;
   readonly disk: DiskSpeed;
-  /** Mean duration of an event loop turn. Messages and reads can arrive before the node applies. */
+  /**
+   * Mean duration of an event loop iteration. Messages and reads can arrive during it, before the
+   * node applies committed entries.
+   */
   readonly turnMeanUs: number;
   /** Mean interval between injected faults. */
   readonly faultGapMeanUs: number;

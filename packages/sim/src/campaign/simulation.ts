@@ -232,7 +232,10 @@ interface Users {
   readonly writers: readonly WritingClient[];
   readonly others: readonly { stop(): void }[];
   readonly watchers: readonly AnyWatcher[];
-  /** Starts clients that know the running nodes. The nodes that the others know may all be gone. */
+  /**
+   * Starts clients whose endpoints are the running nodes. The endpoints of the initial clients may
+   * all be gone.
+   */
   startLateClients(): readonly WritingClient[];
   readonly injector: StreamInjector | null;
   /** The initial clients that use the client library. */
@@ -491,7 +494,8 @@ function hasConverged(cluster: SimCluster): boolean {
       state !== null &&
       state.lastApplied === leaderState.lastApplied &&
       state.stateHash === leaderState.stateHash &&
-      // A sync from before the calm phase may still be running, and justify a leadership transfer.
+      // A slow sync from the fault phase may still be running, and could cause a legitimate
+      // leadership transfer later.
       node.disk.unsyncedBatches === 0 &&
       node.view()?.leaderId === leader.id
     );

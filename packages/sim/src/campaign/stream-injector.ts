@@ -11,10 +11,16 @@ import type { Fault, SimulationPlan } from "./simulation-plan.ts";
 
 const PAUSE_MEAN_US = 400_000;
 const CUT_MEAN_US = 400_000;
-/** A port allows some sockets beyond its limit, before it closes those that have not sent a hello. */
+/**
+ * Twice the connection limit, because a port allows some sockets beyond its limit before it closes
+ * those that have not sent a hello.
+ */
 const FLOOD_SOCKETS = 2 * SIM_CONNECTIONS_MAX;
 
-/** With short sessions: mean time for which a client is active between two silences. */
+/**
+ * With a short session TTL: the mean time for which a client is active before it is paused or cut
+ * off again.
+ */
 const ACTIVE_MEAN_US = 400_000;
 
 /** Injects the faults of runs over streams: in connections, client processes and client links. */

@@ -3,8 +3,9 @@ import { GRACE_MAX_MS } from "@quorate/node/internal/service/writes/outages";
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 
 /**
- * The store's clock does not advance while commands carry earlier timestamps (Diss. §6.3). So a
- * leader's timestamp must not lag the latest applied one by more than the longest grace period.
+ * The store's clock does not advance while commands carry earlier timestamps (Diss. §6.3). A leader
+ * sets its timestamps back to give leases a grace period after an outage, but they must not lag the
+ * latest applied timestamp by more than the longest grace period.
  */
 export function checkTimestamp(node: NodeId, timeMs: number, appliedMs: number): void {
   requireInvariant(

@@ -3,7 +3,10 @@ import type { Coverage } from "@quorate/node/internal/model/checkers/coverage";
 import type { ModelLease } from "@quorate/node/internal/model/store/store-model";
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 
-/** Clocks measure suspended time in coarse steps, and err on the long side. */
+/**
+ * Tolerance for early expiry: node clocks measure a machine's suspension in coarse steps, and round
+ * it up.
+ */
 const SLACK_MS = 50;
 
 /** When a command was stamped with its cluster time, and in which term. */
@@ -21,7 +24,10 @@ export class LeaseTimeChecker {
   readonly #nowUs: () => number;
   /** The fastest clock rate; null if clocks can jump, which voids the guarantee. */
   readonly #clockRateMax: number | null;
-  /** The first use of each cluster time. */
+  /**
+   * For each cluster time (the leaders' clock for leases), when a command was first stamped with
+   * it.
+   */
   readonly #stamps = new Map<number, Stamp>();
 
   constructor(coverage: Coverage, nowUs: () => number, clockRateMax: number | null) {

@@ -11,12 +11,16 @@ interface LockHolder {
   readonly held: HeldLock;
 }
 
-/** The holders of locks and leaderships in one cluster lineage. Assumes accurate clocks. */
+/**
+ * Checks the holders of locks and leaderships for mutual exclusion, until the cluster is rebuilt or
+ * restored. Assumes accurate clocks.
+ */
 export class LockLedger {
   readonly #holders = new Map<string, LockHolder>();
 
   acquired(holder: string, name: string, held: HeldLock): void {
-    // The process was paused between the cluster's reply and this call, and has noticed the loss.
+    // The lock is already lost, and its holder knows that: the process was paused between the
+    // cluster's reply and this call.
     if (held.signal.aborted) return;
     const before = this.#holders.get(name);
     if (before !== undefined) {

@@ -13,8 +13,8 @@ interface Contender {
 }
 
 /**
- * Compares what the holders of permits believe with the queues in one cluster lineage. A lock counts
- * as a semaphore with one permit. Assumes accurate clocks.
+ * Compares what the holders of permits believe with the wait queues in the store, until the cluster
+ * is rebuilt or restored. A lock counts as a semaphore with one permit. Assumes accurate clocks.
  */
 export class PermitLedger {
   /** By key, oldest first. */
@@ -29,7 +29,10 @@ export class PermitLedger {
     return [...this.#contenders.keys()];
   }
 
-  /** Somebody is about to delete the key. Its holder can only learn of that afterwards. */
+  /**
+   * Exempts the key's holder from the checks: somebody is about to delete the key, and the holder
+   * can only learn of that afterwards.
+   */
   evicting(key: string): void {
     this.#evicted.add(key);
     this.#holders.delete(key);

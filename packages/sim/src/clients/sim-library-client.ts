@@ -207,7 +207,7 @@ export class SimLibraryClient {
       coverage.add("writesUnknownBySession");
       return;
     }
-    // A write that no node has must be retried in a new session, until its timeout.
+    // A write that certainly was not applied must be retried in a new session, until its timeout.
     requireInvariant(
       scheduler.nowUs + 1 >= sentUs + this.#timeoutMs * 1000,
       "Liveness",

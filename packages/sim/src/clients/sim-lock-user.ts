@@ -17,7 +17,10 @@ export class SimLockUser {
   readonly #ledger: () => LockLedger | null;
   readonly #stop = new AbortController();
 
-  /** `ledger` returns the ledger of the current lineage, or null if clocks are unreliable. */
+  /**
+   * `ledger` returns the current lock checker, which changes when the cluster is rebuilt or
+   * restored, or null if clocks are unreliable.
+   */
   constructor(program: SimProgram, ledger: () => LockLedger | null) {
     this.program = program;
     this.#ledger = ledger;

@@ -15,7 +15,7 @@ const SERVERS_MAX = 11;
 interface Attempt {
   readonly target: ConfigurationTarget | null;
   readonly check?: (outcome: ChangeOutcome) => void;
-  /** Counted if it is refused as invalid. */
+  /** The coverage counter to increment if the change is refused as invalid. */
   readonly mark?: CoverageMark;
 }
 
@@ -30,7 +30,8 @@ export class SimOperator {
   readonly #random: SeededRandom;
   readonly #addressRandom: SeededRandom;
   /**
-   * The initial members. They know each other, so they dial a peer that has their address wrong.
+   * The initial members. Only they are given wrong addresses: they know each other, so each can
+   * still dial a peer that cannot reach it.
    */
   readonly #initialMembers: ReadonlySet<NodeId>;
   #isActive = true;

@@ -17,7 +17,10 @@ export class SimPermitUser {
   readonly #ledger: () => PermitLedger;
   readonly #stop = new AbortController();
 
-  /** `ledger` returns the ledger of the current lineage. */
+  /**
+   * `ledger` returns the current permit checker, which changes when the cluster is rebuilt or
+   * restored.
+   */
   constructor(program: SimProgram, ledger: () => PermitLedger) {
     this.program = program;
     this.#ledger = ledger;

@@ -15,14 +15,17 @@ const TTL_MS = 1000;
 const LATE_RESEND_MEAN_US = 300_000;
 /** Maximum number of changes in flight: far fewer than a session allows. */
 const IN_FLIGHT_MAX = 4;
-/** Maximum lead over the oldest unanswered change, so that the session still has its reply. */
+/**
+ * How many serials a new change may be ahead of the oldest unanswered one, so that the session
+ * still stores the oldest one's reply.
+ */
 const AHEAD_MAX = 16;
 
 /** A change that is retried until it gets a reply. */
 interface Change {
   readonly command: KeyChange | StoreChange;
   readonly session: SessionOperation;
-  /** The log index that the change must reach, as of when it was first sent. */
+  /** A lower bound on the change's log index, taken when the change was first sent. */
   readonly floor: number;
   isOver: boolean;
 }

@@ -69,7 +69,7 @@ export class SimStoreUser {
   #read(): void {
     const { checker, coverage, trace } = this.#cluster;
     const { floor, store } = checker.history;
-    // Clients do their own sorting of a range that is returned in pages.
+    // Request no sorting or limit: clients sort a paged range themselves.
     const inOrder = { sortOrder: "none", sortTarget: "key", limit: 0 } as const;
     const selection = { ...this.#workload.selection(), ...inOrder };
     trace.record("range", this.#target.id, this.#name);

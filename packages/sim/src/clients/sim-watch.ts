@@ -52,7 +52,8 @@ export class SimWatch implements WatchSink {
 
   #open(request: WatchRequest): void {
     const { hub, machine } = this.#node;
-    // As in the daemon, a store has no history to watch before its upgrade.
+    // As in the daemon, a store cannot be watched until it is upgraded to level (data format
+    // version) 2, which keeps old values.
     if (!this.#isOpen || machine.level < 2) return;
     this.#watcher = hub.open(request, this);
     if (this.#watcher === null) this.onCompacted(machine.compactRevision);

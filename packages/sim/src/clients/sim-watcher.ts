@@ -46,7 +46,7 @@ export class SimWatcher {
     });
   }
 
-  /** It stays with the leader from now on. */
+  /** Moves the watch to the leader, and stops switching nodes. */
   settle(): void {
     this.#isActive = false;
     const leader = this.#cluster.leader();

@@ -20,7 +20,10 @@ import type { RequestLimits, StoreView } from "../requests/request-parts.ts";
 import { textOf } from "@quorate/node/internal/model/store/model-store";
 import type { StoreModel } from "@quorate/node/internal/model/store/store-model";
 
-/** Every lease must expire within a run, and a snapshot may have to travel at 10 kB/s. */
+/**
+ * Requests are kept small, because every lease must expire within a run, and a snapshot may have to
+ * travel at 10 kB/s.
+ */
 export const SMALL_LIMITS: RequestLimits = {
   keyBytes: 40,
   valueBytes: 200,
@@ -51,7 +54,10 @@ export class StoreWorkload {
     return this.#drawCommand(["Put", "Delete", ...STORE_CHANGES]);
   }
 
-  /** No plain put or delete: without a session, the checkers need each of those to be unique. */
+  /**
+   * Any change except a plain put or delete. Without a session, the checkers would need each put
+   * and delete to be unique.
+   */
   storeChange(): KeyChange | StoreChange {
     return this.#drawCommand(STORE_CHANGES);
   }

@@ -30,7 +30,8 @@ export async function clone(site: CopySite): Promise<void> {
   const original = random.pick(site.members);
   const peers = site.peersOf(original);
   const image = original.data.copy();
-  // Without writes the clone lacks nothing, and may have the higher boot number.
+  // Sometimes skip the writes: the clone's log is then as complete as the original's, and its boot
+  // number may be higher.
   if (random.chance(0.4)) await site.write(random.between(1, 12));
   if (random.chance(0.3)) await restartAll(site, [original]);
   advanceBootNumber(image, random.pick([0, 0, 5]));
@@ -77,7 +78,7 @@ export async function revert(site: CopySite): Promise<void> {
   healVictim();
   await testbed.runFor(random.pick([0, 1000, 1000, 6000]));
   const allow = site.forbidParticipation(victim, image);
-  // The witnesses reply late, but within the timeout of a dial.
+  // The peers that saw the victim's newer state reply late, but within the timeout of a dial.
   testbed.after(random.pick([0, 550, 550, 550]), site.cut(victim, witnesses));
   victim.start();
   await site.untilRefused(victim);
@@ -151,10 +152,12 @@ export async function drill(site: CopySite): Promise<void> {
   const copies = await runDrill(site);
   await site.write(random.between(1, 3));
   await site.untilHealthy();
-  // A restarted original shows the fork only if it had stored its commit index.
+  // Wait until the originals have stored their commit indexes. Only then can a restarted original
+  // show that the copies' history has diverged.
   await testbed.runFor(SETTLE_MS);
   if (random.chance(0.6)) {
-    // After enough starts, neither side looks reverted to the other.
+    // Raise the boot numbers, so that neither the originals nor the copies look like reverted disks
+    // to the others.
     for (const host of members) advanceBootNumber(host.data, 10);
     for (const { member } of copies.values()) if (member !== null) advanceBootNumber(member, 20);
     await restartAll(site, members);
@@ -190,7 +193,7 @@ export async function drill(site: CopySite): Promise<void> {
 /** Runs copies of all members, starts the originals again, and returns the disks of the copies. */
 async function runDrill(site: CopySite): Promise<Map<SimNode, SimVolume>> {
   const { random, members } = site;
-  // A client that had seen the drill would refuse the originals.
+  // Cut the client off: if it had seen the copies' history, it would refuse the originals.
   const heals = members.map(({ settings }) => site.testbed.cut(settings.machine, ["writer"]));
   for (const host of members) host.crash();
   const originals = new Map(members.map((host) => [host, host.volume]));

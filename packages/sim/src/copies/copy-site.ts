@@ -86,7 +86,10 @@ export class CopySite extends SimSite {
     };
   }
 
-  /** Waits until the status of `host` says that it is a copy, and names the repair. */
+  /**
+   * Waits until the status of `host` reports that it was refused as a copy, and suggests `member
+   * replace`.
+   */
   async untilRefused(host: SimNode): Promise<void> {
     await this.until(`${host.settings.machine} reports that it is a copy`, () =>
       (host.status()?.peers ?? []).some(({ refusal }) =>

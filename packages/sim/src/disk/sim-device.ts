@@ -17,7 +17,10 @@ export class SimDevice {
   capacityBytes: number = 2 ** 40;
   /** Taken by other programs. */
   foreignBytes = 0;
-  /** Snapshots have their own bandwidth, so that a small store can stand for a large one. */
+  /**
+   * Snapshots have their own bandwidth, so that a small store's snapshot can take as long as a
+   * large one's.
+   */
   readonly bytesPerMs = { log: 200_000, snapshots: 200_000 };
   hasReserve = false;
   /** Deletes the data directory under the running process. */

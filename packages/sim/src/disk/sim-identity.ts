@@ -2,7 +2,7 @@ import type { NodeId } from "@quorate/wire";
 import type { PeerStart } from "@quorate/node/internal/transport/peer-admission";
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 
-/** The incarnation of the only data directory of `id`. */
+/** The incarnation (unique directory id) for a node that only ever has one data directory. */
 export function incarnationOf(id: NodeId): string {
   return `${id}-directory`;
 }
@@ -13,7 +13,7 @@ export function incarnationOf(id: NodeId): string {
  */
 export class SimIdentity {
   readonly incarnation: string;
-  /** The store level of its format. */
+  /** The store level (data format version) that a release must support to open the directory. */
   requiredLevel = 1;
   readonly #node: NodeId;
   #bootNumber = 0;

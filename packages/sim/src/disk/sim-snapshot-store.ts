@@ -93,7 +93,10 @@ export class SimSnapshotFiles {
     }
   }
 
-  /** On a start with a log that follows `index`, removes the complete files of other snapshots. */
+  /**
+   * Call at startup. Removes every complete file except the snapshot at `index` and `term`, which
+   * the log follows.
+   */
   keepOnly(index: LogIndex, term: Term): void {
     const current = this.wholeAt(index, term);
     for (const file of this.#files) {
@@ -101,7 +104,10 @@ export class SimSnapshotFiles {
     }
   }
 
-  /** Simulates a power cut. Complete files survive, and partly received ones as far as stored. */
+  /**
+   * Simulates a power cut. Complete files survive. A partly received file keeps the bytes that were
+   * reported as stored, unless `tear` says otherwise.
+   */
   crash(tear: (unstoredBytes: number) => Tear | null = () => null): void {
     for (const file of this.#files) {
       if (file.isWhole) continue;

@@ -15,7 +15,7 @@ import { assert } from "@quorate/node/internal/raft/index";
 import type { OnDurable } from "@quorate/node/internal/model/disk/sim-disk";
 import { SimIdentity } from "./sim-identity.ts";
 import { SimSnapshotFiles } from "./sim-snapshot-store.ts";
-import { SimKeptData } from "./sim-kept-data.ts";
+import { SimSealedData } from "./sim-sealed-data.ts";
 
 /** The data directory of a member. */
 export class MemberData {
@@ -24,9 +24,12 @@ export class MemberData {
   readonly disk: SimDisk;
   readonly identity: SimIdentity;
   readonly snapshots: SimSnapshotFiles;
-  /** The checker of its lineage. */
+  /** The invariant checker of this member's lineage: the members that share one log history. */
   checker: ClusterChecker;
-  /** It is a copy, and `checker` still observes the original in its place. */
+  /**
+   * Whether this is a copy whose `checker` still observes the original's disk. See
+   * {@link forkLineage}.
+   */
   needsFork: boolean;
 
   constructor(plan: DirectoryPlan, checker: ClusterChecker, original: MemberData | null = null) {
@@ -79,11 +82,11 @@ export function forkLineage(members: readonly MemberData[]): void {
   for (const data of members) [data.checker, data.needsFork] = [checker, false];
 }
 
-/** How a run follows the nodes that create their own data. */
+/** Hooks by which a run observes nodes that create their own data directory. */
 export interface VolumeObserver {
   /** The checker of the lineage that a new member belongs to. */
   readonly findChecker: (plan: DirectoryPlan) => ClusterChecker;
-  /** Called after each durable step of a blank node, and before it can reply. */
+  /** Called after each durable write of a node that has no data yet, and before the node can reply. */
   readonly onWritten: () => void;
 }
 
@@ -93,7 +96,10 @@ export interface VolumeObserver {
  */
 class SimRestoreStaging implements RestoreStaging {
   state: InitialState | null = null;
-  /** Replaced by each new process, so that a crash abandons that process's pending writes. */
+  /**
+   * Waits for a simulated sync. Each new process replaces this function, so that a crash abandons
+   * that process's pending writes.
+   */
   afterSync: () => Promise<void> = () => Promise.resolve();
   #pieces: Uint8Array[] = [];
   readonly #onWritten: () => void;
@@ -138,10 +144,13 @@ class SimRestoreStaging implements RestoreStaging {
 export class SimVolume implements WaitingDirectory, SealStore {
   record: WaitingRecord | null = null;
   member: MemberData | null;
-  /** Not null while it is sealed for a recovery. */
-  kept: SimKeptData<MemberData> | null = null;
+  /** The member's old data while `quorate recover` has set it aside, and otherwise null. */
+  kept: SimSealedData<MemberData> | null = null;
   #recoveredBy: RecoveryPlan | null = null;
-  /** Its lineage is known to be replaced, so no process starts on it. */
+  /**
+   * A restored or recovered cluster is known to have superseded this volume's data, so no process
+   * starts on it.
+   */
   isReplaced = false;
   /** Another volume is mounted over it. */
   isHidden = false;
@@ -171,7 +180,7 @@ export class SimVolume implements WaitingDirectory, SealStore {
       this.#onWritten();
     };
     setKept(
-      new SimKeptData(member, seal, { onWritten: this.#onWritten, unseal: () => setKept(null) }),
+      new SimSealedData(member, seal, { onWritten: this.#onWritten, unseal: () => setKept(null) }),
     );
   }
 

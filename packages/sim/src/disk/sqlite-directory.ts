@@ -19,7 +19,10 @@ const WAL_FRAME_HEADER_BYTES = 24;
 /** Offset of the salts in a frame header, after the commit field. */
 const WAL_SALTS_OFFSET = 8;
 const WAL_FRAME_BYTES = WAL_FRAME_HEADER_BYTES + PAGE_BYTES;
-/** Favours the last header: the fewer frames follow the damage, the harder it is to detect. */
+/**
+ * The chance of corrupting the last eligible frame header. It is favoured, because the fewer frames
+ * follow the damage, the harder it is to detect.
+ */
 const LAST_HEADER_CHANCE = 0.5;
 const CORRUPTION_TRIES = 30;
 
@@ -180,7 +183,7 @@ export class SqliteDirectory {
     const bytes = Buffer.concat([database, wal]);
     const end = database.length + detectableEnd(wal);
     let offset = random.below(end);
-    // Most of a small database is empty.
+    // Look for a non-zero byte, because most of a small database is empty.
     for (let tries = 0; bytes[offset] === 0 && tries < CORRUPTION_TRIES; tries++) {
       offset = random.below(end);
     }
@@ -197,7 +200,7 @@ export class SqliteDirectory {
     return `${this.databasePath}-wal`;
   }
 
-  /** For messages. */
+  /** Names the directory in error messages. */
   get label(): string {
     return `the directory of ${this.#nodeId}`;
   }

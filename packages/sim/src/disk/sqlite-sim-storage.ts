@@ -35,8 +35,8 @@ interface WaitingBatch {
 }
 
 /**
- * Zeros at the start of a write-ahead log, few enough that short runs write past them. With a
- * daemon's amount, writing and reading them would dominate a run.
+ * How many zeros a write-ahead log is prefilled with: few enough that short runs write past them.
+ * With the daemon's prefill size, writing and reading the zeros would dominate a run.
  */
 const PREFILL_BYTES = 64 * 1024;
 

@@ -12,13 +12,16 @@ import type { WriteLedger } from "./write-ledger.ts";
 /** The only error after which etcd's clients assume that a write may have taken effect. */
 const TIMED_OUT = "etcdserver: request timed out";
 
-/** What the clients of both APIs share. */
+/** State shared by the simulated clients of the etcd API and of the native API. */
 export interface EtcdContext {
   readonly testbed: Testbed;
   readonly ledger: WriteLedger;
   /** The newest revision that any client has seen. A linearizable read must not precede it. */
   seenRevision: number;
-  /** The first node has executed a write of `frontEnd` that has no deadline, and has not replied yet. */
+  /**
+   * Called when a write without a deadline, sent through `frontEnd`, is first applied on any node,
+   * before that node replies.
+   */
   onExecuted: (frontEnd: FrontEnd) => void;
 }
 
@@ -27,7 +30,10 @@ interface Reply {
   readonly answer: object | null;
 }
 
-/** One call to a front end, whose result is checked against the log. Each method returns its error, if any. */
+/**
+ * One call to a node's etcd API, whose result is checked against the committed log. Each method
+ * returns the call's error, if any.
+ */
 export class CheckedCall {
   readonly #client: string;
   readonly #context: EtcdContext;
@@ -58,7 +64,8 @@ export class CheckedCall {
       return this.#traceError(change.kind, reply);
     }
     const revision = this.#checkHeader(change.kind, reply.header, 0);
-    // A compaction that an automatic one has overtaken succeeds, although the store refuses it.
+    // If an automatic compaction has already passed the requested revision, the call succeeds,
+    // although the store rejects the command.
     const requestedRevision = change.kind === "compact" ? change.revision : -1;
     if (requestedRevision > requestedCompaction && requestedRevision <= compactRevision) {
       ledger.failed(write, "refused");
@@ -92,7 +99,7 @@ export class CheckedCall {
     return this.#traceError("range", reply);
   }
 
-  /** A transaction that cannot write does not pass through the log. */
+  /** Runs and checks a read-only transaction, which does not pass through the log. */
   async readAll(transaction: Transaction): Promise<EtcdError | null> {
     const minRevision = this.#context.seenRevision;
     const reply = await this.#call.unary("Txn", toTxnRequest(transaction));
@@ -101,7 +108,10 @@ export class CheckedCall {
     return null;
   }
 
-  /** Responses come in order, and each renewal has passed through the log since it was sent. */
+  /**
+   * Checks that responses arrive in request order, and that each reported renewal was committed
+   * after its request was sent.
+   */
   async keepAlive(ids: readonly LeaseId[]): Promise<null> {
     const { ledger, testbed } = this.#context;
     const before = new Map(ledger.renewals);
@@ -141,7 +151,7 @@ export class CheckedCall {
     }
   }
 
-  /** A lone put or delete is sent with its own method. */
+  /** A transaction that is just one put or delete is sent as a Put or DeleteRange call. */
   async #transact(transaction: Transaction): Promise<Reply | EtcdError> {
     const { compare, success, failure } = transaction;
     const step = compare.length + failure.length === 0 && success.length === 1 ? success[0] : null;

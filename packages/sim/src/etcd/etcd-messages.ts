@@ -1,11 +1,14 @@
-/* Generated requests as etcd's clients send them, and etcd's responses in the model's terms. */
+/*
+ * Converts generated requests to etcd's messages, and etcd's responses to the format of the store's
+ * reference model.
+ */
 import type { Compare, Operation, RangeSelection, Transaction } from "@quorate/wire";
 import type * as etcd from "@quorate/wire/etcd";
 
 const SORT_ORDERS = { none: 0, ascend: 1, descend: 2 } as const;
 const SORT_TARGETS = { key: 0, version: 1, create: 2, mod: 3, value: 4 } as const;
 const RESULTS = { equal: 0, greater: 1, less: 2, notEqual: 3 } as const;
-/** The number of each target, and the field that holds its operand. */
+/** For each compare target: its protobuf enum value, and the field that holds its operand. */
 const TARGETS = {
   version: [0, "version"],
   create: [1, "createRevision"],
@@ -45,7 +48,10 @@ function toCompare({ key, rangeEnd, result, target, operand }: Compare): etcd.In
   return { key, rangeEnd, result: RESULTS[result], target: number, [field]: operand };
 }
 
-/** Has the shape of the model's answer to a transaction, once its bytes are converted to text. */
+/**
+ * Converts a response to the shape of the reference model's transaction result, except that bytes
+ * are not yet converted to text.
+ */
 export function toTxnAnswer({ succeeded, responses }: Omit<etcd.TxnResponse, "header">): object {
   return { succeeded, responses: responses.map(toStepAnswer) };
 }

@@ -24,8 +24,9 @@ const SHORT_SESSION_MS = 1000;
 const PROBES = 4;
 
 /**
- * Clients call the etcd front end of every node, beside a native client, while nodes and connections
- * fail. Then the faults end. Every front end must serve again, and hold nothing once its clients have left.
+ * Clients call the etcd front end of every node, alongside a native client, while nodes and
+ * connections fail. Then the faults end. Every front end must serve again, and release all memory
+ * and forwarding connections once its clients have disconnected.
  */
 export async function runEtcd(testbed: Testbed, plan: SimulationPlan): Promise<void> {
   testbed.coverage.add("etcdRuns");
@@ -93,8 +94,8 @@ function deploy({ testbed, ledger }: EtcdContext, frontEnds: Map<string, FrontEn
 }
 
 /**
- * Cuts a follower off just before the leader replies to a write that it has forwarded, often for
- * longer than its session lasts. Random partitions seldom hit that moment.
+ * Isolates a follower just before the leader replies to a write that the follower forwarded, often
+ * for longer than the follower's session TTL. Random partitions seldom hit that moment.
  */
 function loseOneReply(context: EtcdContext): void {
   const { testbed } = context;
@@ -134,7 +135,7 @@ async function runNativeClient(
   await client.close();
 }
 
-/** A healthy front end serves one write after another, in one session. */
+/** Checks that a healthy front end serves consecutive writes, and reuses its session for them. */
 async function probe(context: EtcdContext, frontEnd: FrontEnd): Promise<void> {
   const { testbed, ledger } = context;
   const { id } = frontEnd.node;
@@ -153,7 +154,8 @@ async function probe(context: EtcdContext, frontEnd: FrontEnd): Promise<void> {
   await write();
   const [sessions, sinceMs] = [ledger.sessionsOpened, testbed.nowMs];
   for (let left = PROBES; left > 0; left--) await write();
-  // After a late election, the session may have been idle for too long.
+  // If a late election delayed the writes, the session may have expired, so new sessions are
+  // allowed.
   const isUndisturbed = testbed.nowMs - sinceMs < SHORT_SESSION_MS / 4;
   const opened = ledger.sessionsOpened - sessions;
   requireInvariant(

@@ -9,12 +9,15 @@ import { SimConnection } from "./sim-call.ts";
 /** The real etcd front end of one process, and what its clients have seen of it. */
 export class FrontEnd {
   readonly node: ServingNode;
-  /** The newest revision of a write that it has acknowledged. Its serializable reads must include it. */
+  /**
+   * The revision of the newest write that this front end has acknowledged. Its serializable reads
+   * must include that write.
+   */
   writtenRevision = 0;
   /** Calls whose handler has not returned yet. */
   openCalls = 0;
   readonly #handlers: Partial<Handlers>;
-  /** The writes since it last had no open call. */
+  /** Counts the writes since the front end was last idle (had no open call). */
   #busyPeriod = { writes: 0 };
 
   constructor(node: ServingNode) {
@@ -33,9 +36,9 @@ export class FrontEnd {
   }
 
   /**
-   * Counts a write, and returns a check for its session fields. An idle front end holds no session
-   * slot, so the number of unacknowledged serials cannot exceed the number of writes since it was
-   * last idle.
+   * Counts a write, and returns a check for leaked session slots. Each write in flight takes one
+   * slot (serial number) of a deduplication session. An idle front end holds none, so the number of
+   * unacknowledged serials cannot exceed the number of writes since it was last idle.
    */
   expectWrite(): (session: SessionOperation | null) => void {
     const period = this.#busyPeriod;

@@ -1,4 +1,7 @@
-/* The transport's part of a call, without sockets. Messages still pass through the real codec. */
+/*
+ * Simulates the gRPC transport of an etcd call, without sockets. Messages still pass through the
+ * real codec.
+ */
 import type { Init, Message, MethodName, RequestOf, ResponseOf } from "@quorate/wire/etcd";
 import { EtcdError, GRPC_PREFIX_BYTES, METHODS } from "@quorate/wire/etcd";
 import { timedOut } from "@quorate/node/internal/api/etcd/errors";
@@ -6,7 +9,7 @@ import type { Call, ClientConnection, Handlers } from "@quorate/node/internal/ap
 import type { Account } from "@quorate/node/internal/budget/account";
 import type { ServingNode } from "../machine/node-settings.ts";
 
-/** Something that ends once, and notifies its listeners. */
+/** A one-shot signal that notifies listeners when a call or connection ends. */
 class EndSignal {
   isEnded = false;
   readonly #listeners = new Set<() => void>();
@@ -84,7 +87,10 @@ export class SimCall extends EndSignal implements Call {
     if (isLast) this.end();
   }
 
-  /** The handler's result, even if the call has ended meanwhile. Any other error is a bug. */
+  /**
+   * Returns the handler's response or `EtcdError`, even if the call has ended meanwhile. Any other
+   * error is a bug, and is rethrown.
+   */
   async unary<Name extends MethodName>(
     name: Name,
     request: Init<RequestOf<Name>>,

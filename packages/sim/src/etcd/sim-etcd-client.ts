@@ -13,7 +13,7 @@ import { SimCall } from "./sim-call.ts";
 import { singleStepTxn } from "./write-ledger.ts";
 
 export const KEY_COUNT = 6;
-/** More writes than fit in the slots of one session. */
+/** More concurrent writes than one session can have in flight. */
 const BURST_WRITES = 70;
 const TYPES = [
   ...(["Put", "Delete", "Txn", "Compact", "Range"] as const),
@@ -47,7 +47,10 @@ export class SimEtcdClient {
     });
   }
 
-  /** `frontEnds` returns the latest of each node, which may have crashed. */
+  /**
+   * Starts sending requests. `frontEnds` returns each node's most recent front end, whose process
+   * may have crashed.
+   */
   start(frontEnds: () => readonly FrontEnd[]): void {
     const random = this.#random;
     const thinkMeanMs = random.pick([10, 30, 100]);
@@ -60,8 +63,8 @@ export class SimEtcdClient {
       } else {
         // A read right after a write is the one that a follower is most likely to serve from stale
         // state.
-        const read = (): void => this.#send(this.#draw(["Range"]), true);
-        this.#send(this.#draw(TYPES), true, random.chance(0.3) ? read : undefined);
+        const read = (): void => this.#send(this.#randomAction(["Range"]), true);
+        this.#send(this.#randomAction(TYPES), true, random.chance(0.3) ? read : undefined);
       }
       this.#context.testbed.after(random.exponential(thinkMeanMs), next);
     };
@@ -79,7 +82,7 @@ export class SimEtcdClient {
     this.#link = frontEnd === null ? null : { frontEnd, connection: frontEnd.connect(this.#name) };
   }
 
-  /** One write that fits even in a full store. Its error goes to `done`. */
+  /** Sends a delete, which even a full store accepts. Calls `done` with its error, or null. */
   probe(done: (error: EtcdError | null) => void): void {
     const key = Buffer.from(`${this.#name}-${++this.#puts}`);
     const change = singleStepTxn({ kind: "deleteRange", key, rangeEnd: NO_BYTES, prevKv: false });
@@ -112,7 +115,7 @@ export class SimEtcdClient {
     return call.write(singleStepTxn({ kind: "put", key, value, ...PLAIN_PUT }));
   }
 
-  #draw(types: typeof TYPES): CallAction {
+  #randomAction(types: typeof TYPES): CallAction {
     const request = this.#generator.oneOf(types);
     switch (request.type) {
       case "Put":
@@ -131,7 +134,8 @@ export class SimEtcdClient {
         return transactAll(this.#random.chance(0.2) ? withoutWrites(transaction) : transaction);
       }
       case "Compact": {
-        // A compaction at 0 may succeed without being executed.
+        // Avoid revision 0: such a compaction may succeed without being executed, so the checker
+        // would not find it in the log.
         const revision = Math.max(1, request.compactRevision);
         return (call) => call.write({ kind: "compact", revision });
       }

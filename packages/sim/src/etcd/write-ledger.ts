@@ -20,7 +20,7 @@ const WRITES = new Set(["put", "delete", "txn", "compact", "leaseGrant", "leaseR
 export interface Write {
   /** Who sent it, and its content. */
   readonly name: string;
-  /** Checks each copy of it in the log. */
+  /** Checks the session fields of the log entry that executes this write. */
   readonly onLogged: (session: SessionOperation | null) => void;
   state: "open" | "acknowledged" | "refused" | "inDoubt";
   /** Its position in the log, once it has been executed. */
@@ -28,8 +28,9 @@ export interface Write {
 }
 
 /**
- * Follows the committed log with the model of the store, and finds each client's write in it by its
- * content. It therefore relies on none of the sessions that the front end has chosen.
+ * Applies the committed log to a reference model of the store, and identifies each client's write
+ * in the log by its content. The checks are therefore independent of the sessions that the etcd
+ * front end assigns to writes.
  */
 export class WriteLedger {
   readonly store: StoreChecker = new StoreChecker();
@@ -38,7 +39,7 @@ export class WriteLedger {
   sessionsOpened = 0;
   readonly #coverage: Coverage;
   readonly #sessions = new SessionLedger();
-  /** The latest write with each content. */
+  /** The latest write for each `contentKey`. */
   readonly #writes = new Map<string, Write>();
   #lastIndex = 0;
 
@@ -156,7 +157,10 @@ export function singleStepTxn(step: Operation): StoreChange & { readonly kind: "
   return { kind: "txn", transaction: { compare: [], success: [step], failure: [] } };
 }
 
-/** Equal for a plain put or delete and for the transaction that does the same. */
+/**
+ * Identifies a write by its content. A plain put or delete has the same key as the equivalent
+ * transaction.
+ */
 function contentKey(change: KeyChange | StoreChange): string {
   switch (change.kind) {
     case "put": {
@@ -185,7 +189,10 @@ function withSortedFields(_name: string, value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).toSorted(([a], [b]) => (a < b ? -1 : 1)));
 }
 
-/** The model's answer, as that of a transaction even if the log has a plain put or delete. */
+/**
+ * The model's result in the form of a transaction result, even if the log has a plain put or
+ * delete.
+ */
 function expectedAnswer(outcome: ModelOutcome | null): unknown {
   if (outcome?.kind !== "done") return null;
   const { kind, deleted, answer } = outcome.fields;

@@ -30,7 +30,10 @@ export class CompetingRestores {
     this.#site.chooseBackup = () => this.#backups[Math.max(0, this.#restoredIndex())] ?? null;
   }
 
-  /** Call while there is a leader. */
+  /**
+   * Checks that the cluster has the data of the backup that it claims to be restored from. Call
+   * only while there is a leader.
+   */
   async check(): Promise<void> {
     const site = this.#site;
     const { found } = await site.request((client) => client.get("saved"));

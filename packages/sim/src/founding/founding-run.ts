@@ -16,7 +16,7 @@ const FAULTS_MS = 30_000;
 /** What happened in a run, so that a test can tell that it was not trivial. */
 export interface FoundingReport {
   readonly digest: string;
-  /** Disks lost before any leader, and after. */
+  /** Disks wiped before the first leader was elected. `lateWipes` counts those wiped afterwards. */
   readonly earlyWipes: number;
   readonly lateWipes: number;
   readonly replacements: number;
@@ -26,10 +26,11 @@ export interface FoundingReport {
 }
 
 /**
- * One seeded run of racing and interrupted inits, crashes, wipes and partitions. Most runs keep a
- * majority of the disks, and must end with every host a voter. The others keep only one disk, and
- * are only required never to create a second lineage. With `restores`, the inits restore two
- * different backups or none, and the cluster must end with the data of one backup.
+ * One seeded run of cluster creation, with racing and interrupted `init` commands, crashes, disk
+ * wipes and partitions. Most runs keep a majority of the disks, and must end with every host a
+ * voter. The others may keep only one disk, and are only required never to create a second,
+ * independent cluster. With `restores`, each `init` restores one of two different backups or none,
+ * and the cluster must end with the data of one backup.
  *
  * @throws InvariantViolation
  */
@@ -71,7 +72,7 @@ export async function simulateFounding(
   });
 }
 
-/** Faults at random times, and aimed at the moments just after a step of founding or joining. */
+/** Injects faults at random times, and just after each step of creating or joining the cluster. */
 class FoundingFaults {
   readonly wipes = { earlyWipes: 0, lateWipes: 0 };
   hasKeptMajority = true;
@@ -80,7 +81,7 @@ class FoundingFaults {
   readonly #keepsMajority: boolean;
   /**
    * The host that is never wiped. If all disks were lost, `init` would rightly create a new
-   * lineage.
+   * cluster.
    */
   readonly survivor: SimNode;
   /** Hosts that have lost a disk, and do not vote again yet. */
@@ -111,8 +112,8 @@ class FoundingFaults {
       this.#phase.after(random.pick([0, 0, random.below(50)]), () => this.#injectFault(target));
     };
     site.onWritten = (host) => {
-      // Skip the first record on a blank disk: a fault there would cause the same write, and so the
-      // same fault, again.
+      // Inject no fault after the first write to a blank disk: a wipe would make the node repeat
+      // that write, which would trigger the fault again.
       if (host.volume.member !== null || host.volume.record?.reservations.length !== 0) {
         maybeScheduleFault(host);
       }

@@ -21,7 +21,10 @@ import { NODE_DEFAULTS } from "../machine/node-settings.ts";
 
 export const SIM_REPLACE_MS = 3000;
 const RETRY_MS = 400;
-/** A check reads the status of every node, which costs more than simulating them. */
+/**
+ * How often `until` polls. Each poll reads every node's status, which costs more than simulating
+ * the nodes.
+ */
 const CHECK_INTERVAL_MS = 100;
 const WAIT_MAX_MS = 120_000;
 /** The time of day at which every simulation begins. */
@@ -47,21 +50,27 @@ export interface SimCommand<Outcome> {
   readonly machine: string;
   readonly process: SimProcess;
   readonly kill: () => void;
-  /** Null while it runs, and if it was killed. */
+  /** Null while the command runs, and if it was killed. */
   outcome: Outcome | null;
 }
 
-/** Hosts with `auto-join` and one configuration. Each lineage that they create gets its own checker. */
+/**
+ * Hosts that run with `auto-join` and the same settings. Each distinct cluster that they create, by
+ * init, restore or recovery, gets its own checker.
+ */
 export abstract class HostGroup {
   readonly testbed: Testbed;
   readonly hosts: SimNode[] = [];
-  /** Called after each durable step of a node without data, and before it can reply. */
+  /** Called after each durable write of a node that is not yet a member, before the node can reply. */
   onWritten: (host: SimNode) => void = () => undefined;
   readonly #initialCluster: readonly MemberAddress[];
-  /** By origin, which a cluster that was made with --bootstrap lacks at first. */
+  /**
+   * Keyed by origin id, which identifies a cluster's creation, restore or recovery. A cluster
+   * created with --bootstrap has none at first.
+   */
   readonly #checkers = new Map<string | undefined, ClusterChecker>();
 
-  /** The hosts are blank, and down. */
+  /** The hosts are initially down, with empty disks. */
   constructor(testbed: Testbed, size: number) {
     this.testbed = testbed;
     this.#initialCluster = nodeNames(size).map((id) => ({ id, address: simAddress(id) }));

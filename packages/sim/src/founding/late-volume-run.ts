@@ -16,7 +16,7 @@ const SIZES = [7, 3, 4, 5] as const;
 export interface LateVolumeReport {
   readonly digest: string;
   readonly lateBoots: number;
-  /** Volumes that were mounted under a waiting node. */
+  /** Volumes that were mounted while their node was running without data, waiting to join. */
   readonly mountsWhileWaiting: number;
   /** Volumes that returned after the cluster had replaced their member. */
   readonly returnsAfterReplacement: number;
@@ -71,7 +71,7 @@ class VolumeFaults {
   readonly #random: SeededRandom;
   /** The volumes that are not mounted. */
   readonly #unmounted = new Map<SimNode, SimVolume>();
-  /** What a host has left in the directory under its volume. */
+  /** Each host's files on its root disk, which are hidden while its volume is mounted. */
   readonly #rootDisks = new Map<SimNode, SimVolume>();
   readonly #phase: FaultPhase;
 
@@ -112,7 +112,10 @@ class VolumeFaults {
     return this.#unmounted.size === 0 && this.#site.hosts.every((host) => this.#site.isVoter(host));
   }
 
-  /** Follows the advice of `status` for a volume whose member was replaced. */
+  /**
+   * If the cluster has replaced the host's member, wipes its volume and restarts it, as `quorate
+   * status` advises.
+   */
   emptyIfReplaced(host: SimNode): void {
     if (this.#unmounted.has(host) || host.status()?.retired !== true) return;
     host.swapDisk();
@@ -151,12 +154,16 @@ class VolumeFaults {
       this.#site.testbed.after(this.#random.below(2 * SIM_REPLACE_MS), this.#site.cut(host));
       return;
     }
-    // Beside other missing voters, a lost disk could cost the quorum whatever the leader does.
+    // Wipe a disk only if no voter is missing. Otherwise the quorum could be lost whatever the
+    // leader does.
     if (kind === "loss" && this.isWhole()) host.swapDisk();
     this.#restart(host);
   }
 
-  /** An operator who knows which hosts are on their volumes, and confirms only those. */
+  /**
+   * Simulates an operator who promotes a provisional member only if its host has its volume
+   * mounted.
+   */
   #actAsOperator(host: SimNode): void {
     if (this.#unmounted.has(host)) return;
     this.emptyIfReplaced(host);

@@ -11,7 +11,7 @@ export interface SimBackup extends UploadSource {
   readonly bytes: Uint8Array;
 }
 
-/** A backup of a store that holds these keys, each from a revision of its own. */
+/** A backup of a store that holds these keys, each written at a separate revision. */
 export function simBackup(
   keys: Readonly<Record<string, string>>,
   header: Partial<BackupHeader> = {},

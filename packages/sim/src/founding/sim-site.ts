@@ -18,7 +18,10 @@ const WRITE_INTERVAL_MS = 400;
 /** A run of `quorate init`. */
 export type SimInit = SimCommand<InitResult | InitError>;
 
-/** Hosts with one configuration, an operator who runs `init`, and the checks of their safety. */
+/**
+ * Simulates hosts with the same settings and an operator who runs `quorate init`. Checks that only
+ * one cluster is created, and that it keeps acknowledged writes.
+ */
 export class SimSite extends HostGroup {
   readonly program: SimProgram;
   /** Called when a leader appends a configuration. */
@@ -26,7 +29,10 @@ export class SimSite extends HostGroup {
   /** The backup that the next `init` restores, or null for an empty cluster. */
   chooseBackup: () => UploadSource | null = () => null;
   protected readonly acknowledged: string[] = [];
-  /** The lineage that has had a leader. */
+  /**
+   * The origin id (unique to each init, restore or recovery) of the cluster that has elected a
+   * leader.
+   */
   #origin: string | null = null;
   #inits = 0;
 
@@ -85,7 +91,10 @@ export class SimSite extends HostGroup {
     program.run(() => resultOrError(program.client.changeMembers(change)));
   }
 
-  /** From now on an operator runs each command that a node asks for in order to join. */
+  /**
+   * From now on, periodically runs the `quorate member` command that each joining node's log asks
+   * the operator to run.
+   */
   keepConfirming(): void {
     for (const { lastJoinLog } of this.hosts) {
       const [kind, id = "", second = "", third = ""] =
@@ -97,7 +106,10 @@ export class SimSite extends HostGroup {
     this.testbed.after(SIM_REPLACE_MS, () => this.keepConfirming());
   }
 
-  /** A recovery is about to replace the lineage. */
+  /**
+   * Call before a recovery, so that a leader with a new origin id is not reported as a second
+   * cluster.
+   */
   forgetLineage(): void {
     this.#origin = null;
   }
@@ -109,7 +121,10 @@ export class SimSite extends HostGroup {
     return newest.find(({ role }) => role === "leader") ?? null;
   }
 
-  /** The members of the leader's configuration, once that is committed and final. */
+  /**
+   * The members of the leader's configuration. Null unless that configuration is committed and not
+   * joint.
+   */
   committedMembers(): NodeStatus["members"] | null {
     const leader = this.leader();
     if (leader === null || leader.commitIndex < Math.max(1, leader.configurationIndex)) return null;
@@ -144,7 +159,10 @@ export class SimSite extends HostGroup {
     return this.requireKeys(this.program, [...this.acknowledged]);
   }
 
-  /** Founders with different origins would never accept each other. */
+  /**
+   * Checks that all initial members have the same origin id. Otherwise they would reject each
+   * other's connections.
+   */
   protected override handleWrite(host: SimNode): void {
     const origins = this.hosts.flatMap(
       ({ volume }) => volume.member?.plan.configuration.origin?.id ?? [],

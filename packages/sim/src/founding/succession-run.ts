@@ -19,28 +19,36 @@ const CLIENTS = 3;
 
 /** What happened in a run, so that a test can tell that it was not trivial. */
 export interface SuccessionReport {
-  /** Writes that a lineage acknowledged after its replacement had begun. */
+  /**
+   * Writes that an old cluster acknowledged after the restore or recovery that replaces it had
+   * begun.
+   */
   splitWrites: number;
   recoveries: number;
-  /** Times that the old disks were put back in place of the successor's. */
+  /** Times that the old cluster's disks were put back in place of the restored cluster's. */
   rollbacks: number;
-  /** Members that stopped because they met a successor. */
+  /** Old members that stopped on contact with the cluster that replaced theirs. */
   stopped: number;
-  /** Times that a client moved to a later lineage. */
+  /** Times that a client switched to a newer cluster. */
   moves: number;
 }
 
 export interface SuccessionOptions {
-  /** A deliberate mistake, to prove that the checks notice it: the successor names no predecessor. */
+  /**
+   * A deliberate bug, to prove that the checks detect it: the restored cluster does not record
+   * which cluster it replaces.
+   */
   readonly forgetsOrigin?: boolean;
   readonly parts?: NodeParts;
   readonly onEvent?: (line: string) => void;
 }
 
 /**
- * One seeded run in which some hosts are restored or recovered, once or twice, while the others keep
- * their data and later return. No member may talk to another lineage, and no client may go back to an earlier one.
- * In the end every old member has stopped, and every client uses the last lineage.
+ * One seeded run in which some hosts are restored or recovered, once or twice, while the others
+ * keep their data and later return. Each restore or recovery starts a new lineage: a successor
+ * cluster that replaces the old one. No member may talk to another lineage, and no client may go
+ * back to an earlier one. In the end every old member has stopped, and every client uses the last
+ * lineage.
  *
  * @throws InvariantViolation
  */
@@ -70,7 +78,10 @@ class SuccessionRun extends HostGroup {
   readonly #options: SuccessionOptions;
   readonly #random: SeededRandom;
   readonly #clients: Client[] = [];
-  /** The first revision of each lineage after the first, which tells who sent a reply. */
+  /**
+   * The starting revision of each lineage but the first. A reply's revision thus shows which
+   * lineage sent it.
+   */
   readonly #firstRevisions: number[] = [];
   /** Disks that were taken out at a restore. */
   readonly #removedDisks: (readonly [SimNode, SimVolume])[] = [];
@@ -97,7 +108,8 @@ class SuccessionRun extends HostGroup {
   async #runDisaster(): Promise<void> {
     const { testbed } = this;
     const random = this.#random;
-    // A client looks for a successor at the voters that it knows, and refreshes them every 5 s.
+    // Let clients refresh their voter lists, which they do every 5 s. They look for a successor
+    // cluster only at those voters.
     if (this.#firstRevisions.length > 0) await testbed.runFor(6000);
     const backup = this.#backUp();
     const hosts = random.shuffle(this.hosts);

@@ -50,7 +50,7 @@ const foreignFile: Scenario = async (site, random) => {
   await site.requireHealthy();
 };
 
-/** Keys or their history outgrow some of the disks. */
+/** Keys or their old revisions outgrow some of the disks. */
 const smallDisks: Scenario = async (site, random) => {
   const small = site.members.slice(random.below(3));
   for (const node of small) deviceOf(node).capacityBytes = random.between(20, 28) * MIB;
@@ -110,7 +110,7 @@ const slowSnapshots: Scenario = async (site, random) => {
   const writers = Array.from({ length: 24 }, async (_, at) => {
     while (testbed.nowMs < endMs) {
       const key = `hot/${at}`;
-      // A compared value fills the log, but not the store.
+      // A value in a transaction's comparison takes space in the log, but not in the store.
       await (at % 2 === 0
         ? bulk.put(key, value)
         : bulk.txn({ compare: [compare(key, "value", "=", value)], success: [op.put(key, "")] }));
@@ -143,9 +143,9 @@ async function restart({ testbed }: GuardSite, node: SimNode): Promise<void> {
 }
 
 /**
- * One seeded run of the real disk guards. While a majority can store a write, the cluster must
- * commit it. A member that cannot keep up must not leave its clients waiting, and the steps that
- * `status` advises must repair it.
+ * One seeded run of the server's real protections against full, slow or failing disks. While a
+ * majority can store a write, the cluster must commit it. A member that cannot keep up must not
+ * leave its clients waiting, and the steps that `quorate status` advises must repair it.
  *
  * @throws InvariantViolation
  */

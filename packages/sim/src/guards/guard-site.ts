@@ -28,7 +28,10 @@ export function deviceOf({ settings }: SimNode): SimDevice {
   return settings.device;
 }
 
-/** Three nodes with the daemon's limits on simulated devices, and the checks of their liveness. */
+/**
+ * A three-node cluster on simulated disks, with the server's default limits, and liveness checks
+ * for disk fault scenarios.
+ */
 export class GuardSite {
   readonly testbed: Testbed;
   readonly cluster: Deployment;
@@ -58,7 +61,7 @@ export class GuardSite {
     return [leader, first, second];
   }
 
-  /** Another program takes all but `freeBytes` of the node's disk. */
+  /** Simulates another program that fills the node's disk until only `freeBytes` are left. */
   fillDisk(node: SimNode, freeBytes: number): void {
     const device = deviceOf(node);
     device.foreignBytes += device.freeBytes(node.data) - freeBytes;
@@ -92,7 +95,10 @@ export class GuardSite {
     }
   }
 
-  /** What `status` advises for a disk that is short of space. */
+  /**
+   * Frees disk space as `quorate status` advises: deletes the keys under `prefix`, and then
+   * compacts.
+   */
   async deleteAndCompact(prefix: string): Promise<void> {
     const { revision } = await this.requireSuccess("a delete", this.client.deleteRange({ prefix }));
     await this.requireSuccess("a compaction", this.client.compact(revision));

@@ -24,7 +24,7 @@ interface Machine {
  */
 export class AutoJoin {
   waiting: WaitingNode | null = null;
-  /** What the process has last logged about its join. */
+  /** The process's latest log message about joining the cluster. */
   lastJoinLog = "";
   readonly #machine: Machine;
   readonly #boot: Boot;
@@ -34,7 +34,10 @@ export class AutoJoin {
     this.#boot = boot;
   }
 
-  /** Runs the real waiting node until the machine's volume has a member's data, or the process dies. */
+  /**
+   * Runs the real `WaitingNode` (a server that is not yet a member) until the volume holds a
+   * member's data, or the process dies.
+   */
   async wait(): Promise<void> {
     const { settings, process, isAlive } = this.#boot;
     while (isAlive() && this.#machine.volume.member === null) {
@@ -88,8 +91,8 @@ export class AutoJoin {
   }
 
   /**
-   * A real node restarts within its process. That is equivalent, because it keeps no state from
-   * before the restart.
+   * Restarts the simulated process. A real node restarts without exiting, which is equivalent,
+   * because it keeps no state from before the restart.
    */
   #restart(): void {
     this.#boot.process.after(SYNC_MS, () => {

@@ -34,14 +34,20 @@ import type { PromiseLoop } from "./promise-loop.ts";
 /** Replaces parts of every node. A test supplies a broken part to prove that it is caught. */
 export interface NodeParts {
   readonly createCore?: CreateCore;
-  /** Also check the individual steps of a core from `createCore`. */
+  /**
+   * Also run the per-step Raft rule checks on a core from `createCore`. By default they are skipped
+   * for such a core.
+   */
   readonly judgesSteps?: boolean;
   readonly createStorage?: (context: SimStorageContext) => CrashableStorage;
   readonly createSnapshots?: (options: SimSnapshotStoreOptions) => SnapshotStore;
   readonly createStateMachine?: () => KvStateMachine;
   readonly createClient?: CreateClient;
   readonly createClock?: (process: SimProcess) => Clock;
-  /** Peers admit a server that has a new, empty directory under its old name. */
+  /**
+   * A deliberate bug: peers accept a server that returns under its old name with an empty data
+   * directory.
+   */
   readonly admitsWiped?: boolean;
 }
 
@@ -83,7 +89,10 @@ interface NodeTuning {
   readonly snapshots: SnapshotSettings;
   /** TTL of the sessions that the node opens on behalf of clients. */
   readonly sessionTtlMs: number;
-  /** Null: the store keeps to the features of 0.1, if the fabric allows that. */
+  /**
+   * If null, the store uses only the features of release 0.1. Runs over byte streams use the
+   * default limits instead.
+   */
   readonly storeLimits: StoreLimits | null;
   /** The speed of this node's clock; 1 is accurate. */
   readonly clockRate: number;
@@ -112,7 +121,7 @@ export interface NodeSettings extends NodeTuning {
   readonly name: NodeId;
   /** Its name on the network. */
   readonly machine: string;
-  /** Tells apart the nodes that run at one address in turn. Default: `machine`. */
+  /** Distinguishes successive nodes at the same address. Default: `machine`. */
   readonly serial?: string;
   /** Default: the machine's address. */
   readonly advertised?: string;
@@ -126,17 +135,20 @@ export interface NodeSettings extends NodeTuning {
   readonly holdUpgrades?: boolean;
   /** Default: the cluster has no certificates. */
   readonly issuer?: Issuer;
-  /** Default: that of a node without a memory limit. */
+  /** The memory budget for clients. Default: the budget of a node without a memory limit. */
   readonly budgetBytes?: number;
-  /** Whether the node claims to serve etcd's API, which changes how the store numbers and retains. */
+  /**
+   * Whether the node claims to serve etcd's API, which changes how the store numbers revisions and
+   * retains old ones.
+   */
   readonly servesEtcd?: boolean;
-  /** Gives each process its application. Default: it has none. */
+  /** Creates the application state machine of each process. Default: none. */
   readonly applicationOf?: (boot: Boot) => AnyApplication;
-  /** Gives each process a further observer, which is notified after the checkers. */
+  /** Creates an additional driver observer for each process, which is notified after the checkers. */
   readonly observerOf?: (machine: KvStateMachine) => DriverObserver<KvResult>;
   readonly onServing?: (node: ServingNode, machine: KvStateMachine) => void;
   readonly onSyncStarted?: (durationUs: number) => void;
-  /** A write or a sync failed, and the process must end. Default: it crashes. */
+  /** Called when a write or a sync has failed. Must end the process. Default: crashes the node. */
   readonly onStorageFailed?: () => void;
 }
 

@@ -1,6 +1,9 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 
-/** Taken early, because a test replaces the global to prove that simulated code does not use it. */
+/**
+ * Captured at module load, because a test replaces the global to prove that simulated code does not
+ * use it.
+ */
 const { queueMicrotask } = globalThis;
 
 /**

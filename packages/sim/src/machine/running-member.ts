@@ -20,7 +20,10 @@ import type { Boot } from "./node-settings.ts";
 import type { MemberData } from "../disk/sim-volume.ts";
 import { forkLineage } from "../disk/sim-volume.ts";
 
-/** A member from its start to its crash: the real driver, core and store, under its lineage's checker. */
+/**
+ * A member from its start to its crash: the real Raft driver, core and store, observed by its
+ * cluster's invariant checker.
+ */
 export class RunningMember {
   readonly process: SimProcess;
   readonly data: MemberData;
@@ -29,7 +32,7 @@ export class RunningMember {
   readonly machine: KvStateMachine;
   readonly fabric: NodeFabric;
   readonly leases: LeaseMonitor;
-  /** Its state is restored, and it is listening. */
+  /** Whether the member has restored its state and is listening. */
   isReady = false;
   /** Membership changes that were requested but not yet processed. */
   pendingChanges = 0;
@@ -83,12 +86,13 @@ export class RunningMember {
     const { id, disk, checker } = this.data;
     checker.turnEnded(id);
     this.#checkLease();
-    // Only over streams do writes pass through the daemon's router, which must refuse them.
+    // Check that a full disk rejects writes only in byte-stream runs: other runs bypass the
+    // server's request router, which does the rejecting.
     if (this.#core === null || this.fabric.serving === null) return;
     this.#fullDisk.checkAfterTurn(disk.trouble.isFull, this.#core);
   }
 
-  /** Checks any lease that the node holds, even if no client is reading. */
+  /** Checks the node's leader lease, if it holds one, even if no client is reading. */
   #checkLease(): void {
     if (!this.#boot.settings.raft.leaseReads) return;
     const readIndex = this.driver.leaseRead();
@@ -153,7 +157,8 @@ export class RunningMember {
     const core = (parts.createCore ?? ((...coreArgs) => new RaftCore(...coreArgs)))(...args);
     this.#core = core;
     checker.nodeStarted(id, core);
-    // For a deliberately broken core, the step checks would mask every other checker.
+    // Skip the per-step checks for a deliberately broken core: they would fail first, leaving the
+    // other checkers untested.
     const checksSteps = parts.createCore === undefined || parts.judgesSteps === true;
     if (checksSteps) checker.checkSteps(core, args[0]);
     return core;

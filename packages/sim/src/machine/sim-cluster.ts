@@ -307,7 +307,7 @@ export class SimCluster implements SimWorld {
       storeLimits: plan.store?.limits ?? null,
       servesEtcd: plan.store?.etcdNodeId === nodeId,
       tickIntervalMs: plan.tickIntervalMs,
-      clockRate: this.#drawClockRate(),
+      clockRate: this.#randomClockRate(),
       diskSpeed: () => (this.#isCalm ? CALM_DISK : plan.disk),
       turnMeanUs: () => (this.#isCalm ? 0 : plan.turnMeanUs),
       onSyncStarted: (durationUs) => this.#maybeCrashDuringSync(node, durationUs),
@@ -332,7 +332,7 @@ export class SimCluster implements SimWorld {
   }
 
   /** Leases assume that no clock is more than a tenth faster than another (Diss. §6.4.1). */
-  #drawClockRate(): number {
+  #randomClockRate(): number {
     const { faults, raft } = this.#plan;
     if (!faults.has("clockDrift")) return 1;
     this.coverage.add("clocksDrifting");
@@ -342,7 +342,7 @@ export class SimCluster implements SimWorld {
     return DRIFT_MAX ** (this.#clockRandom.between(-1000, 1000) / 1000);
   }
 
-  /** A file may have its new length without its new contents. */
+  /** Simulates a torn write: after a crash, a file may have its new length without its new contents. */
   #tear(unsyncedBytes: number): Tear | null {
     if (unsyncedBytes === 0) return null;
     const keptBytes = this.#crashRandom.below(unsyncedBytes + 1);
@@ -352,8 +352,8 @@ export class SimCluster implements SimWorld {
   }
 
   /**
-   * Corrupts part of a server's data: its log, which it then truncates, or its snapshot, which
-   * makes it unable to start. This happens only to servers that the others can do without.
+   * Corrupts a server's log, which the server then truncates, or its snapshot, which prevents it
+   * from starting. Does nothing unless the other servers form a quorum without this one.
    */
   #damage(node: SimNode): void {
     const { disk } = node;
@@ -391,7 +391,10 @@ export class SimCluster implements SimWorld {
   }
 }
 
-/** Snapshots with old revisions are larger, and must still arrive within the calm phase. */
+/**
+ * Raises the send rate for snapshots with old revisions: they are larger, and must still arrive
+ * within the run's final, fault-free phase.
+ */
 function snapshotSettings({ snapshots, store }: SimulationPlan): SnapshotSettings {
   if (store === null) return snapshots;
   const { sendBytesPerSecond } = snapshots;

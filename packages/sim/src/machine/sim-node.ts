@@ -52,13 +52,16 @@ export type ReadAnswer =
 export class SimNode {
   settings: NodeSettings;
   volume: SimVolume;
-  /** If true, it stops when a leader contradicts its committed entries. Otherwise the run fails. */
+  /**
+   * If true, the node stops when a leader's log conflicts with its committed entries. Otherwise
+   * such a conflict fails the run.
+   */
   mayBeContradicted = false;
   readonly #world: SimWorld;
   readonly #writes = new WeakMap<RunningMember, SimWrites>();
   #boot: Boot | null = null;
   #autoJoin: AutoJoin | null = null;
-  /** Null while it is down, or waits without data. */
+  /** Null while the node is down, or has no data and is waiting to join a cluster. */
   #running: RunningMember | null = null;
   #starts = 0;
   #isLost = false;
@@ -93,12 +96,12 @@ export class SimNode {
     return this.data.disk;
   }
 
-  /** Null while it is down. */
+  /** Null while the node is down. */
   get process(): SimProcess | null {
     return this.#boot?.process ?? null;
   }
 
-  /** Null unless it runs as a member, over streams. */
+  /** Null unless the node is running as a member, in a run that simulates byte streams. */
   get serving(): ServingNode | null {
     return this.#running?.fabric.serving ?? null;
   }
@@ -115,7 +118,7 @@ export class SimNode {
     return this.#running?.driver.live.role === "leader";
   }
 
-  /** What this process has last logged about its join. */
+  /** This process's latest log message about joining the cluster. */
   get lastJoinLog(): string {
     return this.#autoJoin?.lastJoinLog ?? "";
   }
@@ -124,12 +127,15 @@ export class SimNode {
     return this.serving?.assembly.status() ?? null;
   }
 
-  /** Null unless it runs without data. */
+  /** The status of a running node that has no data and is waiting to join. Otherwise null. */
   waiting(): WaitingStatus | null {
     return this.volume.member === null ? (this.#autoJoin?.waiting?.status ?? null) : null;
   }
 
-  /** Its data is gone or untrustworthy, so it never starts again under this name. */
+  /**
+   * Whether the node's data is gone or untrustworthy, so that it never starts again under this
+   * name.
+   */
   get isLost(): boolean {
     return this.#isLost;
   }
@@ -142,17 +148,23 @@ export class SimNode {
     return this.#isLost || this.#isCorrupted;
   }
 
-  /** Whether it is paused with a membership change pending, which may need any server. */
+  /**
+   * Whether the node is paused with a membership change queued. Once it resumes, the new
+   * configuration may need any server for its quorum.
+   */
   get isPausedOnChange(): boolean {
     return this.isPaused && (this.#running?.pendingChanges ?? 0) > 0;
   }
 
-  /** Whether it still has everything that it acknowledged, and so counts in an election. */
+  /** Whether the node still has every entry that it acknowledged, and so counts in an election. */
   get isSound(): boolean {
     return !this.#isLost && !this.#isCorrupted && this.disk.voteFloor === null;
   }
 
-  /** Deletes the directory of this stopped node. Its peers would recognize a new one. */
+  /**
+   * Deletes this stopped node's data directory. The node is then lost, because peers would detect
+   * and reject an empty directory under its name.
+   */
   wipe(): void {
     assert(this.#running === null, `${this.id} is still running`);
     this.#world.trace.record("wipe", this.id, 0);
@@ -202,7 +214,7 @@ export class SimNode {
     return { lastApplied: driver.lastApplied, stateHash: machine.stateHash() };
   }
 
-  /** Starts a process: a member, or a waiting node that becomes one if the volume is blank. */
+  /** Starts a process. If the volume is blank, the node first waits to create or join a cluster. */
   start(): void {
     if (this.isRunning || this.#isLost || this.volume.isReplaced) return;
     const { trace, streams, promises } = this.#world;
@@ -260,7 +272,7 @@ export class SimNode {
     return lostBatches;
   }
 
-  /** Kills it and swaps its disk, by default for a blank one. Returns the previous disk. */
+  /** Kills the process and swaps the disk, by default for a blank one. Returns the previous disk. */
   swapDisk(volume: SimVolume = new SimVolume(null, this.settings.autoJoin)): SimVolume {
     this.crash();
     this.#world.trace.record("swap disk", this.host, volume.member?.id ?? "blank");
@@ -270,7 +282,10 @@ export class SimNode {
     return previous;
   }
 
-  /** Mounts `volume` over its directory. A waiting node keeps running, and a member's host reboots. */
+  /**
+   * Mounts `volume` over the data directory. A node that is waiting to join keeps running.
+   * Otherwise the host reboots.
+   */
   mount(volume: SimVolume): void {
     if (this.waiting() === null) {
       this.swapDisk(volume);
@@ -288,7 +303,10 @@ export class SimNode {
     this.data.disk.trouble.stalledUntilUs = this.#world.scheduler.nowUs + durationMs * 1000;
   }
 
-  /** `stopsClock`: the whole machine is suspended. */
+  /**
+   * Pauses the process. With `stopsClock`, the whole machine is suspended, so its monotonic clock
+   * stops too.
+   */
   pause(stopsClock = false): void {
     this.#world.trace.record("pause", this.id, stopsClock ? 1 : 0);
     this.#running?.leases.paused();
@@ -327,7 +345,10 @@ export class SimNode {
     return true;
   }
 
-  /** A command that may belong to a session. The node stamps it with its cluster time. */
+  /**
+   * Proposes a command that may belong to a client session. The node adds its current cluster time
+   * as the timestamp.
+   */
   proposeInSession(
     command: KvCommand,
     session: SessionOperation | null,
@@ -376,12 +397,15 @@ export class SimNode {
     return above.reduce((sum, { data }) => sum + data.length, 0);
   }
 
-  /** Size of its newest snapshot; 0: it has none, or is down. */
+  /** Size of the node's newest snapshot, or 0 if it has none or is down. */
   snapshotBytes(): number {
     return this.#running?.driver.snapshotStatus().bytes ?? 0;
   }
 
-  /** A client's linearizable read; as {@link SimNode.propose}. */
+  /**
+   * A client's linearizable read. The return value and crash behavior are those of
+   * {@link SimNode.propose}.
+   */
   read(key: Uint8Array, answer: (answer: ReadAnswer) => void): boolean {
     return this.#afterReadBarrier(({ machine }, outcome) => {
       if (outcome.kind === "failed") {
@@ -496,7 +520,7 @@ export class SimNode {
     this.data.checker.diskLost(this.id);
   }
 
-  /** A start refuses a directory with a corrupt snapshot. */
+  /** Simulates the startup check that rejects a data directory with a corrupt snapshot. */
   #hasValidSnapshot(): boolean {
     const { lastIncludedIndex, lastIncludedTerm } = this.disk.snapshot;
     if (lastIncludedIndex === 0) return true;

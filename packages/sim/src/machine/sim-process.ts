@@ -33,7 +33,7 @@ export class SimProcess implements Clock {
   /** When the machine was suspended and its clock stopped; null while it runs. */
   #clockStoppedUs: number | null = null;
   #suspendedMs = 0;
-  /** When the latest turn finishes reading its sockets. */
+  /** When the latest event loop turn finishes reading its sockets. */
   #turnEndUs = 0;
 
   /**

@@ -12,17 +12,18 @@ import type { RunningMember } from "./running-member.ts";
 type OutcomeCallback = (outcome: ProposalOutcome<KvResult>) => void;
 
 /**
- * Proposes the commands of clients that have no connection. Once the store allows it, their puts,
- * deletes and transactions share entries, as they do behind a server.
+ * Proposes commands for simulated clients that call the node directly, without a connection. Once
+ * the store's format supports it, their puts, deletes and transactions are batched into shared log
+ * entries, as in a real server.
  */
 export class SimWrites {
-  readonly #life: RunningMember;
+  readonly #member: RunningMember;
   readonly #proposer: Proposer;
   readonly #batcher: WriteBatcher<OutcomeCallback>;
 
   /** `onStamped` is called with the cluster time of each entry. */
-  constructor(life: RunningMember, onStamped: (clusterTimeMs: number) => void) {
-    const { driver, fabric } = life;
+  constructor(member: RunningMember, onStamped: (clusterTimeMs: number) => void) {
+    const { driver, fabric } = member;
     const propose = (data: Uint8Array, done: OutcomeCallback): void => {
       const command = decodeCommand(data);
       if (command.kind !== "invalid") onStamped(command.clusterTimeMs);
@@ -34,9 +35,9 @@ export class SimWrites {
         return driver.live;
       },
     };
-    this.#life = life;
-    this.#proposer = new Proposer(observedDriver, fabric.clusterClock, life.machine, () =>
-      life.process.nowMs(),
+    this.#member = member;
+    this.#proposer = new Proposer(observedDriver, fabric.clusterClock, member.machine, () =>
+      member.process.nowMs(),
     );
     this.#batcher = new WriteBatcher(driver, this.#proposer, {
       checkDisk: () => null,
@@ -56,7 +57,7 @@ export class SimWrites {
   }
 
   #toBatchChange(command: KvCommand, session: SessionOperation | null): ListedChange | null {
-    const { machine, driver } = this.#life;
+    const { machine, driver } = this.#member;
     if (!hasFeature(machine, "batchedTransactions") || driver.live.role !== "leader") return null;
     if (command.kind !== "put" && command.kind !== "delete" && command.kind !== "txn") return null;
     if (command.kind === "txn" && !fitsBatch(command.transaction)) return null;

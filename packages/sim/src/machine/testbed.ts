@@ -37,7 +37,10 @@ export class Testbed implements SimWorld {
     return this.scheduler.nowUs / 1000;
   }
 
-  /** The Raft checkers for a new lineage. Each workload checks the store's contents itself. */
+  /**
+   * Creates the Raft invariant checker for a new, restored or recovered cluster. It skips the
+   * store's contents, which each workload checks itself.
+   */
   newChecker(bootstrap: Configuration, startIndex = 0): ClusterChecker {
     const options = { startIndex, checksStore: false };
     return new ClusterChecker(this.coverage, bootstrap, NODE_DEFAULTS.raft, options);
@@ -112,7 +115,7 @@ export class FaultPhase {
     }
   }
 
-  /** Also heals the network. */
+  /** Stops injecting faults, and heals the network. */
   end(): void {
     this.isActive = false;
     this.#testbed.streams.endFaults();

@@ -84,7 +84,7 @@ function describe({ atUs, kind, nodeId, subject }: TraceEvent): string {
   return `${atMs} ms  ${(nodeId ?? "-").padEnd(3)} ${kind.padEnd(12)} ${text}`;
 }
 
-/** Entries as (index, term), bytes as their count. */
+/** A JSON replacer that prints log entries as `index@term`, and byte arrays as their length. */
 function shorten(key: string, value: unknown): unknown {
   if (value instanceof Uint8Array) return `${value.length} bytes`;
   if (key === "entries" && Array.isArray(value)) {

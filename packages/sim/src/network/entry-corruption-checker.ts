@@ -11,12 +11,13 @@ import { requireInvariant } from "@quorate/node/internal/model/checkers/invarian
 
 /** One in this many messages with entries is decoded again with a corrupted byte. */
 const SAMPLE_INTERVAL = 50;
-/** An offset in the records that lies in the first entry's data. */
+/** An offset into the encoded entries that falls within the first entry's data. */
 const DATA_OFFSET = 31;
 
 /**
- * Wire Sanity (rule 58): entries that were corrupted in transit, despite the network's checksums,
- * must be rejected. Periodically decodes a copy of a message with one byte of its entries flipped.
+ * Checks the Wire Sanity invariant (rule 58): entries that were corrupted in transit, despite the
+ * network's checksums, must be rejected. Periodically decodes a copy of a message with one byte of
+ * its entries flipped.
  */
 export class EntryCorruptionChecker {
   readonly #coverage: Coverage;

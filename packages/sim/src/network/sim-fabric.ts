@@ -42,7 +42,10 @@ export const SIM_PORT = 7001;
 export const SIM_CONNECTIONS_MAX = 40;
 export const SIM_CLUSTER_ID = "simulated";
 
-/** The components of a node's process that do not depend on the fabric. */
+/**
+ * The components of a node's process that do not depend on the fabric (the simulated transport:
+ * whole messages or byte streams).
+ */
 export interface NodeComponents extends Boot {
   readonly config: RaftConfig;
   readonly machine: KvStateMachine;
@@ -52,12 +55,15 @@ export interface NodeComponents extends Boot {
   readonly createCore: CreateCore;
 }
 
-/** A node's driver, and how others reach it. */
+/** A node's Raft driver, together with the transport through which peers and clients reach it. */
 export interface NodeFabric {
   readonly driver: RaftDriver<KvResult>;
-  /** Supplies the timestamps of its commands. */
+  /** Supplies the timestamps of the commands that the node proposes. */
   readonly clusterClock: ClusterClock;
-  /** For watchers without a connection. Null if watches are available only through the port. */
+  /**
+   * Serves simulated watchers that call the node directly. Null if watchers must connect to the
+   * node's port.
+   */
   readonly watches: WatchHub | null;
   /** Null if the node has no port. */
   readonly serving: ServingNode | null;
@@ -67,7 +73,10 @@ export interface NodeFabric {
   peerDown(peer: NodeId, refused: boolean): void;
 }
 
-/** There are no handshakes in this fabric, so every member is assumed to support origins. */
+/**
+ * Creates the component that proposes the cluster's origin (its unique identity). The message
+ * fabric has no handshakes, so every member is assumed to support origins.
+ */
 function originKeeper(
   driver: () => RaftDriver<KvResult>,
   nodeId: NodeId,
@@ -144,7 +153,8 @@ export function messageFabric(components: NodeComponents): NodeFabric {
           random: components.random,
           roster: {
             supportedLevel: () => NEWEST_LEVEL,
-            // This fabric has no hellos, so each leader records only what it does itself.
+            // Without handshakes a leader cannot learn whether peers serve etcd's API, so it
+            // reports only its own setting.
             anyServesEtcd: () => servesEtcd === true,
           },
         });
@@ -158,7 +168,10 @@ export function messageFabric(components: NodeComponents): NodeFabric {
   };
 }
 
-/** A socket that is closed at the connection limit gets no reply, so only the node's log shows why. */
+/**
+ * Counts sockets closed at the connection limit. They get no reply, so only the node's log shows
+ * the reason.
+ */
 function coverageLog(coverage: Coverage): Log {
   const warn = (fields: unknown): void => {
     const { code } = fields as { readonly code?: unknown };
@@ -259,7 +272,7 @@ export function streamFabric(components: NodeComponents, joining?: AutoJoinHooks
         joining?.onBegun(assembly);
       });
     },
-    // Its connections detect this themselves.
+    // The node's real connections detect a lost peer themselves.
     peerDown: () => undefined,
   };
 }

@@ -19,7 +19,8 @@ export interface NetworkFaults {
   readonly longDelayChance: number;
   readonly longDelayMaxUs: number;
   /**
-   * Delays are rounded up to a multiple of this, so several messages arrive in one turn. 1: off.
+   * Delays are rounded up to a multiple of this, so that several messages arrive in one event loop
+   * turn. 1 disables rounding.
    */
   readonly arrivalGridUs: number;
 }

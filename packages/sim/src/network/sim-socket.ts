@@ -16,7 +16,7 @@ export interface SocketNetwork {
   carry(from: SimSocket, bytes: Uint8Array | null): void;
   /** `by` has read `count` bytes, which opens its peer's send window. */
   wasRead(by: SimSocket, count: number): void;
-  /** A sender is blocked until its peer reads. */
+  /** Reports that a sender is blocked until its peer reads. */
   backedUp(): void;
   /** `socket` was closed locally. `isAbrupt`: the peer receives a reset. */
   closed(socket: SimSocket, isAbrupt: boolean): void;
@@ -39,7 +39,7 @@ export class SimSocket implements ByteStream {
   readonly remotePort: number;
   /** Bytes in flight, or not yet read by the peer. */
   unreadByPeer = 0;
-  /** It reads in small, infrequent chunks. */
+  /** Whether this socket simulates a slow reader, which reads small chunks infrequently. */
   isSlow = false;
   encrypted = false;
   remoteCertificate: ByteStream["remoteCertificate"];
@@ -249,7 +249,7 @@ export class SimSocket implements ByteStream {
     this.#readSoon();
   }
 
-  /** Reads in a single turn, as the system does while more data is available. */
+  /** Emits `count` bytes within one event loop turn, as Node.js does while more data is available. */
   #readChunks(count: number): void {
     for (let left = count; left > 0 && this.#canRead();) {
       const chunk = this.#received.take(this.#network.chunkSizeOf(left));

@@ -16,7 +16,10 @@ const RESEND_MAX_US = 400_000;
 const SLOW_READ_BYTES = 600;
 const SLOW_READ_MEAN_US = 3_000;
 
-/** On a limited link connections interleave every few packets. */
+/**
+ * Segment size when bandwidth is limited: small, so that connections sharing a link interleave
+ * every few packets.
+ */
 const LIMITED_SEGMENT_BYTES = 4096;
 
 /** A machine in the network. */
@@ -50,7 +53,7 @@ interface Pipe {
   readUnacked: number;
   /** Nothing will ever get through again, and no error is reported. */
   isDead: boolean;
-  /** A slow proxy keeps the data, and hides the end of the connection. */
+  /** Simulates a stalled proxy, which buffers the data and does not pass on a close or reset. */
   isHeld: boolean;
 }
 
@@ -197,8 +200,8 @@ export class SimStreams implements SocketNetwork {
   }
 
   /**
-   * Holds up the traffic of a machine's open connections, even beyond the death of their peers. New
-   * connections are not affected.
+   * Buffers the traffic of a machine's open connections until released, even if their peers die.
+   * New connections are not affected.
    */
   hold(name: string): HeldConnection[] {
     return [...this.#host(name).sockets].flatMap((socket) => {

@@ -3,8 +3,8 @@ import type { RemoteCertificate } from "@quorate/wire/net";
 import type { NodeTls } from "@quorate/node/internal/security/port-security";
 
 /*
- * The simulator has no cryptography. A certificate is an identity that a process shows on all of its
- * connections, and that the other side takes as verified.
+ * The simulator has no cryptography. A certificate is just an identity that a process presents on
+ * all of its connections, and that the other side treats as verified.
  */
 const NEVER_MS: number = 2 ** 50;
 

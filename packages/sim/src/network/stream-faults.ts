@@ -11,13 +11,13 @@ export interface StreamFaults {
   /** Unread bytes that the two kernels buffer before the sender is blocked. */
   readonly windowBytes: number;
   readonly segmentMaxBytes: number;
-  /** Per segment: the connection is reset partway through it. */
+  /** Probability, per segment, that the connection is reset partway through the segment. */
   readonly resetChance: number;
-  /** Per read: it returns one byte, or only a few. */
+  /** Probability that a read returns only one or a few bytes. */
   readonly oddReadChance: number;
-  /** Per side of a connection: it reads in small, infrequent chunks. */
+  /** Probability that a socket is a slow reader, which reads small chunks infrequently. */
   readonly slowReaderChance: number;
-  /** Per connection, when a partition heals: it is reset instead of resuming. */
+  /** Probability that a connection is reset, instead of resuming, when a partition heals. */
   readonly resetAfterCutChance: number;
 }
 

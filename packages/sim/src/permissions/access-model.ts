@@ -1,8 +1,11 @@
 import type { AccessChange, KeyRange, PermissionType, Principal } from "@quorate/wire";
 
-/** The keys that programs use. They are also the only bounds of ranges. */
+/** The keys that simulated clients use. Range bounds are also chosen only from these. */
 export const KEYS: readonly string[] = ["a", "b", "c", "d", "e"];
-/** The keys, and one in each gap after them: a range is covered if those in it are. */
+/**
+ * Sample keys: each of `KEYS`, plus one in the gap after it. Permissions cover a range if they
+ * cover every sample key in it.
+ */
 const PROBES = KEYS.flatMap((key) => [key, `${key}~`]);
 
 /** One key (`to` is empty), a range, or all keys from `from` on (`to` is a zero byte). */
@@ -37,7 +40,10 @@ interface AccessState {
   revoked: { user: string; serial: string }[];
 }
 
-/** Users and roles as flat lists, searched in full. It shares no code with the store. */
+/**
+ * A reference model of access control: users and roles as flat lists, searched linearly. It shares
+ * no code with the store.
+ */
 export class AccessModel {
   readonly #state: AccessState;
 

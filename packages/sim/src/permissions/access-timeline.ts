@@ -3,7 +3,7 @@ import { requireInvariant } from "@quorate/node/internal/model/checkers/invarian
 import type { RequiredAccess } from "./access-model.ts";
 import { AccessModel } from "./access-model.ts";
 
-/** A request as its sender knows it. */
+/** A client's request: who sent it, when, and which permissions it needs. */
 export interface Attempt {
   readonly sender: string;
   readonly principal: Principal;
@@ -12,7 +12,10 @@ export interface Attempt {
   readonly sentAt: number;
 }
 
-/** A model, and the store's revisions while it was in force. */
+/**
+ * One state of users and permissions, and the range of store revisions during which it was in
+ * force.
+ */
 interface Period {
   readonly model: AccessModel;
   readonly fromRevision: number;
@@ -20,8 +23,8 @@ interface Period {
 }
 
 /**
- * Every access state of the log so far. Checks the replies that programs receive against these
- * states.
+ * Every state of users and permissions that the log has produced so far. Checks the replies that
+ * clients receive against these states.
  */
 export class AccessTimeline {
   #current: Period = { model: new AccessModel(), fromRevision: 0, toRevision: Infinity };

@@ -73,7 +73,7 @@ async function requireEventually(
 /** The admin, and a program for each user that is restarted some time after its certificate is replaced. */
 class AccessClients {
   readonly admin: SimAccessAdmin;
-  /** Those that are running. */
+  /** The client programs that are currently running. */
   readonly programs: SimProgram[] = [];
   readonly #testbed: Testbed;
   readonly #cluster: Deployment;

@@ -4,18 +4,21 @@ import type { SimProgram } from "../clients/sim-program.ts";
 import { resultOrError } from "../clients/sim-program.ts";
 import type { Issuer } from "../network/sim-tls.ts";
 import type { Span } from "./access-model.ts";
-import { drawSpan, toKeys } from "./spans.ts";
+import { randomSpan, toKeys } from "./spans.ts";
 
 export const USERS: readonly string[] = ["ann", "bob", "cy"];
 const ROLES = ["r1", "r2", "r3"];
 const TYPES = ["read", "write", "readwrite", "readwrite"] as const;
 const PAUSE_MEAN_MS = 90;
 
-/** The holder of the cluster key, who keeps changing users, roles and certificates. */
+/** A simulated administrator who keeps making random changes to users, roles and certificates. */
 export class SimAccessAdmin {
   readonly program: SimProgram;
   readonly #issuer: Issuer;
-  /** The newest serial that was handed to each user. Its record may never have been applied. */
+  /**
+   * The serial number of each user's newest certificate. The change that registers it may never
+   * have been applied.
+   */
   readonly #serials = new Map<string, number>();
   /** Permissions that may be in force, and so are worth revoking. */
   readonly #granted: { readonly role: string; readonly span: Span }[] = [];
@@ -46,12 +49,12 @@ export class SimAccessAdmin {
     await this.#sendUntilApplied([{ kind: "enableAuth" }]);
     while (this.#isChanging) {
       await this.program.sleep(random.exponential(PAUSE_MEAN_MS));
-      for (const changes of this.#draw()) {
+      for (const changes of this.#randomChangeBatches()) {
         await this.#send(changes);
         await this.program.sleep(random.exponential(random.pick([1, PAUSE_MEAN_MS])));
       }
     }
-    // A change that timed out is decided before a later one is.
+    // Barrier: once this is applied, no earlier timed-out change can still take effect.
     await this.#sendUntilApplied([{ kind: "enableAuth" }]);
     for (const user of USERS) {
       await this.#sendUntilApplied([{ kind: "addUser", user, password: null }]);
@@ -77,8 +80,8 @@ export class SimAccessAdmin {
     }
   }
 
-  /** Some lists of changes, to be sent one after the other. */
-  #draw(): AuthChange[][] {
+  /** Random batches of changes, to be sent one after the other. */
+  #randomChangeBatches(): AuthChange[][] {
     const { random } = this.program;
     const [user, role] = [random.pick(USERS), random.pick(ROLES)];
     const builtIn = random.pick(["root", "backup", "operator"]);
@@ -116,7 +119,10 @@ export class SimAccessAdmin {
     return [{ kind: "addUser", user, password: null }, ...this.#newCertificate(user), ...grants];
   }
 
-  /** The operator's own CA issues a certificate without telling the cluster. */
+  /**
+   * Issues a certificate, and returns the change that registers it. One from the operator's own CA
+   * needs no registration, so a no-op change is returned.
+   */
   #newCertificate(user: string): AuthChange[] {
     this.#serials.set(user, (this.#serials.get(user) ?? 0) + 1);
     const certificate = { serial: this.serialOf(user), expiresAtMs: 2 ** 50, issuer: "simulated" };
@@ -127,7 +133,7 @@ export class SimAccessAdmin {
 
   #grant(role: string): AuthChange {
     const { random } = this.program;
-    const span = drawSpan(random);
+    const span = randomSpan(random);
     this.#granted.push({ role, span });
     return { kind: "grantPermission", role, type: random.pick(TYPES), keys: toKeys(span) };
   }

@@ -5,13 +5,13 @@ import type { SimProgram } from "../clients/sim-program.ts";
 import { resultOrError } from "../clients/sim-program.ts";
 import type { Attempt } from "./access-timeline.ts";
 import type { RequiredAccess } from "./access-model.ts";
-import { drawKey, drawSpan, toKeys } from "./spans.ts";
+import { randomKey, randomSpan, toKeys } from "./spans.ts";
 import type { VerdictChecker } from "./verdict-checker.ts";
 
 const PAUSE_MEAN_MS = 40;
 const WATCH_MEAN_MS = 800;
 
-/** What the programs of all users share. */
+/** State shared by all simulated users. */
 export interface UserContext {
   readonly checker: VerdictChecker;
   /** Recently granted leases, which everybody tries to use. */
@@ -20,7 +20,10 @@ export interface UserContext {
   readonly notApplied: Set<string>;
 }
 
-/** A program with one certificate. It writes, reads and watches, whatever its permissions are. */
+/**
+ * A simulated client with one certificate. It tries to write, read and watch, regardless of its
+ * permissions.
+ */
 export class SimAccessUser {
   readonly program: SimProgram;
   readonly principal: Principal;
@@ -80,7 +83,9 @@ export class SimAccessUser {
       history.denied(attempt, message);
     } else if (code === "unauthenticated") {
       coverage.add("credentialsDenied");
-      // A request may share an earlier one's search for a node, or its opening of a session.
+      // Accept the error if the credential was invalid at any time since this client started: a
+      // request may inherit the failure of a connection attempt or session that an earlier request
+      // began.
       history.denied(
         { ...attempt, access: { reads: [], writes: [] }, sentAt: this.#startedAt },
         message,
@@ -96,7 +101,7 @@ export class SimAccessUser {
 
   async #write(): Promise<void> {
     const { client, random } = this.program;
-    const [key, span, value] = [drawKey(random), drawSpan(random), this.#newValue()];
+    const [key, span, value] = [randomKey(random), randomSpan(random), this.#newValue()];
     const put = op.put(key.from, value);
     const alwaysFalse = compare(key.from, "version", ">", 1e9);
     const writes: readonly (readonly [Partial<RequiredAccess>, () => Promise<unknown>])[] = [
@@ -131,7 +136,7 @@ export class SimAccessUser {
 
   async #read(): Promise<void> {
     const { client, random } = this.program;
-    const span = random.chance(0.5) ? drawKey(random) : drawSpan(random);
+    const span = random.chance(0.5) ? randomKey(random) : randomSpan(random);
     const attempt = this.#attempt({ reads: [span], writes: [] });
     const request: Promise<{ readonly revision: number }> =
       span.to === "" ? client.get(span.from) : client.list(toKeys(span));
@@ -143,10 +148,10 @@ export class SimAccessUser {
 
   async #watch(): Promise<void> {
     const { client, random, process, world } = this.program;
-    const span = drawSpan(random);
+    const span = randomSpan(random);
     const attempt = this.#attempt({ reads: [span], writes: [] });
-    // Not checked: a lagging node may accept a watch, and then apply an old revocation that a later
-    // grant has already undone.
+    // Such denials are counted but not checked: a lagging node may accept a watch, and then apply
+    // an old revocation that a later grant has already undone.
     const onDisconnect = ({ code }: RequestError): void => {
       if (code === "permissionDenied") world.coverage.add("watchesRevoked");
     };
@@ -178,8 +183,8 @@ export class SimAccessUser {
     };
     const actions: readonly (() => Promise<unknown>)[] = [
       grant,
-      () => client.put(drawKey(random).from, this.#newValue(), { lease }),
-      () => client.put(drawKey(random).from, this.#newValue(), { lease }),
+      () => client.put(randomKey(random).from, this.#newValue(), { lease }),
+      () => client.put(randomKey(random).from, this.#newValue(), { lease }),
       () => client.keepLeaseAlive(lease),
       () => client.keepLeaseAlive(lease),
       () => client.revokeLease(lease),

@@ -14,10 +14,10 @@ type LoggedCommand = ClientCommand & CommandEnvelope;
 
 const DENIALS: ReadonlySet<string> = new Set(["permissionDenied", "unauthenticated"]);
 
-/** Compares the store's verdict on each command of the log with the model's. */
+/** Checks that the store allows or denies each logged command exactly as the reference model does. */
 export class VerdictChecker {
   readonly history: AccessTimeline = new AccessTimeline();
-  /** Who put each value. Programs register theirs before they send them. */
+  /** The sender of each value. Clients register a value here before they put it. */
   readonly senders: Map<string, Principal> = new Map();
   /** The values that were written. */
   readonly written: Set<string> = new Set();
@@ -35,7 +35,7 @@ export class VerdictChecker {
     this.#coverage = coverage;
   }
 
-  /** Call with each change of the store, before the observer gets its entry. */
+  /** Call with each key change, before calling `applied` for the entry that caused it. */
   changed(event: WatchEvent): void {
     this.#events.push(event);
   }
@@ -95,7 +95,10 @@ export class VerdictChecker {
     this.#applyEvents(result.revision);
   }
 
-  /** A repeat gets the verdict of its first copy, and a session that has ended gets none. */
+  /**
+   * Whether the store must authorize the command now. A retry gets the cached result of its first
+   * attempt, and a command in an expired session is not executed.
+   */
   #needsNewVerdict({ session }: LoggedCommand, { kind }: KvResult): boolean {
     const serial = session === null ? null : `${session.sessionId}/${session.serial}`;
     const isRepeat = serial !== null && this.#seenSerials.has(serial);
@@ -121,7 +124,10 @@ export class VerdictChecker {
     return model.allows(principal, { reads: [], writes, ...(isForeign ? { role: "root" } : {}) });
   }
 
-  /** A follower that forwards must name its caller, and a shared entry must not mix its senders up. */
+  /**
+   * Checks that the logged principal is the real sender, even if a follower forwarded the command
+   * or it was batched with other users' commands.
+   */
   #checkSender(command: LoggedCommand, describe: () => string): void {
     const { principal = null } = command;
     for (const value of requiredAccess(command).values) {
@@ -133,7 +139,10 @@ export class VerdictChecker {
     }
   }
 
-  /** No run lasts as long as a session's TTL. */
+  /**
+   * Checks that only a session's owner can use it. Runs are shorter than the session TTL, so
+   * `sessionExpired` never means a real expiry.
+   */
   #checkSession(
     { session, principal = null }: LoggedCommand,
     result: KvResult,
@@ -206,7 +215,10 @@ const ROLES: Partial<Record<ClientCommand["kind"], string>> = {
   changeAccess: "root",
 };
 
-/** The model's reading of the table in docs/reference/store.md#permissions. */
+/**
+ * The permissions that a command needs, according to the table in
+ * docs/reference/store.md#permissions.
+ */
 function requiredAccess(command: ClientCommand): CommandAccess {
   const role = ROLES[command.kind];
   const lists = { reads: [], writes: [], leases: [], values: [] };

@@ -1,9 +1,12 @@
 import type { Incarnation, Origin, OriginId } from "@quorate/wire";
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
-import { snapshotPieces } from "../disk/sim-kept-data.ts";
+import { snapshotPieces } from "../disk/sim-sealed-data.ts";
 import type { MemberData, SimVolume } from "../disk/sim-volume.ts";
 
-/** No key is part of another, none is ever deleted, and no value looks like one. */
+/**
+ * Matches the workload's keys in raw bytes. This is reliable because no key contains another, none
+ * is ever deleted, and no value looks like a key.
+ */
 const KEY = /key\/\d+\/\d+;/gu;
 
 /** The keys on a disk, found in its raw bytes: the checks share no code with the recovery. */
@@ -12,17 +15,23 @@ function keysOn(data: MemberData): Set<string> {
   return new Set(Buffer.concat(bytes).toString("latin1").match(KEY));
 }
 
-/** Checks every lineage that a recovery creates against the disks that its survivors had. */
+/**
+ * Checks each lineage (new cluster history) that a recovery from quorum loss creates, against the
+ * data that the surviving members had.
+ */
 export class RecoveryChecks {
   /**
-   * How often the initial state of a recovered lineage had writes that its source did not know to
-   * be committed.
+   * The number of recoveries that kept log entries beyond the commit index of the survivor with the
+   * most up-to-date log.
    */
   keptTails = 0;
   /** How often the survivors' logs differed. */
   unequalLogs = 0;
   readonly #acknowledged = new Set<string>();
-  /** The old data of each survivor, by the incarnation that it would have in the new lineage. */
+  /**
+   * Each survivor's old data, keyed by the incarnation (data directory id) that it would have after
+   * the recovery.
+   */
   readonly #survivors = new Map<Incarnation, MemberData>();
   readonly #firstStates = new Map<OriginId, ReadonlySet<string>>();
   /** For each survivor, the new lineage that it helped create, once that lineage has had a leader. */
@@ -37,12 +46,15 @@ export class RecoveryChecks {
     return this.#firstStates.has(origin);
   }
 
-  /** The keys that a recovered lineage began with. The old one must have every acknowledged write. */
+  /**
+   * The keys that a lineage must contain: its initial keys if a recovery created it, and otherwise
+   * every acknowledged write.
+   */
   expectedKeys(origin: OriginId): ReadonlySet<string> {
     return this.#firstStates.get(origin) ?? this.#acknowledged;
   }
 
-  /** Call after each durable step of a node without data. */
+  /** Call after each durable write of a node that is not currently a member. */
   onWritten({ kept, record, member }: SimVolume): void {
     if (kept !== null && record !== null) this.#survivors.set(record.incarnation, kept.data);
     const origin = member?.plan.configuration.origin;
@@ -52,7 +64,10 @@ export class RecoveryChecks {
     this.#checkFirstState(origin, keysOn(member));
   }
 
-  /** Call whenever a node leads. */
+  /**
+   * Checks that no survivor is an initial member of two recovered clusters that both elect a
+   * leader. Call whenever a node is leader.
+   */
   onLeader({ id, founders }: Origin): void {
     for (const { incarnation } of founders) {
       const survivor = this.#survivors.get(incarnation);

@@ -16,12 +16,18 @@ export interface RecoveryReport {
   readonly digest: string;
   readonly keptTails: number;
   readonly unequalLogs: number;
-  /** Crashes just after a durable step, and commands that were killed while they applied a plan. */
+  /**
+   * Crashes injected just after a durable write. `killedCommands` counts commands killed while
+   * applying a recovery plan.
+   */
   readonly aimedCrashes: number;
   readonly killedCommands: number;
   readonly cancelled: number;
   readonly keys: number;
-  /** The lost members came back in time, and the old lineage goes on. */
+  /**
+   * Whether the lost members returned in time, so that the original cluster continued without a
+   * recovery.
+   */
   readonly isOldLineage: boolean;
 }
 
@@ -69,7 +75,10 @@ export async function simulateRecovery(
   });
 }
 
-/** Leaves a minority whose logs differ: some lag, and a deposed leader has a tail of its own. */
+/**
+ * Crashes a majority, and returns the survivors. Their logs differ: some lag, and a deposed leader
+ * has uncommitted entries.
+ */
 async function loseMajority(site: RecoverySite, random: SeededRandom): Promise<SimNode[]> {
   const { testbed, hosts } = site;
   const lost = [...hosts];
@@ -83,8 +92,8 @@ async function loseMajority(site: RecoverySite, random: SeededRandom): Promise<S
     heals.push(site.cut(host));
     await testbed.runFor(random.pick([20, 300, 2000]));
   }
-  // Each poll of the members waits for a machine without power to time out, which leaves less time
-  // for other faults.
+  // Power loss is kept rare: each status poll then waits for those machines to time out, which
+  // leaves less time for other faults.
   const hasPower = random.chance(0.8);
   for (const host of lost) host.crash(hasPower);
   for (const heal of heals) heal();
@@ -92,7 +101,10 @@ async function loseMajority(site: RecoverySite, random: SeededRandom): Promise<S
   return survivors;
 }
 
-/** Operators who race, give up and change their minds, and survivors that fail between the steps. */
+/**
+ * Runs concurrent recovery commands, kills or cancels some, and crashes survivors between recovery
+ * steps.
+ */
 class RecoveryFaults {
   readonly counts = { aimedCrashes: 0, killedCommands: 0, cancelled: 0 };
   readonly #site: RecoverySite;
@@ -157,7 +169,8 @@ class RecoveryFaults {
         command.kill();
         return;
       }
-      // Its messages arrive seconds late, when other commands have moved on.
+      // Delay this command's messages to one survivor by seconds, so that other commands overtake
+      // it.
       const { machine } = random.pick(this.#survivors).settings;
       site.testbed.after(random.below(3000), site.testbed.cut(command.machine, [machine]));
     };
@@ -165,7 +178,7 @@ class RecoveryFaults {
   }
 }
 
-/** With every survivor up, an operator who follows the advice must end up with a leader. */
+/** With every survivor up, following the instructions of `quorate recover` must result in a leader. */
 async function finishRecovery(site: RecoverySite): Promise<SimNode> {
   await site.testbed.runFor(3000);
   const outcome = site.leaders().length > 0 ? "ok" : await site.waitForOutcome(site.recover());
@@ -180,7 +193,10 @@ async function finishRecovery(site: RecoverySite): Promise<SimNode> {
   return site.leaders().reduce((a) => a).host;
 }
 
-/** Every host outside the leader's lineage gets a blank disk, and must join by itself. */
+/**
+ * Wipes every host whose data is not from the leader's cluster. Each must then rejoin
+ * automatically.
+ */
 async function replaceOthers(site: RecoverySite, leader: SimNode): Promise<void> {
   const others = site.hosts.filter((host) => originOf(host) !== originOf(leader));
   for (const host of others) host.swapDisk();

@@ -25,7 +25,10 @@ const CHANGE_WEIGHTS: Readonly<Record<AccessChange["kind"], number>> = {
   disableAuth: 1,
 };
 
-/** A list fails as a whole, so some lists begin with what their other changes depend on. */
+/**
+ * Generates a random batch of user and role changes. One invalid change fails the whole batch, so
+ * some batches first create the user and role that they refer to.
+ */
 export function drawAccessChanges(fields: FieldGenerator): AccessChange[] {
   const { random } = fields;
   const names = { user: drawUser(random), role: drawRole(random) };

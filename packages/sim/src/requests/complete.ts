@@ -5,7 +5,7 @@ import type { SeededRandom } from "@quorate/wire/random";
 export type RequestType = ClientRequest["type"];
 export type RequestOf<T extends RequestType> = Extract<ClientRequest, { readonly type: T }>;
 
-/** `T` with every field named, at any depth. An optional field is left out with `undefined`. */
+/** `T` with every field required, at any depth. To omit an optional field, set it to `undefined`. */
 export type Complete<T> = T extends Uint8Array
   ? T
   : T extends readonly (infer Item)[]
@@ -17,7 +17,7 @@ export type Complete<T> = T extends Uint8Array
 /** The fields of a request, apart from the two that all requests have. */
 export type FieldsOf<T extends RequestType> = Complete<Omit<RequestOf<T>, "type" | "requestId">>;
 
-/** Draws a member of a union. The type requires a weight for each member. */
+/** Picks a random member of a string union. The type requires a weight for each member. */
 export function pickWeighted<Word extends string>(
   random: SeededRandom,
   weights: Readonly<Record<Word, number>>,

@@ -13,7 +13,10 @@ import type { FieldsOf, RequestType } from "./complete.ts";
 import { drawList, pickWeighted } from "./complete.ts";
 import type { StoreRequestType } from "./store-requests.ts";
 
-/** A request that is added to the registry lands here, and needs an entry in one of the tables. */
+/**
+ * Any newly declared request type is included here, so the compiler demands a generator for it in
+ * `CONTROL_REQUESTS` or `STORE_REQUESTS`.
+ */
 export type ControlRequestType = Exclude<RequestType, StoreRequestType>;
 
 export const CONTROL_REQUESTS: {

@@ -1,12 +1,18 @@
 import type { SessionOperation } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
 
-/** The sessions that replies have named, and the serials that requests have used in them. */
+/**
+ * Tracks the client sessions that have been opened, and the serial numbers that generated requests
+ * have used in each.
+ */
 export class KnownSessions {
   readonly #random: SeededRandom;
   /** The last serial of each session. */
   readonly #serials = new Map<number, number>();
-  /** How many replies are left unacknowledged. With the largest number, sessions fill up. */
+  /**
+   * How many replies are left unacknowledged. The largest choice exceeds a session's limit on such
+   * replies.
+   */
   readonly #lag: number;
 
   constructor(random: SeededRandom) {
@@ -18,14 +24,17 @@ export class KnownSessions {
     if (!this.#serials.has(sessionId)) this.#serials.set(sessionId, 0);
   }
 
-  /** Usually one of the newest sessions, because older ones have probably ended. */
+  /** Picks a session id: usually one of the newest, because older sessions have probably ended. */
   id(): number {
     const newest = [...this.#serials.keys()].slice(-3);
     const isKnown = newest.length > 0 && this.#random.chance(0.95);
     return isKnown ? this.#random.pick(newest) : this.#random.between(1, 20);
   }
 
-  /** Usually the next serial of a session, or null. Sometimes a used or an invalid serial. */
+  /**
+   * The session fields for a write: usually a session's next serial number, or null for no session.
+   * Sometimes a reused or invalid number.
+   */
   operation(): SessionOperation | null {
     const random = this.#random;
     if (!random.chance(this.#serials.size > 0 ? 0.6 : 0.03)) return null;

@@ -20,7 +20,7 @@ export interface GeneratorOptions {
   readonly keyCount: number;
   /** Default: the limits of a node. */
   readonly limits?: Partial<RequestLimits>;
-  /** Most requests are then small transactions on one key. */
+  /** If true, most requests are small transactions on one key. */
   readonly favorsConditionalWrites?: boolean;
 }
 
@@ -49,7 +49,8 @@ export class RequestGenerator {
     this.#random = random;
     this.#fields = new FieldGenerator(random, store, keyCount, { ...NODE_LIMITS, ...limits });
     this.#sessions = new KnownSessions(random);
-    // One fixed mix would keep every store near the same state, for example always just compacted.
+    // Randomize the weights: one fixed mix would keep every store near the same state, for example
+    // always just compacted.
     for (const type of STORE_TYPES) this.#weights[type] *= random.pick([0.2, 1, 1, 3]);
   }
 

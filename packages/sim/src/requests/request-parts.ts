@@ -12,11 +12,11 @@ export interface StoreView {
   recordOf(key: Uint8Array): Omit<KeyRecord, "key"> | null;
 }
 
-/** The largest sizes. The generator draws each of them, and each plus one. */
+/** Size limits. The generator produces values exactly at each limit, and one above it. */
 export interface RequestLimits {
   readonly keyBytes: number;
   readonly valueBytes: number;
-  /** Of one transaction, side by side or nested. */
+  /** The most operations in one transaction, including nested ones. */
   readonly operations: number;
   readonly leaseTtlMs: number;
 }
@@ -36,14 +36,14 @@ const NEVER = Number.MAX_SAFE_INTEGER;
 /** Few, so that clients use each other's leases. etcd's clients can choose negative ids. */
 const LEASES: readonly LeaseId[] = ["1", "2", "a0", "7fffffffffffffff", "ffffffffffffffff"];
 /**
- * Sizes at which the store or the log treats a value differently, or that were the limit at an
- * earlier store level.
+ * Value sizes at which the store or the log behaves differently, or that were the limit at an
+ * earlier store level (data format version).
  */
 const VALUE_STEPS_BYTES = [300, 1024, 16 * 1024, 64 * 1024, 1024 * 1024];
 
 const toBytes = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, "latin1"));
 
-/** Draws the keys, values, ranges, revisions and leases that requests are made of. */
+/** Generates random keys, values, ranges, revisions and leases for requests. */
 export class FieldGenerator {
   readonly random: SeededRandom;
   readonly store: StoreView;
@@ -95,7 +95,10 @@ export class FieldGenerator {
     }
   }
 
-  /** Usually a readable revision, and often one at or next to an end of the readable ones. */
+  /**
+   * Usually a readable revision, often at or next to the compaction revision or the current
+   * revision.
+   */
   revision(): number {
     const { random } = this;
     const { revision, compactRevision } = this.store;

@@ -5,7 +5,10 @@ import { drawList, pickWeighted } from "./complete.ts";
 import type { FieldGenerator } from "./request-parts.ts";
 import { NO_BYTES } from "./request-parts.ts";
 
-/** Most random transactions change a key twice in a forbidden way, so they are drawn again. */
+/**
+ * Most random transactions are invalid because they change a key twice, so generation is retried up
+ * to this many times.
+ */
 const ATTEMPTS_MAX = 8;
 
 /**
@@ -25,8 +28,8 @@ export function drawTransaction(fields: FieldGenerator): Transaction {
 }
 
 /**
- * Usually a transaction that the store applies directly, and otherwise one that narrowly fails to
- * qualify for that.
+ * Usually a simple transaction that takes the store's fast path, and otherwise one that narrowly
+ * fails to qualify for it.
  */
 export function drawConditionalWrite(fields: FieldGenerator): Transaction {
   const { random } = fields;
@@ -46,7 +49,10 @@ export function drawConditionalWrite(fields: FieldGenerator): Transaction {
   return { compare, success: branch(), failure: branch() };
 }
 
-/** A transaction that has the compact encoding. Returns null if the flags do not suit the other fields. */
+/**
+ * A single-key conditional write that the log can encode compactly. Returns null if the random
+ * flags are inconsistent with the other fields.
+ */
 function drawGuardedWrite(fields: FieldGenerator): Transaction | null {
   const { random } = fields;
   const { key, value, lease } = drawPut(fields);

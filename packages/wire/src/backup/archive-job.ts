@@ -1,6 +1,7 @@
 /*
- * The messages between the `quorate` command, which can reach an archive's target, and its helper
- * program, which has the store and replays the archive.
+ * The messages between the `quorate` command and its helper process. The command reads the backup
+ * archive from its target (storage location). The helper contains the store's code, and replays the
+ * archive.
  */
 import type { LogIndex, OriginId } from "../protocol/ids.ts";
 
@@ -13,11 +14,14 @@ export interface ArchiveGoal {
 export interface ArchiveJob {
   /** The last part of the target's path. */
   readonly rootName: string;
-  /** Null checks the archive. Otherwise the state is written to `path` as a backup. */
+  /** If null, the archive is only verified. Otherwise the state is written to `path` as a backup. */
   readonly restore: { readonly goal: ArchiveGoal; readonly path: string } | null;
 }
 
-/** `next` continues the stream that the last call of `stream` began. */
+/**
+ * The helper's request to read from the archive. `next` continues the stream that the last `stream`
+ * call began.
+ */
 export interface ArchiveCall {
   readonly id: number;
   readonly method: "list" | "get" | "stream" | "next";
@@ -43,33 +47,37 @@ export interface ArchiveSpan {
   readonly to: ArchivePoint;
 }
 
-/** A part that is missing or damaged. */
+/** A full backup or log segment that is missing or damaged. */
 export interface ArchiveProblem {
   /** Relative to the target. */
   readonly name: string;
-  /** A clause that does not repeat the name. */
+  /** Describes the problem, as a clause that does not repeat `name`. */
   readonly what: string;
-  /** Of a full backup, or of the last entry that a replay reached before the part. */
+  /** The full backup's log index, or the index of the last entry replayed before the bad segment. */
   readonly index: LogIndex;
   /** Nothing was lost from the archive: the archiver never got these entries. */
   readonly isGap?: boolean;
 }
 
 /**
- * What the archive knows of the time after a backup. A restore must start above this revision, and
- * replace these lineages.
+ * The latest point that the archive has recorded after a backup. A restored cluster must start
+ * above this revision, and supersede these lineages (cluster histories, each begun by an init,
+ * restore or recovery).
  */
 export interface LaterLineage extends ArchivePoint {
-  /** The lineages that succeeded the backup's, newest first. */
+  /** The ids of the lineages that came after the backup's own, newest first. */
   readonly origins: readonly OriginId[];
 }
 
 export interface RestoredArchive {
   readonly kind: "restored";
   readonly folder: string;
-  /** For the newest state: the archive has every write until then. */
+  /** If the newest state was restored: the time up to which the archive has every write. */
   readonly untilMs: number | null;
-  /** No leader had recorded a time there, so the clock of the node that was archived decided. */
+  /**
+   * Whether the point was chosen by the archived node's clock, because the entries there have no
+   * leader timestamps.
+   */
   readonly isApproximate: boolean;
   /** The parts that the restore had to skip. Each also describes the effect on the restored state. */
   readonly bypassed: readonly ArchiveProblem[];
@@ -78,16 +86,22 @@ export interface RestoredArchive {
 
 export type ArchiveRefusal =
   | {
-      /** Several lineages fit the goal, or none does. */
+      /** `ambiguous`: several lineages contain the requested point. `outside`: none does. */
       readonly kind: "ambiguous" | "outside";
-      /** The spans are from a listing, and null without a full backup. */
+      /**
+       * Each lineage's span, derived from the object listing. It is null if the lineage has no full
+       * backup.
+       */
       readonly histories: readonly { readonly folder: string; readonly span: ArchiveSpan | null }[];
     }
   | {
-      /** A change that is stamped after the goal precedes one that is stamped before it. */
+      /** A change with a timestamp after the requested time precedes one with a timestamp before it. */
       readonly kind: "clockWentBack";
       readonly folder: string;
-      /** The store's revision whenever the leaders' clocks passed the goal, oldest first. */
+      /**
+       * The store's revision at each point where the timestamps crossed the requested time, oldest
+       * first.
+       */
       readonly revisions: readonly number[];
     }
   | {
@@ -102,7 +116,7 @@ export type ArchiveRefusal =
 export interface CheckedLineage {
   readonly folder: string;
   readonly isReplaced: boolean;
-  /** Oldest first. Every revision in them was reached by a replay. */
+  /** The restorable ranges, oldest first. Replay has verified every revision in them. */
   readonly spans: readonly ArchiveSpan[];
   readonly problems: readonly ArchiveProblem[];
 }

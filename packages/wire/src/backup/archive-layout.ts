@@ -24,7 +24,7 @@ export interface ArchivePosition {
 
 /** A full backup or a segment, as a listing shows it. */
 export interface ArchivePart extends ArchivePosition {
-  /** Relative to the target. */
+  /** Relative to the archive's root. */
   readonly name: string;
   readonly sizeBytes: number;
 }
@@ -33,7 +33,7 @@ export interface ListedSegment extends ArchivePart {
   readonly firstIndex: LogIndex;
 }
 
-/** Lists the folders of a target, in the order of their names. One that does not exist is empty. */
+/** Lists a folder in the archive's storage, sorted by name. A missing folder is treated as empty. */
 export interface ArchiveLister {
   list(folder: string): AsyncIterable<{
     readonly name: string;
@@ -42,7 +42,10 @@ export interface ArchiveLister {
   }>;
 }
 
-/** The name of a lineage's folder. `fork` counts how often the log has forked under this origin. */
+/**
+ * The folder name of a lineage: one history of a cluster, begun by an init, restore or recovery,
+ * and identified by `origin`. `fork` counts how often the log has diverged under this origin.
+ */
 export function lineageName(origin: OriginId, fork = 0): string {
   return fork === 0 ? origin : `${origin}.${fork}`;
 }
@@ -52,7 +55,10 @@ export function parseLineageName(name: string): { origin: OriginId; fork: number
   return { origin, fork: Number(fork) };
 }
 
-/** In all of these, `folder` is the lineage's: `CLUSTER/LINEAGE`, or `""` if that is the target. */
+/**
+ * Here and below, `folder` is the lineage's folder: `CLUSTER/LINEAGE`, or `""` if the archive's
+ * root is that folder itself.
+ */
 export function headName(folder: string): string {
   return inFolder(folder, "head");
 }
@@ -73,7 +79,10 @@ export function inFolder(folder: string, name: string): string {
   return folder === "" ? name : `${folder}/${name}`;
 }
 
-/** Oldest first, as in the other listings. All of them ignore objects with other names. */
+/**
+ * Lists the full backups. Like the listings below, it returns the oldest first, and ignores objects
+ * with unrecognized names.
+ */
 export async function listFulls(target: ArchiveLister, folder: string): Promise<ArchivePart[]> {
   const backups: ArchivePart[] = [];
   const parent = inFolder(folder, "full");

@@ -20,15 +20,19 @@ const VERSION = 1;
 const HASH_BYTES = 32;
 
 /**
- * In a head, `index` is the last entry that is archived, and `timeMs` is the last time at which the
- * cluster was known to have no later change.
+ * The header of a segment, or of a head (the object that records how far archiving has got). In a
+ * head, `index` is the last archived entry, and `timeMs` is the last time at which the cluster was
+ * known to have no later change.
  */
 export interface SegmentHeader extends t.Of<typeof HEADER> {}
 const HEADER = t.map("segment header", {
   clusterId: t.identifier,
-  /** The name of the lineage's folder. */
+  /**
+   * The folder name of the lineage: one history of the cluster, begun by an init, restore or
+   * recovery.
+   */
   history: t.identifier,
-  /** The origins that the lineage succeeded through restores, newest first. */
+  /** The ids of the earlier lineages that this one replaced through restores, newest first. */
   replaces: t.list(t.identifier),
   index: t.integer,
   /** Of the entry at `index`. */
@@ -41,7 +45,10 @@ const HEADER = t.map("segment header", {
    */
   previousIndex: t.integer,
   // These two are absent if the archiver or the nodes ran 0.3.0.
-  /** In a segment: covers its group, from the first entry up to `index`. */
+  /**
+   * In a segment: the range of command timestamps in its group (folder of segments), from the
+   * group's first entry up to `index`.
+   */
   groupStamps: t.optional<StampRange>(STAMP_RANGE),
   /** In a head: `timeMs` is from the leader's clock. */
   isLeaderTime: t.optional(t.boolean),
@@ -49,14 +56,14 @@ const HEADER = t.map("segment header", {
 
 export interface Segment {
   readonly header: SegmentHeader;
-  /** Of every kind, without a gap, and ending at `header.index`. */
+  /** Consecutive log entries of all kinds, ending at `header.index`. */
   readonly entries: readonly LogEntry[];
 }
 
-/** The range of commands whose stamps are missing or unknown. */
+/** The widest timestamp range, used for commands whose timestamps are missing or unknown. */
 export const ANY_STAMPS: StampRange = { earliestMs: 0, latestMs: Number.MAX_SAFE_INTEGER };
 
-/** Null stands for no commands. */
+/** The smallest timestamp range that covers both. Null is the empty range. */
 export function joinStamps(left: StampRange | null, right: StampRange | null): StampRange | null {
   if (left === null || right === null) return left ?? right;
   return {

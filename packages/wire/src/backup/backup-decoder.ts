@@ -24,15 +24,18 @@ import { fileKindOf } from "./file-kind.ts";
 export class BackupDecoder {
   readonly #onContent: (chunk: Uint8Array) => void;
   readonly #hash = createHash("sha256");
-  /** An incomplete start, or the last bytes so far, which may turn out to be padding or the trailer. */
+  /**
+   * The incomplete preamble and header. After those, the latest bytes, which may turn out to be
+   * padding or the trailer.
+   */
   #buffered: Buffer = Buffer.alloc(0);
   #header: BackupHeader | null = null;
   #contentBytes = 0;
   #sizeBytes = 0;
 
   /**
-   * @param onContent receives the store's snapshot, the end of it during {@link finish}. Each chunk is
-   *   valid only during the call.
+   * @param onContent receives the store's snapshot in chunks, the last of them during
+   * {@link finish}. Each chunk is valid only during the call.
    */
   constructor(onContent: (chunk: Uint8Array) => void = () => undefined) {
     this.#onContent = onContent;
@@ -123,7 +126,7 @@ function matchesMagic(bytes: Buffer, magic: Buffer): boolean {
   return bytes.subarray(0, magic.length).equals(magic.subarray(0, bytes.length));
 }
 
-/** Names the files that are most often mistaken for a backup. */
+/** Explains why the data is not a backup, and identifies the file types most often mistaken for one. */
 function describeForeign(bytes: Buffer): string {
   const foreign = "it is not a Quorate backup";
   const kind = fileKindOf(bytes);

@@ -9,7 +9,10 @@ import { QuorateError } from "../protocol/errors.ts";
  */
 export type BackupErrorCode = "foreign" | "unsupportedVersion" | "incomplete" | "damaged" | "file";
 
-/** A backup cannot be read or written. The message is a clause that names no file. */
+/**
+ * A backup cannot be read or written. The message omits the file name, so that the caller can
+ * prefix it.
+ */
 export class BackupError extends QuorateError {
   override readonly name = "BackupError";
   override readonly code: BackupErrorCode;

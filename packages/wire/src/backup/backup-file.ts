@@ -78,10 +78,11 @@ async function* frameBackup({ header, content }: BackupSource): AsyncGenerator<U
 }
 
 /**
- * Writes a backup that only its owner can read. It gets its name, replacing any older file, once it
- * is durable and has been read back. A crash leaves at most a file `PATH.*.partial`.
+ * Writes a backup file that only its owner can read. The data goes to a temporary file, which is
+ * synced, verified, and then renamed to `path`, replacing any older file. A crash leaves at most a
+ * file `PATH.*.partial`.
  *
- * @param chunks are asked for only once the file is known to be writable.
+ * @param chunks are read only once the file is known to be writable.
  * @throws {BackupError}, or the error of `chunks`.
  */
 export async function storeBackupFile(
@@ -104,7 +105,10 @@ export async function storeBackupFile(
   }
 }
 
-/** Follows a symbolic link. Renaming would replace the link itself, or a device. */
+/**
+ * Resolves symbolic links and rejects special files, because the final rename would otherwise
+ * replace the link or the device itself.
+ */
 async function resolveTarget(path: string): Promise<string> {
   const old = await fs.stat(path).catch(() => null);
   if (old === null) return path;
@@ -128,7 +132,8 @@ async function wrapFileError<T>(operation: Promise<T>): Promise<T> {
   try {
     return await operation;
   } catch (cause) {
-    // "ENOENT: no such file or directory, open '…'" may name the temporary file.
+    // Keep only the reason from a message like "ENOENT: no such file or directory, open '…'",
+    // because its path may be the temporary file's.
     const { message } = cause as Error;
     throw new BackupError("file", /^E\w+: ([^,]+)/u.exec(message)?.[1] ?? message, { cause });
   }

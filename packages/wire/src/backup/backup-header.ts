@@ -4,9 +4,12 @@ import * as t from "../protocol/codec/schema.ts";
 export interface BackupHeader extends t.Of<typeof HEADER> {}
 const HEADER = t.map("backup header", {
   clusterId: t.identifier,
-  /** The lineage that was saved. Null if the cluster had no origin yet. */
+  /**
+   * The saved cluster's origin: an id that is new after each init, restore or recovery. Null if the
+   * cluster had none yet.
+   */
   origin: t.nullable(t.identifier),
-  /** The lineages that `origin` succeeded through restores, newest first. */
+  /** The origins of the earlier clusters that this one replaced through restores, newest first. */
   replaces: t.list(t.identifier),
   /** The node whose state was saved. */
   node: t.identifier,
@@ -27,9 +30,12 @@ const HEADER = t.map("backup header", {
   contentVersion: t.integer,
   /** Taken without a read barrier, so writes that were acknowledged earlier may be missing. */
   isStale: t.boolean,
-  /** Only nodes with a certificate can restore it. */
+  /** If set, only nodes with a TLS certificate can restore this backup. */
   requiresTls: t.laxFlag,
-  /** In a survivor's copy, which may be far behind: later changes of users may be missing. */
+  /**
+   * Set in the backup that a recovery takes from a surviving node, which may be far behind. Changes
+   * to users after this time may be missing.
+   */
   accessKnownUntilMs: t.optional(t.integer),
 });
 

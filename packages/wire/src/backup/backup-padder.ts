@@ -1,14 +1,17 @@
 import { createHash } from "node:crypto";
 import { HASH_AT, paddingFor, TRAILER_BYTES } from "./backup-format.ts";
 
-/** Adds the padding to a backup that has none, as it streams by. */
+/**
+ * Pads a streamed backup to the size that `etcdctl snapshot save` accepts. The input must be
+ * unpadded.
+ */
 export class BackupPadder {
   readonly #hash = createHash("sha256");
   /** The last bytes so far, which may turn out to be the trailer. */
   #buffered: Buffer = Buffer.alloc(0);
   #sizeBytes = 0;
 
-  /** Takes the next chunk, and returns the bytes to send on. They may be none. */
+  /** Takes the next chunk, and returns the bytes to forward, which may be empty. */
   pass(chunk: Uint8Array): Uint8Array {
     const bytes = Buffer.concat([this.#buffered, chunk]);
     const passed = bytes.subarray(0, Math.max(0, bytes.length - TRAILER_BYTES));

@@ -10,7 +10,7 @@ const SIGNATURES: readonly (readonly [kind: FileKind, hex: string, offset: numbe
   ["etcdSnapshot", "edda0ced", 16],
 ];
 
-/** How much of a file {@link detectFileKind} needs. */
+/** How many leading bytes of a file {@link fileKindOf} needs. */
 export const FILE_KIND_BYTES = 20;
 
 /** Recognizes a file by its first bytes. Null if it is of none of these kinds. */

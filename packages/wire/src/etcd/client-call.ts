@@ -53,7 +53,7 @@ export class ClientCall<Request, Response> {
     const stream = session.request(headers, { signal: this.#reset.signal });
     this.#stream = stream;
     this.#input = stream[Symbol.asyncIterator]() as AsyncIterator<Buffer, undefined>;
-    // The reader reports it.
+    // Ignored here, because `next` reports stream errors.
     stream.on("error", () => undefined);
     stream.once("response", (head) => this.#readStatus(head, head[":status"]));
     stream.once("trailers", (trailers: IncomingHttpHeaders) => this.#readStatus(trailers));
@@ -73,7 +73,7 @@ export class ClientCall<Request, Response> {
     if (signal?.aborted === true) cancel();
   }
 
-  /** Does nothing once the call has ended: the reader learns why. */
+  /** Does nothing once the call has ended. `next` reports why it ended. */
   send(request: Init<Request>): void {
     if (this.#stream.writable) this.#stream.write(this.#method.request.frame(request));
   }

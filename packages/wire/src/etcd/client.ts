@@ -1,4 +1,4 @@
-/* A small gRPC client of etcd's API, for `quorate import`, the proofs and the tests. */
+/* A small gRPC client of etcd's API, for `quorate import`, `npm run prove` and the tests. */
 import type { ClientHttp2Session } from "node:http2";
 import { connect } from "node:http2";
 
@@ -63,7 +63,10 @@ export class EtcdClient {
     throw new EtcdError(Code.internal, `${name} did not return exactly one response`);
   }
 
-  /** Opens a call, without a timeout by default. For `Observe` and `Snapshot`, go on with `end(request)`. */
+  /**
+   * Opens a call, without a timeout by default. For the server-streaming `Observe` and `Snapshot`,
+   * send the request with `end(request)`.
+   */
   stream<Name extends MethodName>(
     name: Name,
     options: CallOptions = {},

@@ -1,10 +1,10 @@
-/* Reads protobuf as etcd 3.5 and 3.6 do, and refuses what they refuse in the same words. */
+/* Parses protobuf as etcd 3.5 and 3.6 do, and rejects the same inputs with the same error messages. */
 
 /** What the reader needs to know about a field. */
 export interface WireField {
   readonly jsonName: string;
   readonly isRepeated: boolean;
-  /** Of one value. */
+  /** The wire type of a single, unpacked value. */
   readonly wireType: number;
 }
 
@@ -27,7 +27,7 @@ export class FieldReader {
   at = 0;
   /** The end of the innermost message. */
   end: number;
-  /** Of the last tag. */
+  /** The wire type of the last tag read. */
   wireType = 0;
   readonly #bytes: Buffer;
   /** The upper 32 bits of the last varint, signed. */
@@ -63,7 +63,7 @@ export class FieldReader {
     throw new Error(`proto: wrong wireType = ${wireType} for field ${name}`);
   }
 
-  /** Whether the last tag begins several numbers of `field`. */
+  /** Whether the last tag begins a packed list of values of `field`. */
   isPacked(field: WireField): boolean {
     return (
       field.isRepeated && field.wireType === WireType.varint && this.wireType === WireType.delimited

@@ -1,7 +1,7 @@
 import protobuf from "protobufjs/light.js";
 import { FieldReader, type WireField, WireType } from "./field-reader.ts";
 
-/** A 64-bit id in hexadecimal, as etcdctl prints it and like a `LeaseId`. Null is 0. */
+/** A 64-bit id in hexadecimal, the format of etcdctl and of `LeaseId`. Null represents the id 0. */
 export type HexId = string | null;
 
 /** Any signed 64-bit integer. It is a bigint only beyond the safe integers, so equal ids are identical. */
@@ -13,7 +13,7 @@ export type WatchId = number | bigint;
  */
 export type ScalarType = keyof Scalars;
 
-/** An enum's field is a number, which may be none of `values`. */
+/** An enum field decodes to a number, which is not necessarily one of `values`. */
 export interface EnumType {
   readonly values: Readonly<Record<string, number>>;
 }
@@ -23,7 +23,10 @@ export type ValueType = ScalarType | EnumType | Message<unknown>;
 /** A function refers to a message that is defined later. */
 type DeclaredType = ValueType | (() => Message<unknown>) | { readonly repeated: ValueType };
 
-/** Its number, its type, and its name in JSON unless that is the snake case of its key. */
+/**
+ * A field's number, its type, and its JSON name. The JSON name defaults to the field's key in snake
+ * case.
+ */
 type Declaration = readonly [id: number, type: DeclaredType, jsonName?: string];
 
 /** What each scalar decodes to. */
@@ -98,7 +101,10 @@ const ZERO: Readonly<Record<ScalarType, unknown>> = {
 const DEPTH_MAX = 520;
 protobuf.util.recursionLimit = DEPTH_MAX;
 
-/* The generated encoders call these methods, so no message is converted a second time. */
+/*
+ * The generated encoders call these overrides, which write ids directly. That saves converting each
+ * message before encoding it.
+ */
 class Writer extends protobuf.BufferWriter {
   override uint64(id: string): protobuf.Writer {
     const low = Number.parseInt(id.slice(-8), 16);
@@ -106,7 +112,7 @@ class Writer extends protobuf.BufferWriter {
     return super.int64({ low, high, unsigned: true } as protobuf.Long);
   }
 
-  /** etcd has no `sint64`, so that type stands for a {@link WatchId}. */
+  /** etcd's API never uses `sint64`, so that type name is reused here to encode a {@link WatchId}. */
   override sint64(id: unknown): protobuf.Writer {
     if (typeof id !== "bigint") return super.int64(id as number);
     return this.uint64(BigInt.asUintN(64, id).toString(16));
@@ -171,7 +177,10 @@ export class Message<T> {
     return frame;
   }
 
-  /** Copying {@link zero} would take longer than reading a small message. */
+  /**
+   * Creates an empty message with generated code, because copying {@link zero} would take longer
+   * than decoding a small message.
+   */
   #create(): unknown {
     this.#factory ??= protobuf.util.codegen(["z"])(
       `return {${this.fields.map(({ name }) => `${name}:z.${name}`).join(",")}}`,
@@ -179,7 +188,10 @@ export class Message<T> {
     return this.#factory(this.zero);
   }
 
-  /** A field that comes again replaces a scalar or a member of the `oneof`, and adds to a list or a message. */
+  /**
+   * If a field occurs more than once, the last scalar or `oneof` member wins, lists are appended
+   * to, and nested messages are merged.
+   */
   #read(reader: FieldReader, earlier: unknown, depth: number): unknown {
     if (depth > DEPTH_MAX) throw new Error("the message is nested too deeply");
     const message = (earlier ?? this.#create()) as Record<string, unknown>;
@@ -227,7 +239,10 @@ export class Message<T> {
     return message;
   }
 
-  /** As in proto3, and so in etcd, the encoder leaves out zero values. Go programs test for nil. */
+  /**
+   * Compiles the encoder as proto3, so that it omits zero values as etcd does. Go clients rely on
+   * that when they test a field for nil.
+   */
   #compiled(): protobuf.Type {
     if (this.#type !== null) return this.#type;
     const fields = this.fields.map(({ name, id, type, isRepeated }) => [

@@ -138,7 +138,8 @@ export const METHODS = {
       "auth/role/revoke",
     ),
   }),
-  // Their names differ from their paths, because etcd has a `Watch` of its own.
+  // These names get a `Health` prefix that their paths lack, to avoid a clash with etcd's own
+  // `Watch`.
   HealthCheck: {
     ...unary(HealthCheckRequest, HealthCheckResponse),
     path: "/grpc.health.v1.Health/Check",

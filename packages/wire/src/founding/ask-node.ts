@@ -33,9 +33,9 @@ type NodeRequest =
 export interface NodeCaller {
   readonly dialer: Pick<Dialer, "dial">;
   readonly stack: Pick<NetworkStack, "after" | "nowMs">;
-  /** A client's hello. */
+  /** The handshake message to send, with the client role. */
   readonly hello: Hello;
-  /** For the connection, and again for the reply. */
+  /** Applies separately to connecting and to waiting for the reply. */
   readonly timeoutMs: number;
 }
 

@@ -9,7 +9,10 @@ import { InitError } from "./init-error.ts";
 import type { InitFailure } from "./init-plan.ts";
 import { describeFailure, pause } from "./init-steps.ts";
 
-/** Large enough that its connection costs little, and small enough not to block the node's loop. */
+/**
+ * Each chunk uses a new connection. This size amortizes that cost without blocking the node's event
+ * loop.
+ */
 const CHUNK_BYTES = 1024 * 1024;
 /** Lets a chunk reach each of three nodes over a link of 1 Mbit/s. */
 const CHUNK_TIMEOUT_MS = 30_000;
@@ -17,17 +20,23 @@ const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 /** A verified backup that can be read at any position. */
 export interface UploadSource extends Pick<BackupSummary, "id" | "header" | "sizeBytes"> {
-  /** For a state from an archive. It is not in the file, whose id must not change as the archive grows. */
+  /**
+   * For a backup built from an archive: how far the cluster got after it. Kept outside the file,
+   * whose id must not change as the archive grows.
+   */
   readonly later?: LaterLineage;
-  /** It is the newest state of an archive, which follows a restored cluster into its new lineage. */
+  /**
+   * Whether this is an archive's newest state. Archiving continues after a restore, so that state
+   * may come from the already restored cluster.
+   */
   readonly isNewest?: boolean;
   /** Returns 1 to `length` bytes, which the caller may keep. */
   read(offset: number, length: number): Promise<Uint8Array>;
 }
 
 /**
- * The upload progress of one founding node. It has written its initial state once `stateHash` is
- * not null.
+ * The upload progress of one initial member of the new cluster. The node has written its initial
+ * state once `stateHash` is not null.
  */
 export interface UploadProgress extends Omit<UploadReply, "type" | "requestId"> {
   readonly node: NodeId;
@@ -42,8 +51,9 @@ export interface UploadOptions {
 }
 
 /**
- * Sends the backup to every founder, and waits until all have written their first state. Returns the
- * hash of that state, or what interrupted the upload. The next call continues where each node is.
+ * Sends the backup to every founder (initial member), and waits until all have written their
+ * initial state. Returns the hash of that state, or the failure that interrupted the upload. A
+ * later call resumes at each node's offset.
  *
  * @throws InitError if a node cannot use the backup, or the nodes derive different states.
  */

@@ -25,7 +25,7 @@ export interface InitResult {
   /** False if the cluster already existed when the call began. */
   readonly isNew: boolean;
   readonly leader: NodeStatus;
-  /** The names of blank nodes that are still waiting to join. */
+  /** The names of blank nodes (those without data) that are still waiting to join. */
   readonly waiting: readonly NodeId[];
 }
 
@@ -52,7 +52,8 @@ export async function initCluster(options: InitOptions): Promise<InitResult> {
       if (failure === null) return { isNew, leader: step.leader.status, waiting };
     } else if (step.kind === "found") {
       failure = await sendStep(caller, survey, "reserve", step.reservation);
-      // One node is enough: the others create their directories when they see its origin.
+      // Failures are ignored: if one node creates its data directory, the others do the same when
+      // they see the new cluster's origin id on that node.
       if (failure === null) await sendStep(caller, survey, "create", step.reservation);
       isNew = true;
     } else {

@@ -6,12 +6,12 @@ import { originOf } from "./planned-origin.ts";
 /** The statuses that the nodes reported in one round of `init`. */
 export interface Survey {
   /**
-   * The founders: the initial members of the new cluster. Null until a blank node has reported its
-   * list.
+   * The founders: the initial members of the new cluster. Null until a blank node (one without
+   * data) has reported its `initial-cluster` setting.
    */
   readonly members: readonly MemberAddress[] | null;
   readonly nodes: readonly SurveyedNode[];
-  /** Why the others did not reply, by address. */
+  /** The error for each node that did not reply, by address. */
   readonly unreachable: ReadonlyMap<string, string>;
 }
 
@@ -61,7 +61,10 @@ export function nextStep(survey: Survey): InitStep {
   return step.kind === "ready" ? { kind: "found", reservation: reservationFor(step.nodes) } : step;
 }
 
-/** The blank nodes that can be reserved now, sorted by id. */
+/**
+ * The blank nodes that are ready to be reserved for the new cluster (the first of its two creation
+ * phases), sorted by id.
+ */
 interface ReadyFounders {
   readonly kind: "ready";
   readonly nodes: readonly SurveyedNode[];
@@ -121,7 +124,10 @@ export function toFounders(nodes: readonly SurveyedNode[]): Founder[] {
   return nodes.map(({ status }) => ({ id: status.nodeId, incarnation: status.incarnation }));
 }
 
-/** Calls that race with the same plan choose the same ballot, and so help each other. */
+/**
+ * Builds the reservation to send to the nodes. Its ballot number outranks any different plan.
+ * Concurrent calls with the same plan choose the same ballot, so they do not preempt each other.
+ */
 export function reservationFor(nodes: readonly SurveyedNode[], restore?: RestorePlan): Reservation {
   const plan = { founders: toFounders(nodes), ...(restore === undefined ? {} : { restore }) };
   const ballots = nodes.map((node) => {

@@ -18,7 +18,10 @@ const REQUEST_TIMEOUT_MAX_MS = 5000;
 /** Where to find the nodes. */
 export interface NodeAddresses {
   readonly endpoints: readonly string[];
-  /** The founders. Default: the `initial-cluster` of a blank node among the endpoints. */
+  /**
+   * The founders (initial members). Default: the `initial-cluster` setting of an endpoint that has
+   * no data yet.
+   */
   readonly members?: readonly MemberAddress[] | undefined;
 }
 
@@ -42,7 +45,10 @@ export function timeoutFailure(lastFailure: InitFailure | null, isNew: boolean):
   return { code: "noLeader", what, why: lastFailure?.why ?? [] };
 }
 
-/** A leader with the setting `secure` enforces it at once, but can add users only after committing it. */
+/**
+ * Returns a failure while authentication is enforced but not yet committed. A leader with the
+ * `secure` setting enforces it at once, but can add users only after the commit.
+ */
 export async function checkAuthentication(
   caller: NodeCaller,
   { address, status }: SurveyedNode,
@@ -58,7 +64,7 @@ export async function checkAuthentication(
   return { code: "noLeader", what: "the cluster exists, but is not ready yet", why: [why] };
 }
 
-/** Asks the endpoints, and then the founders and leaders that they name. */
+/** Gets the status of the endpoints, and then of the founders and leaders that those report. */
 export async function surveyAll(caller: NodeCaller, options: NodeAddresses): Promise<Survey> {
   const nodes: SurveyedNode[] = [];
   const unreachable = new Map<string, string>();
@@ -87,7 +93,7 @@ export async function surveyAll(caller: NodeCaller, options: NodeAddresses): Pro
   return { members, nodes, unreachable };
 }
 
-/** Sends a step to every founder. Returns null if all accept it. */
+/** Sends the `reserve` or `create` request to every founder. Returns null if all accept it. */
 export async function sendStep(
   caller: NodeCaller,
   { members }: Pick<Survey, "members">,
@@ -109,7 +115,10 @@ export async function sendStep(
   return why.length === 0 ? null : { code: "refused", what, why };
 }
 
-/** A blank node has no users yet, so it asks everyone but the admin to wait. */
+/**
+ * A node without data has no users, so it replies `noLeader` to everyone but the admin. Reports
+ * that as a permission error.
+ */
 function deniedIfBlank(failure: ErrorReply | ConnectionError): ErrorReply | ConnectionError {
   if (failure instanceof ConnectionError || failure.code !== "noLeader") return failure;
   return { ...failure, code: "permissionDenied", message: "only the admin may run quorate init" };

@@ -3,12 +3,13 @@ import type { Reservation } from "../protocol/founding.ts";
 import type { OriginId } from "../protocol/ids.ts";
 
 const ORIGIN_DIGITS = 32;
-/** A restored lineage's origin ends with this many leading digits of its backup's id. */
+/** A restored cluster's origin id ends with this many leading digits of its backup's id. */
 const BACKUP_DIGITS = 12;
 
 /**
- * The origin of the lineage that a reservation would create. It follows from the plan, so racing
- * calls of `init` create the same lineage, and two plans are the same if their origins are.
+ * The origin id (unique identity) of the cluster that an init or restore plan would create. It is a
+ * hash of the plan, so concurrent `init` calls create the same cluster, and plans can be compared
+ * by their origin ids.
  */
 export function originOf({ founders, restore }: Omit<Reservation, "ballot">): OriginId {
   const parts = founders.map(({ id, incarnation }) => `${id}=${incarnation}`);
@@ -19,7 +20,7 @@ export function originOf({ founders, restore }: Omit<Reservation, "ballot">): Or
   return hash.slice(0, ORIGIN_DIGITS - backupSuffix.length) + backupSuffix;
 }
 
-/** Whether the lineage began as a restore of this backup. */
+/** Whether the cluster with this origin id was restored from this backup. */
 export function isRestoredFrom(origin: OriginId | null | undefined, backupId: string): boolean {
   return origin?.endsWith(backupId.slice(0, BACKUP_DIGITS)) === true;
 }

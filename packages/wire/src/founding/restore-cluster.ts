@@ -24,8 +24,9 @@ export interface RestoreOptions extends InitOptions {
   /** The time of day in ms since 1970, from which the first revision is derived. */
   readonly wallMs: number;
   /**
-   * Whether `members` are the founders, whatever their `initial-cluster` lists. Only their
-   * addresses count: each becomes a member under its configured name. Default: false.
+   * If true, `members` are the founders (initial members), regardless of the nodes'
+   * `initial-cluster` settings. Only their addresses are used: each becomes a member under its
+   * configured name. Default: false.
    */
   readonly ignoresInitialCluster?: boolean;
   /** The call fails after this long without progress. */
@@ -55,7 +56,10 @@ export function restoreCluster(options: RestoreOptions): Promise<RestoreResult> 
 class Restore {
   readonly #options: RestoreOptions;
   readonly #caller: NodeCaller;
-  /** The most bytes that each node has received and written, so that starting over is no progress. */
+  /**
+   * Each node's high-water mark of bytes received and written, so that a restarted upload does not
+   * count as progress.
+   */
   readonly #maxProgressBytes = new Map<NodeId, number>();
   #deadlineMs = 0;
   #hasReserved = false;
@@ -80,7 +84,8 @@ class Restore {
       const survey = await surveyAll(this.#caller, { ...this.#options, members });
       const step = nextRestoreStep(survey, { ...goal, hasReserved: this.#hasReserved });
       if (step.kind === "fail") throw new InitError(step);
-      // The endpoint that named the founders may go down before the cluster is ready.
+      // Remember the founders, because the endpoint that reported them may go down before the
+      // cluster is ready.
       if (step.kind === "found") members ??= survey.members ?? undefined;
       let failure: InitFailure | null;
       if (step.kind === "done") {
@@ -109,9 +114,11 @@ class Restore {
     const stateHash = await uploadToAll(restore.addresses, { caller, backup, ballot, onReply });
     signal?.throwIfAborted();
     if (typeof stateHash !== "string") return stateHash;
-    // One node is enough: the others create their directories when they see its origin.
+    // Failures are ignored: if one node creates its data directory, the others do the same when
+    // they see the new cluster's origin id on that node.
     await sendStep(caller, survey, "create", reservation);
-    // The nodes are silent while they load their state, which is quicker than preparing it was.
+    // Nodes report no progress while they load the restored state. Allow as much extra time as
+    // preparing it took, since loading is quicker.
     if (this.#created === null) this.#extendDeadline(stack.nowMs() - beganMs);
     this.#created = { origin: originOf(reservation), revision: restore.revision, stateHash };
     return null;
@@ -135,7 +142,8 @@ class Restore {
   }
 
   async #checkServing(leader: SurveyedNode): Promise<InitFailure | null> {
-    // The first state counts as committed, so only a later entry shows that there is a quorum.
+    // The restored state counts as committed from the start, so only a later commit shows that
+    // there is a quorum.
     const firstIndex = Math.max(1, this.#options.backup.header.index);
     if (leader.status.commitIndex > firstIndex) {
       return await checkAuthentication(this.#caller, leader);

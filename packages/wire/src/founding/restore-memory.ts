@@ -1,19 +1,24 @@
 const MIB = 1024 * 1024;
 
-/* As in docs/guides/restore.md. A backup's size already includes most of what a key costs. */
+/*
+ * The memory estimate of docs/guides/restore.md. The per-key overhead is small, because a backup's
+ * size already covers most of a key's memory.
+ */
 const BASE_BYTES = 224 * MIB;
 const SIZE_FACTOR = 1.125;
 const KEY_BYTES = 64;
 /**
- * An application builds its state from the saved bytes, so both exist at once. The node is idle then, and
- * needs under 96 MiB. A larger margin would refuse states of about 100 MiB, which release 0.4 restores.
+ * The node's own memory while an application loads its state, when the saved bytes and the rebuilt
+ * state exist at once. The node is idle then, and needs under 96 MiB. A larger margin would reject
+ * states of about 100 MiB, which release 0.4 restores.
  */
 const IDLE_BYTES = 128 * MIB;
 
 /**
  * Why a node with this memory limit cannot load the backup, or null if it can. The text completes a
- * sentence that starts with the node's name. This is far less than a node needs to take writes up to
- * that size, because a store above its quota can still be read, and its keys deleted.
+ * sentence that starts with the node's name. The estimate covers only loading, which takes far less
+ * memory than accepting writes at that size. That suffices, because a store above its quota still
+ * serves reads and deletes.
  */
 export function refuseForMemory(
   backup: { readonly sizeBytes: number; readonly keys: number; readonly applicationBytes?: number },

@@ -16,9 +16,9 @@ import { isRestoredFrom } from "./planned-origin.ts";
 import { refuseForMemory } from "./restore-memory.ts";
 
 /**
- * In revisions, which here are microseconds since 1970. A call resumes an earlier restore whose
- * revision is at most ten minutes behind its own. An older revision could be below those of a
- * cluster that was restored in between.
+ * Ten minutes in revisions, since a restore's starting revision is the time in microseconds. A call
+ * resumes an interrupted restore only if its starting revision is at most this far behind. An older
+ * one could be below the revisions of a cluster that was restored in between.
  */
 const RESUME_WINDOW_REVISIONS = 10 * 60 * 1e6;
 
@@ -26,16 +26,17 @@ export interface RestoreGoal {
   readonly backup: Pick<UploadSource, "id" | "header" | "sizeBytes" | "later" | "isNewest">;
   /** The revision to start from, unless an earlier call has chosen one. */
   readonly revision: number;
-  /** Whether the founders must be the `initial-cluster` of each of them. */
+  /** Whether the founders (initial members) must match each node's `initial-cluster` setting. */
   readonly mustMatchConfig: boolean;
   /** Whether all nodes have accepted a reservation from this call. */
   readonly hasReserved: boolean;
 }
 
 /**
- * The first revision of a restored store. Nobody knows how far the old lineage went after the backup,
- * but no cluster makes a million changes a second, so the microseconds since 1970 are ahead of it,
- * also if it was itself restored. They stay below 2^53 until the year 2255.
+ * The first revision of a restored store, which must exceed every revision of the old cluster. The
+ * last of those is unknown, but no cluster makes a million changes a second, so the time in
+ * microseconds since 1970 is larger, even if the old cluster was itself restored. It stays below
+ * 2^53 until the year 2255.
  */
 export function firstRevision({ revision, timeMs }: ArchivePoint, wallMs: number): number {
   return Math.max(revision + 1, Math.floor(Math.max(wallMs, timeMs)) * 1000);
@@ -76,7 +77,8 @@ export function nextRestoreStep(survey: Survey, goal: RestoreGoal): InitStep {
     const what = "the backup does not fit in every node's memory, so nothing was restored";
     return { kind: "fail", code: "unusable", what, why: tooSmall };
   }
-  // A new call takes over from an abandoned one. Two running calls would do that to each other forever.
+  // A new restore may preempt an abandoned one. A running restore that is preempted gives up, or
+  // the two would preempt each other forever.
   const takenOver = step.nodes.filter(
     (node) => (currentReservation(node)?.restore?.backupId ?? id) !== id,
   );
@@ -95,9 +97,11 @@ function restoreReservation(nodes: readonly SurveyedNode[], goal: RestoreGoal): 
     const isSame = restore?.backupId === id && sameFounders(founders, toFounders(nodes));
     return isSame && restore.revision >= lowest ? [restore.revision] : [];
   });
-  // Under another cluster id the result is a copy, which must leave the original alone.
+  // A restore under another cluster id creates an independent clone, which must not supersede the
+  // original cluster.
   const isSuccessor = nodes.every(({ status }) => status.clusterId === header.clusterId);
-  // Every founder must derive the same first state, also if one of them runs 0.2.
+  // Send `unrecordedSinceMs` only if every founder supports it (0.2 does not), because all must
+  // derive the same initial state.
   const isSupported = nodes.every((node) => waitingStatus(node)?.acceptsUnrecorded === true);
   const unrecordedSinceMs = header.accessKnownUntilMs ?? header.timeMs;
   const replaced = new Set([...(later?.origins ?? []), ...(replacing(header).replaces ?? [])]);

@@ -4,9 +4,9 @@ import type { NetworkStack, StackTimer } from "./network-stack.ts";
 const STEPS = 8;
 
 /**
- * A timeout for an operation that takes several turns of the event loop. If the process blocks its
- * loop, a plain timer fires before the sockets are read, and blames the other side. This one takes
- * at least {@link STEPS} turns; on an idle loop it fires after `delayMs`.
+ * A timeout for an operation that takes several turns of the event loop. If this process blocks its
+ * loop, a plain timer fires before the sockets are read, so a responsive peer appears to have timed
+ * out. This timer takes at least {@link STEPS} turns. On an idle loop it fires after `delayMs`.
  */
 export function afterTurns(stack: NetworkStack, delayMs: number, fn: () => void): StackTimer {
   let stepsLeft = STEPS;

@@ -97,7 +97,8 @@ export function connectionErrorFrom(error: Error, address: string): ConnectionEr
   if (error instanceof ConnectionError) return error;
   const systemCode = "code" in error && typeof error.code === "string" ? error.code : "";
   const kind = isTlsError(systemCode) ? "protocol" : (KIND_BY_SYSTEM_CODE[systemCode] ?? "reset");
-  // OpenSSL's message is a line of addresses and source files.
+  // Prefer `reason`, because OpenSSL's full message is cluttered with addresses and source file
+  // names.
   const reason = "reason" in error && typeof error.reason === "string" ? error.reason : null;
   const text = MESSAGE_BY_KIND[kind] ?? (reason === null ? error.message : `TLS failed: ${reason}`);
   const detail = systemCode === "" ? error.message : systemCode;

@@ -8,7 +8,7 @@ import type { ConnectionError } from "./connection-error.ts";
  * exception is a bug and is not caught.
  */
 export interface ConnectionHandlers {
-  /** Default: every frame is read as it arrives. */
+  /** Admission control for incoming frames. Default: every frame is read as it arrives. */
   readonly admission?: FrameAdmission;
   /**
    * A well-formed message other than a hello, Ping, Pong or Fragment. Its binary fields may share

@@ -29,8 +29,8 @@ const UNSOLICITED_PONG_MS = 500;
 const UNSOLICITED_PONG = { type: "Pong", nonce: 0 } as const;
 
 /**
- * Once this multiple of `readPauseBytes` waits behind one frame, the backlog moves to the socket,
- * whose limits bound it.
+ * When the pacer has more than this multiple of `readPauseBytes` queued behind its current frame,
+ * the backlog is moved to the socket's queue, whose size limits then apply.
  */
 const BACKLOG_MAX_FACTOR = 4;
 
@@ -86,7 +86,10 @@ export class Connection {
   /** Runs while the owner has paused reading. */
   #pongTimer: StackTimer | null = null;
   #dropping = { sending: false, receiving: false };
-  /** Nonce of the latest Ping that `lose` dropped, or whose Pong it dropped. */
+  /**
+   * Nonce of the latest Ping left unanswered because fault injection (`lose`) dropped it or its
+   * Pong.
+   */
   #unansweredNonce: number | null = null;
   /** Bodies received before `start`. */
   #earlyBodies: Uint8Array[] = [];
@@ -141,12 +144,15 @@ export class Connection {
     return this.#socket.queuedBytes + this.backlogBytes;
   }
 
-  /** The memory of input that was not delivered yet. Only known with an `admission`. */
+  /**
+   * Bytes of input buffered but not yet delivered. Tracked only if the handlers have admission
+   * control.
+   */
   get inboundBytes(): number {
     return this.#socket.inboundBytes;
   }
 
-  /** Whether the `admission` has stopped reading. */
+  /** Whether admission control has paused reading. */
   get hasWaitingFrames(): boolean {
     return this.#socket.admitted?.isWaiting === true;
   }
@@ -280,7 +286,7 @@ export class Connection {
     this.#applyPause();
   }
 
-  /** Delivers the frames at which the `admission` has stopped. Do not call it from a handler. */
+  /** Delivers the frames that admission control has held back. Do not call it from a handler. */
   resumeFrames(): void {
     if (!this.hasWaitingFrames) return;
     this.#socket.resumeFrames();
@@ -296,7 +302,8 @@ export class Connection {
     this.#dropping = { ...lost };
     if (lost.sending) this.discardBacklog();
     if (!wasCut || this.#isCut()) return;
-    // TCP would retransmit it now. The other side sends no further Ping until it has the reply.
+    // Send the dropped Pong now, as TCP would retransmit it. The other side sends no further Ping
+    // until it has the reply.
     if (this.#unansweredNonce !== null) {
       this.#sendControl({ type: "Pong", nonce: this.#unansweredNonce });
     }

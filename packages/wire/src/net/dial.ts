@@ -239,7 +239,10 @@ function checkServer(
   return rejection === null ? null : serverRejected(address, rejection);
 }
 
-/** The other side checks this too, but counting a vote for the wrong node would be unsafe. */
+/**
+ * Verifies the server's protocol version, cluster and node id. The server checks these too, but
+ * counting a vote from the wrong node would be unsafe.
+ */
 function checkHelloReply(reply: Hello, sent: Hello): string | null {
   if (reply.protocolVersion !== PROTOCOL_VERSION) {
     return `it speaks protocol version ${reply.protocolVersion}, not ${PROTOCOL_VERSION}`;

@@ -1,11 +1,15 @@
 /**
- * Work that waits for a later iteration of the event loop. The owners of jobs take turns, one job
- * each, so a flood delays another owner by one job at a time. Each owner's jobs stay in order.
+ * Jobs deferred to a later iteration of the event loop. Owners are served round-robin, one job
+ * each, so a flood from one owner delays another by only one job at a time. Each owner's jobs stay
+ * in order.
  *
- * The queue's user decides how much is done in a round, because each limits a different resource.
+ * The caller decides how many jobs run in a round, because each caller limits a different resource.
  */
 export class FairQueue<Job extends object> {
-  /** In round-robin order. No set is empty. A job without an owner is its own key, and needs no set. */
+  /**
+   * Each owner's jobs, in round-robin order. No set is empty. A job without an owner is stored as a
+   * key with the value null.
+   */
   readonly #owners = new Map<unknown, Set<Job> | null>();
   readonly #clock: { soon(fn: () => void): unknown };
   readonly #round: () => void;
@@ -58,7 +62,7 @@ export class FairQueue<Job extends object> {
       this.#size -= 1;
       this.#owners.delete(owner);
       jobs?.delete(job);
-      // It moves to the end, where this loop reaches it again.
+      // Reinsert the owner at the end of the map, where this loop reaches it again.
       if (jobs !== null && jobs.size > 0) this.#owners.set(owner, jobs);
       yield job;
     }

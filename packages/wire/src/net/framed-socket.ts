@@ -17,19 +17,21 @@ export const QUEUE_MAX_BYTES: number = 2 * FRAME_BODY_MAX_BYTES;
 const CHUNK_BYTES: number = 256 * 1024;
 
 /**
- * After this many writes that each followed a read, frames are flushed at once instead of batched.
+ * Lockstep is a strict alternation of reads and writes. After this many such writes in a row,
+ * frames are flushed at once instead of batched.
  */
 const LOCKSTEP_FRAMES = 32;
 
 /**
- * A batch of this size is flushed before the turn ends. Otherwise, on one busy connection, each
- * side would idle while the other processes everything in flight.
+ * A batch of this many frames is flushed before the event loop turn ends. Otherwise, on one busy
+ * connection, each side would idle while the other processes everything in flight.
  */
 const BATCH_FRAMES_MAX = 64;
 
 /**
- * Each write that waits in the socket costs hundreds of bytes, however small it is. Behind this many,
- * frames are collected until those writes have been sent, or amount to {@link COLLECTED_BYTES}.
+ * Each pending socket write costs hundreds of bytes of overhead, however small it is. Once this
+ * many are pending, further frames are coalesced until those writes complete or the frames reach
+ * {@link COLLECTED_BYTES}.
  */
 const WAITING_WRITES_MAX = 16;
 const COLLECTED_BYTES: number = 8 * 1024;
@@ -58,7 +60,10 @@ export interface FramedSocketHandlers {
 export class FramedSocket {
   readonly address: string;
   handlers: FramedSocketHandlers;
-  /** If set, it splits the input from the next read on, in place of `handlers.onBody`. */
+  /**
+   * A frame reader with admission control. If set, it receives all input from the next read on, and
+   * `handlers.onBody` is not called.
+   */
   admitted: AdmittedFrames | null = null;
   readonly #socket: ByteStream;
   readonly #stack: NetworkStack;
@@ -137,7 +142,7 @@ export class FramedSocket {
     return this.#decoder.isWithinBody;
   }
 
-  /** The memory of input that {@link admitted} has not delivered yet. */
+  /** Bytes of input that {@link admitted} has not delivered yet. */
   get inboundBytes(): number {
     return (this.admitted?.heldBytes ?? 0) + (this.#socket.readableLength ?? 0);
   }
@@ -299,7 +304,8 @@ export class FramedSocket {
   #split(chunk: Uint8Array): void {
     const { admitted } = this;
     if (admitted === null) this.#decoder.push(chunk, (body) => this.#deliverBody(body));
-    // A frame may have begun in the same read as the hello.
+    // If the hello just enabled admission control, hand over any partial frame that arrived in the
+    // same read.
     this.admitted?.push(this.#decoder.takeUnfinished());
     admitted?.push(chunk);
   }

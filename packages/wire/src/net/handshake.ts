@@ -12,11 +12,11 @@ import type { ByteStream, NetworkStack, StackTimer } from "./network-stack.ts";
 
 export interface HandshakeOptions {
   readonly helloTimeoutMs: number;
-  /** The part of that time that has already passed. */
+  /** How much of `helloTimeoutMs` has already passed. */
   readonly elapsedMs: number;
   readonly queueMaxBytes: number;
   readonly stack: NetworkStack;
-  /** Whether the port speaks TLS. Its reply then says so. */
+  /** Whether the port accepts TLS. If so, the hello reply lists the TLS capability. */
   readonly hasTls: boolean;
   accept(hello: Hello, remoteAddress: string): Hello | HelloRefused | Promise<Hello | HelloRefused>;
   /** The reply has been queued, and the callee now owns the socket. */

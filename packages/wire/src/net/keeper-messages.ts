@@ -1,4 +1,7 @@
-/* The messages between `startCluster` and the keeper, the process that runs its daemons. */
+/*
+ * The messages between `startCluster` and the keeper: the supervisor process that runs a test
+ * cluster's daemons.
+ */
 
 /** One line of JSON from the test to the keeper, on the keeper's file descriptor 3. */
 export interface KeeperRequest {

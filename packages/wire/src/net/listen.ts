@@ -30,10 +30,16 @@ const KEEP_ALIVE: KeepAliveOptions = { intervalMs: 5000, silenceMs: 20_000 };
 /** Backpressure: while more than this is queued for a client, its requests are not read. */
 const READ_PAUSE_BYTES: number = 1024 * 1024;
 
-/** The TLS of a port. It checks every certificate, and that a peer's names the node in its hello. */
+/**
+ * A listener's TLS settings. The listener verifies every certificate, and checks that a peer's
+ * certificate matches the node id in its hello.
+ */
 export interface ListenerSecurity extends TlsSetup {
   readonly clusterId: string;
-  /** Whether a member connects from this IP address. Such sockets go first. */
+  /**
+   * Whether this IP address belongs to a cluster member. Its sockets get priority for TLS
+   * handshakes.
+   */
   isMemberHost?(ip: string): boolean;
   /** Whether a client no longer counts against `limits`. Default: once its hello is accepted. */
   isAuthenticated?(connection: Connection): boolean;
@@ -48,14 +54,11 @@ const USER_LIMIT_REACHED: HelloRefused = {
     "close its idle clients, connect to another node, or give the node more memory or connections",
 };
 
-/**
- * Hooks for an owner that shares its port's connections between users, and evicts connections
- * itself.
- */
+/** Hooks for a server that divides its connection limit among users, and evicts connections itself. */
 export interface ClientRules {
   /** For sockets that have not authenticated, or on a port without TLS have not sent their hello. */
   readonly limits: UnauthenticatedLimits;
-  /** Takes the place of `connectionsMax` for a client's hello. */
+  /** Decides whether to accept a client's hello, replacing the `connectionsMax` check. */
   admits(
     hello: Hello,
     remoteAddress: string,
@@ -254,7 +257,8 @@ class ListeningPort implements Listener {
   }
 
   #admit(stream: ByteStream, socket: ByteStream): void {
-    // Its TLS handshake ended after `close` began. Nothing would ever close its connection.
+    // The TLS handshake finished after `close` began. Destroy the stream now, since nothing would
+    // close it later.
     if (this.#closing !== null) {
       stream.destroy();
       return;

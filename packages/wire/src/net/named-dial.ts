@@ -106,7 +106,8 @@ export class NamedDial {
     }
     const attempt = this.#options.dialAt(ip, () => {
       this.#wasAccepted = true;
-      // A second hello at the same node would replace the first connection.
+      // Cancel the other attempts: if one reached the same node, its hello would replace this
+      // connection.
       this.#cancelAttempts(ip);
     });
     this.#attempts.set(ip, attempt);
@@ -169,7 +170,8 @@ export class NamedDial {
 }
 
 function relevanceRank({ kind, refusal, accepted }: ConnectionError): number {
-  // A process that hangs must not be reported as gone because its other address refuses.
+  // Rank an accepted connection above a refused one, so that a hung process is not reported as gone
+  // just because another of its addresses refuses.
   if (accepted) return KINDS_BY_RELEVANCE.indexOf("reset");
   const rank = KINDS_BY_RELEVANCE.indexOf(kind);
   return rank === -1 || refusal?.code === "wrongNode" ? KINDS_BY_RELEVANCE.length : rank;

@@ -70,11 +70,11 @@ export interface SecureDial {
   readonly material: TlsMaterial;
   /** `host:port` as dialed, for errors. */
   readonly address: string;
-  /** For proxies that route by name. It is not verified. */
+  /** The TLS server name (SNI), for proxies that route by name. It is not verified. */
   readonly hostName: string;
   /** Nothing is sent to a server for whose certificate this returns an error. */
   verify(certificate: RemoteCertificate | undefined): ConnectionError | null;
-  /** Explains the stream's `error` event, before its other listeners get it. */
+  /** Receives a detailed TLS error, before other listeners get the stream's `error` event. */
   onFailed(error: ConnectionError): void;
 }
 

@@ -7,7 +7,7 @@ import { TlsAcceptor, tlsModule } from "./tls/system-tls.ts";
 
 const BACKLOG = 511;
 
-/** The first byte of a TLS handshake. That of a hello's frame is 0. */
+/** The first byte of a TLS handshake. A plaintext connection's first byte is 0. */
 const TLS_HANDSHAKE = 0x16;
 
 /** Reading pauses once a socket that waits for its TLS handshake has sent a whole record. */
@@ -80,7 +80,7 @@ export class SystemServer implements StreamServer {
       socket.resume();
     };
     socket.setNoDelay(true);
-    // A socket that fails this early only closes.
+    // Errors at this stage need no handling: the socket just closes.
     socket.on("error", () => undefined).on("data", onData);
   }
 }

@@ -20,7 +20,10 @@ const clock: Pick<NetworkStack, "nowMs" | "after"> = {
   after: (delayMs, fn) => new Timeout(setTimeout(fn, Math.max(0, delayMs))),
 };
 
-/** With the hints of `net.connect`: no query for an address family that this machine does not have. */
+/**
+ * Resolves with the same hints as `net.connect`, which skip address families that this machine does
+ * not have.
+ */
 async function lookUp(host: string): Promise<string[]> {
   const dns = process.getBuiltinModule("node:dns");
   const found = await dns.promises.lookup(host, { all: true, hints: dns.ADDRCONFIG });
@@ -48,7 +51,7 @@ export const systemStack: NetworkStack = {
   ...clock,
 
   busyMs: () => {
-    // Deno does not measure it.
+    // Deno does not report the event loop's idle time.
     const idleMs = (performance as Partial<typeof performance>).nodeTiming?.idleTime;
     return idleMs === undefined ? 0 : performance.now() - idleMs;
   },
@@ -65,13 +68,13 @@ const READ_BYTES: number = 64 * 1024;
 let readBuffer: Buffer | null = null;
 
 /**
- * By default, a socket allocates a buffer for each read and passes it through a stream. For a small
- * message, that costs more than a copy into Node's pool. Data is not buffered, so the caller must
- * add its listener in this turn.
+ * Connects with a shared read buffer. By default, a socket allocates a buffer for each read and
+ * passes it through a stream, which for a small message costs more than a copy into Node's pool.
+ * Data is not buffered, so the caller must add its listener in this event loop turn.
  */
 function connectPlain({ host, port }: Address): Socket {
   const buffer = (readBuffer ??= Buffer.allocUnsafeSlow(READ_BYTES));
-  // Only Node.js promises that `filled` is the buffer that it was given.
+  // Read from `filled`, because runtimes other than Node.js may not pass `buffer` itself.
   const callback = (length: number, filled: Uint8Array): boolean => {
     const chunk = Buffer.allocUnsafe(length);
     chunk.set(filled.subarray(0, length));

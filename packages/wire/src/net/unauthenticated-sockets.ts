@@ -12,10 +12,10 @@ export interface UnauthenticatedLimits {
 
 export const UNAUTHENTICATED_LIMITS: UnauthenticatedLimits = { totalMax: 1024, perAddressMax: 256 };
 
-/** A socket that has sent something is not closed for a newer one during this time. */
+/** A socket that has sent data is protected from eviction for this long after it was accepted. */
 const GRACE_MS = 1000;
 
-/** Per member's address, while the port has no sockets to spare. */
+/** Sockets still allowed from each member's address when the port is at its socket limit. */
 const RESERVED_PER_ADDRESS = 8;
 
 export interface UnauthenticatedOptions {
@@ -132,8 +132,8 @@ export class UnauthenticatedSockets {
     } else if (this.#exceeds(this.#nonMembers, nonMembersMax)) {
       const [oldest] = this.#nonMembers;
       victim = this.#findIdle(this.#nonMembers) ?? oldest;
-      // Endless logins from a few hosts must not lock out all others, so here the oldest socket is
-      // evicted.
+      // Slow logins from a few hosts must not lock out everyone else. So instead of the new socket,
+      // evict the oldest one if its grace period is over.
       if (victim === newest && oldest !== undefined && this.#isStale(oldest)) victim = oldest;
     }
     if (victim !== undefined) {
@@ -147,7 +147,10 @@ export class UnauthenticatedSockets {
     return group.size > max;
   }
 
-  /** The newest socket has sent nothing yet, so it is chosen if all others are making progress. */
+  /**
+   * Picks a socket to evict. The newest has sent nothing yet, so it is chosen if all others are
+   * making progress.
+   */
   #findIdle(group: Set<PendingSocket>): PendingSocket | undefined {
     return [...group].find(
       (one) => one.isSilent || (this.#isStale(one) && one.isServed?.() !== true),

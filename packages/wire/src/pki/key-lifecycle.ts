@@ -52,8 +52,8 @@ export async function rotateClusterKey(
     usage: "cross",
     uri: null,
   });
-  // No chain continues after a self-signed certificate. To reach nodes that trust only the old CA,
-  // the admin therefore needs an ordinary one.
+  // A self-signed certificate ends a chain, so it cannot be followed by the cross certificate. The
+  // admin therefore needs a leaf certificate to reach nodes that trust only the old CA.
   const admin = await signCertificate({
     validFromMs,
     expiresAtMs,

@@ -1,4 +1,7 @@
-/* The X.509 library's declarations use these types of a browser, which Node.js has in a namespace. */
+/*
+ * The X.509 library's type declarations expect these browser globals, which Node.js declares only
+ * in the `webcrypto` namespace.
+ */
 import type { webcrypto } from "node:crypto";
 
 declare global {

@@ -62,7 +62,8 @@ export async function signCertificate(
 
 function hostName(host: string): x509.JsonGeneralName {
   if (isIP(host) !== 6) return { type: isIP(host) === 4 ? "ip" : "dns", value: host };
-  // The library misreads the dots of ::ffff:10.0.0.1, which a URL turns into hexadecimal digits.
+  // The library misparses IPv4-mapped addresses such as ::ffff:10.0.0.1, so use URL to normalize
+  // them to hexadecimal.
   return { type: "ip", value: new URL(`quorate://[${host}]`).hostname.slice(1, -1) };
 }
 
@@ -77,7 +78,8 @@ function publicKeyOf({ privateKey }: Party): x509.PublicKey {
 function usageExtensions(usage: Usage): x509.Extension[] {
   const { digitalSignature, keyCertSign } = x509.KeyUsageFlags;
   if (usage === "root" || usage === "cross") {
-    // A root leaves room for one CA below it: its successor. It also signs the admin's handshakes.
+    // A root has path length 1, so that it can cross-sign its successor. It needs digitalSignature
+    // because it is also the admin's TLS certificate.
     return [
       new x509.BasicConstraintsExtension(true, usage === "root" ? 1 : 0, true),
       new x509.KeyUsagesExtension(digitalSignature | keyCertSign, true),

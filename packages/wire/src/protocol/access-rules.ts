@@ -1,8 +1,11 @@
-/* The rules about users that the command, the client library and etcd's API share. */
+/* User management rules shared by the CLI, the client library and the etcd API. */
 import { type AccessInfo, periodOfRecord, type UserInfo } from "./access.ts";
 import { plainSerial } from "./identity.ts";
 
-/** The serials of certificates from the cluster key have this many digits. */
+/**
+ * The number of digits in the serial of a certificate issued by the cluster's built-in CA (the
+ * cluster key).
+ */
 const OWN_SERIAL_DIGITS = 32;
 
 /** The role that holds the permissions which were given to `quorate user add`. */
@@ -10,7 +13,10 @@ export function ownRoleOf(user: string): string {
   return `user@${user}`;
 }
 
-/** The changes that delete a user. Its own role goes with it, or the name could not be used again. */
+/**
+ * The changes that delete a user. They also delete its personal role, which would otherwise prevent
+ * adding a user of that name again.
+ */
 export function userDeletion(
   { users }: Pick<AccessInfo, "users">,
   user: string,
@@ -23,8 +29,9 @@ export function userDeletion(
 }
 
 /**
- * Whether the cluster key has issued `serial` to a user. After a restore, a certificate may be valid
- * without a record. The cluster revokes an `unknown` serial as one of an outside CA.
+ * Whether the built-in CA has issued `serial` to this user. `recorded`: it has. `possible`: there
+ * is no record, but a restore from an older backup may have lost it. `unknown`: it has not, so
+ * revoking the serial treats it as an external CA's.
  */
 export function certificateStanding(
   { certificates }: UserInfo,

@@ -7,7 +7,10 @@ import * as t from "./codec/schema.ts";
 import { nameCharacters, passwordBytes } from "./limit-table.ts";
 import type { KeyRange } from "./store.ts";
 
-/** Capability of a node that supports store level 5: users, roles, and commands that name their user. */
+/**
+ * Capability of a node that supports store level (data format version) 5: users, roles, and
+ * commands that name their user.
+ */
 export const ACCESS_CAPABILITY = "access";
 
 /**
@@ -29,7 +32,10 @@ export function isAccessName(name: string): boolean {
   return name.length <= nameCharacters.value && /^[A-Za-z\d][\w.@-]*$/u.test(name);
 }
 
-/** Stands for the admin's certificate where a change names its user. No user can have this name. */
+/**
+ * The author name recorded for changes made with the admin's certificate. No user can have this
+ * name.
+ */
 export const ADMIN_AUTHOR_NAME = "(admin)";
 
 export type PermissionType = "read" | "write" | "readwrite";
@@ -115,7 +121,10 @@ export type AccessChange<Secret = string> =
   /** `requireTls` cannot be undone, and must precede `enableAuth`. */
   | { readonly kind: "requireTls" | "enableAuth" | "disableAuth" };
 
-/** The node checks names and passwords further, so that a typing error does not close the connection. */
+/**
+ * Decoding is lenient, and the node validates names and passwords afterwards, so that a typo gets
+ * an error reply instead of closing the connection.
+ */
 export const ACCESS_CHANGE: t.Field<AccessChange> = t.variants(
   "access change",
   "array",
@@ -169,7 +178,7 @@ export const ACCESS_INFO = {
   roles: t.list<RoleInfo>(ROLE),
 };
 
-/** For a log entry, in which principals and changes have the layout of the requests. */
+/** Encodes principals for a log entry, in the same layout as in requests. */
 export function encodePrincipals(principals: readonly Principal[]): Uint8Array {
   return packValue(principals.map(principalFields));
 }
@@ -189,12 +198,13 @@ export function decodeAccessChanges(data: Uint8Array): AccessChange[] {
 }
 
 /** The longest password, in bytes of UTF-8. */
-// Released with a literal type.
+// The cast keeps the published type, the literal 1024.
 export const PASSWORD_MAX_BYTES = passwordBytes.value as 1024;
 
 /**
- * A backup has no record of the certificates that were issued after it. So a restore gives each user
- * a record with this serial, which stands for all of that period. Revoking it refuses them all.
+ * A backup has no record of certificates issued after it was taken. So a restore gives each user a
+ * placeholder record with this serial, which covers all certificates issued between the backup and
+ * the restore. Revoking it rejects them all.
  */
 export const UNRECORDED_SERIAL = "ffffffff";
 

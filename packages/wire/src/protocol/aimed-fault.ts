@@ -2,7 +2,8 @@ import type { Check } from "./codec/checks.ts";
 import * as t from "./codec/schema.ts";
 
 /**
- * Client messages that a gate can hold or crash on. They cannot be dropped, because TCP loses none.
+ * Client messages that a gate (an injected fault that intercepts messages) can delay or crash on.
+ * They cannot be dropped, because TCP loses none.
  */
 export const GATED_CLIENT_MESSAGES = ["Put", "PutReply", "ChangeMembers"] as const;
 

@@ -13,7 +13,7 @@ export function clientHello(
     type: "Hello",
     protocolVersion: PROTOCOL_VERSION,
     clusterId: null,
-    // `toWellFormed`, because the cut may split a surrogate pair.
+    // `toWellFormed`, because truncation may split a surrogate pair.
     from: clientName === "" ? "client" : clientName.slice(0, NAME_MAX_UNITS).toWellFormed(),
     to: null,
     role: "client",

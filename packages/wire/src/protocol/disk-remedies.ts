@@ -1,6 +1,9 @@
-/* Advice that a node gives in its refusals, and the commands in their reports. */
+/* Advice for disk problems, shared by a node's error messages and the CLI's reports. */
 
-/** The `storageShortage` of a node that still stores small entries. Commands compare it, so it cannot change. */
+/**
+ * The `storageShortage` status of a node that can still append small entries. The CLI matches this
+ * exact text, so it must not change.
+ */
 export const NO_SNAPSHOT_ROOM = "the disk is full, with no room for the next snapshot";
 
 /** How to make the next snapshot smaller, for a store at `revision`. */

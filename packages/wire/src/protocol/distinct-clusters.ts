@@ -7,8 +7,8 @@ export interface StatusAt {
 }
 
 /**
- * Groups nodes by their cluster. Nodes from before a restore or recovery are left out, and one that
- * cannot show its cluster yet joins the first group that it may belong to.
+ * Groups nodes by their cluster. Nodes of a cluster that a restore or recovery has superseded are
+ * left out. A node whose cluster cannot be identified yet joins the first compatible group.
  */
 export function distinctClusters<Node extends StatusAt>(nodes: readonly Node[]): Node[][] {
   const replaced = new Set(nodes.flatMap(({ status }) => status.replaces ?? []));
@@ -27,7 +27,8 @@ export function distinctClusters<Node extends StatusAt>(nodes: readonly Node[]):
 function areDifferentClusters(a: NodeStatus, b: NodeStatus): boolean {
   if (a.clusterId !== b.clusterId) return true;
   if (typeof a.origin === "string" && typeof b.origin === "string") return a.origin !== b.origin;
-  // A cluster has no origin until every founder has started. Until then its members identify it.
+  // A cluster gets its origin (unique id) only once all initial members have started. Until then,
+  // compare the members.
   if (hasNameConflict(a, b) || hasNameConflict(b, a) || isRebuilt(a, b) || isRebuilt(b, a)) {
     return true;
   }
@@ -38,7 +39,10 @@ function areDifferentClusters(a: NodeStatus, b: NodeStatus): boolean {
   return 2 * shared.length <= Math.min(a.members.length, b.members.length);
 }
 
-/** Whether `other` refuses the node's data, and has a member of that name at another address. */
+/**
+ * Whether `other` rejects `node` for having the wrong data directory, and lists a member of the
+ * same name at another address.
+ */
 function hasNameConflict(node: NodeStatus, other: NodeStatus): boolean {
   if (!isRefusedBy(node, other)) return false;
   const [own, theirs] = [node, other].map(({ members }) =>
@@ -47,7 +51,10 @@ function hasNameConflict(node: NodeStatus, other: NodeStatus): boolean {
   return own !== undefined && theirs !== undefined && own.address !== theirs.address;
 }
 
-/** Whether a new cluster has formed at the addresses of `old`'s peers. A node that was wiped alone has no leader. */
+/**
+ * Whether `node` is in a new cluster at the addresses of `old`'s peers. It must have a leader,
+ * which rules out a single wiped node.
+ */
 function isRebuilt(node: NodeStatus, old: NodeStatus): boolean {
   if (typeof old.origin !== "string" || !isWorkingMember(node)) return false;
   return isRefusedBy(node, old) || isRefusedBy(old, node);
@@ -62,7 +69,10 @@ function isWorkingMember({ nodeId, leaderId, members }: NodeStatus): boolean {
   return leaderId !== null && members.some(({ id }) => id === nodeId);
 }
 
-/** A warning if a cluster still works beside its restored copy, which may be only a drill. Otherwise null. */
+/**
+ * Returns a warning if a cluster is still running alongside a cluster restored from it, as after a
+ * restore drill. Otherwise null.
+ */
 export function describeWorkingPredecessor(nodes: readonly StatusAt[]): string | null {
   for (const {
     address,

@@ -1,8 +1,8 @@
 import type { NodeEvent, NodeEventKind } from "./node-event.ts";
 
 /**
- * Events that are newer than the list of kinds, each with the kind that carries it. Released clients
- * reject any other kind, so the name travels in the detail `eventName`.
+ * Maps each newer event to the older event kind under which it is sent. Released clients reject
+ * unknown kinds, so the real name is sent in `details.eventName`.
  */
 const CARRIERS = {
   storeNearlyFull: "persistSlow",

@@ -3,22 +3,25 @@ import * as t from "./codec/schema.ts";
 import { ADDRESS_MAPS, type Founder, FOUNDER_MAPS, REPLACES_MAX } from "./log-entry.ts";
 import { needsOperatorBeside } from "./older-texts.ts";
 
-/** Capability of a node that supports Found and Join. */
+/** Capability of a node that supports the requests Found (create a cluster) and Join. */
 export const FOUNDING_CAPABILITY = "founding";
 
 /** Capability of a node that can create a cluster from a backup: it supports Upload. */
 export const RESTORE_CAPABILITY = "restore";
 
-/** Everything besides the founders that decides the first state of a restored cluster. */
+/**
+ * Everything besides the founders (initial members) that determines the initial state of a restored
+ * cluster.
+ */
 export interface RestorePlan extends t.Of<typeof RESTORE> {}
 const RESTORE = t.map("restore", {
   /** The SHA-256 in the backup's trailer, in hexadecimal. */
   backupId: t.identifier,
   /** The size of the backup file. */
   sizeBytes: t.integer,
-  /** The store's first revision, above every revision of the lineage that was saved. */
+  /** The store's first revision, above every revision of the cluster that was backed up. */
   revision: t.integer,
-  /** The lineages that the new one replaces, newest first. */
+  /** The origin ids of the earlier clusters that the restored one supersedes, newest first. */
   replaces: t.where(
     t.list(t.identifier),
     `a list of at most ${REPLACES_MAX} origins`,
@@ -26,13 +29,16 @@ const RESTORE = t.map("restore", {
   ),
   /** The founders' addresses, which a node's `initial-cluster` need not list. */
   addresses: ADDRESS_MAPS,
-  /** Users may log in with certificates that were issued from then until the restore. */
+  /**
+   * Certificates issued between this time and the restore are accepted, although the backup has no
+   * record of them.
+   */
   unrecordedSinceMs: t.optional(t.integer),
 });
 
 /**
- * A blank node's promise to create a cluster whose founders (initial members) have exactly these
- * data directories.
+ * The promise of a blank node (one without data) to create a cluster whose founders have exactly
+ * these data directories.
  */
 export interface Reservation extends t.ObjectOf<typeof RESERVATION> {}
 export const RESERVATION = {
@@ -53,7 +59,10 @@ export const RESERVATION = {
  */
 export type WaitingReason = "init" | "quorum" | "admission";
 
-/** A reason from a later release must not look like readiness for `init`. */
+/**
+ * Decodes an unknown reason from a later release as `admission`, so that the node is not mistaken
+ * as ready for `init`.
+ */
 function asReason(value: unknown, field: string): WaitingReason {
   const reason = asIdentifier(value, field);
   return reason === "init" || reason === "quorum" ? reason : "admission";
@@ -63,9 +72,12 @@ function asReason(value: unknown, field: string): WaitingReason {
 export interface WaitingStatus extends t.Of<typeof WAITING_STATUS> {}
 export const WAITING_STATUS = t.map("waiting status", {
   reason: t.custom("word", asReason),
-  /** Why it waits, and the next step. Completes a sentence that starts with its name. */
+  /** Why the node waits, and the next step. Completes a sentence that starts with the node's name. */
   text: t.text,
-  /** Its configured name, without the suffix under which it would join. */
+  /**
+   * The node's configured name, without the suffix that is appended to form its member id when it
+   * joins.
+   */
   name: t.identifier,
   /** Its `initial-cluster`, sorted by id. */
   initialCluster: ADDRESS_MAPS,
@@ -73,7 +85,10 @@ export const WAITING_STATUS = t.map("waiting status", {
   reservation: t.nullable<Reservation>(t.map("reservation", RESERVATION)),
   /** With `admission`: the leader will not add it until an operator acts. Absent means false. */
   needsOperator: needsOperatorBeside("text"),
-  /** Present if it is a survivor that `quorate recover` has sealed. It then keeps its old data aside. */
+  /**
+   * Present if `quorate recover` has sealed this node: taken it out of its old cluster, and set its
+   * data aside.
+   */
   isSealed: t.laxFlag,
   /** Present if it supports {@link RestorePlan.unrecordedSinceMs}. */
   acceptsUnrecorded: t.laxFlag,

@@ -7,8 +7,9 @@ import { NEEDS_TLS } from "./older-texts.ts";
 export const PROTOCOL_VERSION = 1;
 
 /**
- * Capability of a node that understands the origin in a configuration, and reports its own in its
- * hello.
+ * Capability of a node that understands origins in configurations, and reports its own in its
+ * hello. An origin is the id of a lineage: one history of a cluster, begun by a bootstrap, restore
+ * or recovery.
  */
 export const ORIGIN_CAPABILITY = "origin";
 
@@ -31,8 +32,9 @@ export const SHARED_ENTRIES_CAPABILITY = "shared-entries";
 export const SHARED_EVENTS_CAPABILITY = "shared-events";
 
 /**
- * Capability of a node that supports store level 3 (epochs and random session ids), and of a client
- * that wants to receive epochs.
+ * Capability of a node that supports store level (data format version) 3, and of a client that
+ * wants to receive epochs. Level 3 adds random session ids, and epochs: random ids of leaderships,
+ * which reveal diverged histories.
  */
 export const HISTORY_CAPABILITY = "history";
 
@@ -57,7 +59,10 @@ export const BACKUP_CAPABILITY = "backup";
 /** Capability of a node that has a certificate, and so accepts TLS. */
 export const TLS_CAPABILITY = "tls";
 
-/** Released decoders refuse more, and nodes send 15. Announce anything new with a level instead. */
+/**
+ * Released decoders reject longer lists, and nodes already send 15. Announce new features with
+ * `newestLevel` or `requestLevel` instead.
+ */
 const CAPABILITIES_MAX = 16;
 
 /** The side that opens a connection: a node of the same cluster, or a client. */
@@ -91,7 +96,7 @@ const UNCHECKED_HELLO = t.message("Hello", 0x01, {
   to: t.nullable(t.identifier),
   /** A node is a `peer`, also in its reply to a client. */
   role: t.word<ConnectionRole>(["peer", "client"]),
-  /** The incarnation of the sender's data directory. Null from a client. */
+  /** The random id of the sender's data directory. Null from a client. */
   incarnation: t.nullable(t.identifier),
   /** New with each start of the sender's process, such as a random UUID. */
   bootId: t.identifier,
@@ -117,8 +122,8 @@ const UNCHECKED_HELLO = t.message("Hello", 0x01, {
    */
   configurationIndex: t.later(t.nullable(t.integer), null),
   /**
-   * The origin of the node's lineage, once it is committed, or the one that it joined with an empty
-   * log. Absent if the node knows of none, and from a client.
+   * The origin of the node's lineage, once committed. A node that joined with an empty log reports
+   * the origin of the cluster that it joined. Absent if the node knows of none, and from a client.
    */
   origin: t.optional(t.identifier, null),
   /**
@@ -135,11 +140,14 @@ const UNCHECKED_HELLO = t.message("Hello", 0x01, {
    * to a peer, or to a client with the capability `history`. Absent means none.
    */
   epochs: t.optional(EPOCHS, null),
-  /** Up to 8 lineages that the node's own has replaced, newest first. Absent means none. */
+  /**
+   * The origins of up to 8 lineages that the node's lineage has superseded, newest first. Absent
+   * means none.
+   */
   replaces: REPLACES,
   /** From a node that dials a peer: the URL at which it serves etcd's API. Absent if it does not. */
   etcdUrl: t.optional(t.text, null),
-  /** From a node that dials a peer: its own state. */
+  /** From a node that dials a peer: its own term, vote and last log index. */
   standing: t.optional<Standing>(t.tuple("standing", STANDING, t.PARENT_NAME), null),
   /** In the reply to a peer: what that peer has acknowledged to this node. */
   acknowledged: t.optional<Acknowledged>(
@@ -165,7 +173,10 @@ const UNCHECKED_HELLO = t.message("Hello", 0x01, {
   isSlow: t.orNil(t.flag),
 });
 
-/** What is valid as `from` depends on `role`, which follows it. */
+/**
+ * Validates `from` after the other fields, because its rules depend on `role`, which is decoded
+ * later.
+ */
 export const HELLO = t.converted(
   UNCHECKED_HELLO,
   (hello): Hello => {
@@ -200,8 +211,8 @@ export const HELLO_REFUSED = t.message("HelloRefused", 0x02, {
   /** To a peer of the same cluster id: the refusing node's {@link Hello.replaces}. */
   replaces: REPLACES,
   /**
-   * With `wrongIncarnation`, the peer runs on a copy of a member's data directory, and must never take
-   * part again. With `wrongNode`, the refusing node does.
+   * Marks a node that runs on a copy of a member's data directory, and must never participate
+   * again. With `wrongIncarnation` that is the refused peer; with `wrongNode`, the refusing node.
    */
   isCopy: t.flag,
   /** With `protocolVersion`: the node accepts only TLS connections. */

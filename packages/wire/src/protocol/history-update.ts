@@ -1,18 +1,19 @@
 import * as t from "./codec/schema.ts";
 import { REPLACES } from "./log-entry.ts";
 
-/** Nodes keep this many of the latest epochs, which fit in a hello. */
+/** Nodes keep this many of the latest {@link Epoch}s, few enough to fit in a handshake message. */
 export const EPOCHS_MAX = 128;
 
 /**
- * One leader's part of a lineage. Each leader begins one with a log entry that holds a random id. A
- * cluster that is restored from a backup reuses terms, indexes and revisions, but never an epoch id.
+ * The part of a cluster's history under one leader. Each leader begins an epoch with a log entry
+ * that holds a random id. A cluster that is restored from a backup reuses terms, indexes and
+ * revisions, but never an epoch id, so epochs reveal diverged histories.
  */
 export interface Epoch extends t.Of<typeof EPOCH> {}
 const EPOCH = t.tuple(
   "epoch",
   {
-    /** The epoch's position in its lineage, starting at 1. */
+    /** The epoch's position in the cluster's history, starting at 1. */
     number: t.integer,
     id: t.integer,
     /** The store's revision when the epoch began. */
@@ -35,14 +36,14 @@ export function lastNumberOf(epochs: readonly Epoch[] | undefined): number {
 }
 
 /**
- * Sent to a client with `HISTORY_CAPABILITY` when the origin or the epochs of the node's hello are out of
- * date, before any reply that depends on the change.
+ * Sent to a client with `HISTORY_CAPABILITY` when the origin (the id of the cluster's history) or
+ * the epochs have changed since the handshake. It precedes any reply that depends on the change.
  */
 export type HistoryUpdate = t.Of<typeof HISTORY_UPDATE>;
 export const HISTORY_UPDATE = t.message("HistoryUpdate", 0x08, {
   origin: t.nullable(t.identifier),
   /** Consecutive, oldest first. */
   epochs: EPOCHS,
-  /** As in the hello. */
+  /** The origins that this one has superseded through a restore or recovery, newest first. */
   replaces: REPLACES,
 });

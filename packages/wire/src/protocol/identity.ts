@@ -49,9 +49,9 @@ export function nameOfMember(id: NodeId): string {
 }
 
 /**
- * Whether `id` replaces another member of the same name without an operator's confirmation. This
- * never expires: a host that booted without its data volume can run on its root disk until its next
- * reboot, however far off that is.
+ * Whether `id` replaced a member of the same name, and no operator has confirmed that. This status
+ * never expires, because the replacement may be a host that booted without its data volume. Such a
+ * host can run on its root disk until its next reboot, however far off that is.
  */
 export function isProvisional(id: NodeId, configuration: Configuration): boolean {
   const name = nameOfMember(id);
@@ -74,8 +74,8 @@ export function timedSerial(issuedAtMs: number, randomHex: string): string {
 }
 
 /**
- * A serial number as OpenSSL prints it, in the form of {@link Identity.serial}. A negative one becomes
- * its bytes, in two's complement, which is how other tools print it. Null if `text` is none.
+ * Converts a serial number from OpenSSL's format to that of {@link Identity.serial}. A negative one
+ * is written in two's complement, as other tools print it. Null if `text` is not a serial number.
  */
 export function plainSerial(text: string): string | null {
   const [, sign, digits] = /^(-?)([\da-f]+)$/iu.exec(text.replaceAll(":", "")) ?? [];

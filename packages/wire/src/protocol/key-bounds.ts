@@ -2,11 +2,11 @@ import { KEY_MAX_BYTES } from "./limits.ts";
 import type { KeyRange } from "./store.ts";
 
 /**
- * Returns a range with the same keys whose bounds every node accepts. A bound that is derived from a key,
- * such as the start of the next page, can be longer than any key.
+ * Returns a range that contains the same keys, with bounds within the key length limit. A derived
+ * bound, such as the start of the next page, can exceed that limit.
  *
- * A range that cannot have a key becomes an empty one at the longest prefix of its start. So a permission
- * that covers the given range also covers the result.
+ * A range that can contain no valid key becomes an empty range at its truncated start, so that a
+ * permission that covers the original range also covers the result.
  */
 export function withLegalBounds(range: KeyRange): KeyRange {
   const { key } = range;

@@ -1,9 +1,10 @@
 /*
- * The limits that a client can meet. The code reads its values here, `npm run fix` generates
- * docs/reference/limits.md from the rows and their headings, and a test tries every row.
+ * The limits that a client can reach. The code reads its values here, `npm run fix` generates
+ * docs/reference/limits.md from the rows and their headings, and a test exercises every row.
  *
  * Each row is its own export, so that a bundle holds only the rows that it uses. The state machine
- * enforces the limits on the store when it applies an entry: changing one needs a new store level.
+ * enforces the store's limits when it applies an entry, so changing one needs a new store level
+ * (data format version).
  */
 import type { Limit } from "./limit.ts";
 

@@ -7,14 +7,14 @@ type GrpcStatus = "InvalidArgument" | "ResourceExhausted" | "OutOfRange" | "Perm
 
 /** A row of the table of limits. */
 export interface Limit {
-  /** The last value that is accepted. */
+  /** The limit, inclusive. */
   readonly value: number;
   /** Whether smaller values are beyond the limit. Otherwise larger ones are. */
   readonly isMinimum?: true;
   readonly unit: string;
   /** What is counted or measured. */
   readonly meaning: string;
-  /** The error or reaction of each API that has the limit. `etcd` is both `grpc` and `json`. */
+  /** What each API does when the limit is exceeded. `etcd` covers both `grpc` and `json`. */
   readonly beyond: {
     readonly native?: RequestErrorCode | Reaction;
     readonly etcd?: GrpcStatus | Reaction;

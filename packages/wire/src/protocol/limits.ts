@@ -22,8 +22,8 @@ export const VALUE_MAX_BYTES: number = LIMITS.valueBytes.value;
 export const ENTRY_DATA_MAX_BYTES: number = LIMITS.entryBytes.value;
 
 /**
- * Maximum size of the entries in one AppendEntries. One entry always fits, and it is well below a
- * frame.
+ * Maximum size of the entries in one AppendEntries. One entry always fits, and the limit is well
+ * below the maximum frame size.
  */
 export const APPEND_ENTRIES_MAX_BYTES: number = 2 * 1024 * 1024;
 
@@ -31,7 +31,7 @@ export const APPEND_ENTRIES_MAX_BYTES: number = 2 * 1024 * 1024;
 export const FAULTS_TTL_MAX_MS: number = LIMITS.faultTtlMs.value;
 
 /** Deepest nesting of arrays and maps in a frame. */
-// Released with a literal type.
+// The cast keeps the published type, the literal 16.
 export const NESTING_MAX_DEPTH = LIMITS.frameDepth.value as 16;
 
 /**

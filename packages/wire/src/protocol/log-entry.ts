@@ -54,18 +54,22 @@ const ADDRESSES = sorted<MemberAddress>(
   ({ id }) => id,
 );
 
-/** A member and the incarnation of its data directory. */
+/** A member and the incarnation (random id) of its data directory. */
 export interface Founder extends t.ObjectOf<typeof FOUNDER> {}
 const FOUNDER = { id: t.identifier, incarnation: t.identifier };
 export const FOUNDER_MAPS = t.list<Founder>(t.map("node map", FOUNDER));
 const PAIR = t.tuple("node", FOUNDER, t.PARENT_NAME);
 export const FOUNDERS = sorted<Founder>(
-  // Unlike other tuples, it can only ever gain identifiers: released decoders check every element.
+  // Any field added to this tuple must be an identifier, because released decoders validate every
+  // element as one.
   t.decodedBy(PAIR, (value, name) => PAIR.decode(asArray(value, name, asIdentifier), name)),
   ({ id }) => id,
 );
 
-/** An origin lists at most this many predecessors, which fit in a hello beside the epochs. */
+/**
+ * An {@link Origin} lists at most this many predecessors, so that the list fits in a handshake
+ * message.
+ */
 export const REPLACES_MAX = 8;
 
 export const REPLACED_ORIGINS = t.where(
@@ -76,8 +80,9 @@ export const REPLACED_ORIGINS = t.where(
 export const REPLACES = t.orEmpty(t.optional(REPLACED_ORIGINS, null));
 
 /**
- * Distinguishes one lineage from another. A leader creates it through the log once every member
- * supports origins. A server with log entries belongs to the lineage whose origin it reports.
+ * Identifies a lineage: one history of a cluster, begun by a bootstrap, restore or recovery. A
+ * leader creates the origin through the log once every member supports origins. A server with log
+ * entries belongs to the lineage whose origin it reports.
  */
 export interface Origin extends t.Of<typeof ORIGIN> {}
 const ORIGIN = t.tuple(
@@ -99,7 +104,10 @@ const ORIGIN = t.tuple(
   t.PARENT_NAME,
 );
 
-/** A node never starts on a data directory that has this file: its lineage was replaced. */
+/**
+ * Marks a data directory whose cluster a restored or recovered one has superseded. A node never
+ * starts on such a directory.
+ */
 export const REPLACED_FILE = "replaced.json";
 
 /**

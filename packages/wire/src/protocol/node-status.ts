@@ -28,7 +28,10 @@ const MEMBER = t.map("member", {
   incoming: t.orNil(t.flag),
   /** Where it serves etcd's API. Absent if it does not, or has not connected since this node started. */
   etcdUrl: t.optional(t.text, null),
-  /** Present on a voter that took another's place automatically, until an operator promotes it. */
+  /**
+   * Present on a voter that replaced another member automatically, until an operator confirms it
+   * with `member promote`.
+   */
   provisional: t.orNil(t.flag),
 });
 
@@ -59,7 +62,7 @@ const PEER = t.map("peer", {
   lagging: t.defaulted(t.boolean, false),
   /** Raft messages received from the peer in the last complete second. Null or absent if unknown. */
   receivedPerSecond: t.defaulted(t.nullable(t.integer), null),
-  /** The code of that refusal, such as `wrongIncarnation`. Absent if it is not known. */
+  /** The error code of `refusal`, such as `wrongIncarnation`. Absent if it is not known. */
   refusalCode: REFUSAL_CODE,
 });
 
@@ -112,8 +115,9 @@ const STATUS = t.map("status", {
   bootId: t.identifier,
   softwareVersion: t.shortName,
   /**
-   * The data format that its store has now, or while an upgrade is held, its directory. Null or absent
-   * from 0.2.0 and earlier, and without data.
+   * The current data format version of the node's store. While an upgrade waits for an operator,
+   * that of its data directory. Null or absent from 0.2.0 and earlier, and from a node without
+   * data.
    */
   format: t.defaulted(t.nullable(t.integer), null),
   /** The newest data format that its version supports. Null or absent whenever `format` is. */
@@ -188,9 +192,12 @@ const STATUS = t.map("status", {
   storageShortage: t.defaulted(t.nullable(t.text), null),
   /** Whether the node has been permanently removed from the cluster, and can be stopped. */
   retired: t.later(t.boolean, false),
-  /** The origin of its lineage. Null or absent if it knows none, or runs 0.1. */
+  /**
+   * The id of the cluster's history, which is new after each bootstrap, restore or recovery. Null
+   * or absent if the node knows none, or runs 0.1.
+   */
   origin: t.defaulted(t.nullable(t.identifier), null),
-  /** The lineages that its own has replaced by a restore or recovery, newest first. */
+  /** The earlier origins that this cluster has superseded by a restore or recovery, newest first. */
   replaces: t.orNil(t.defaulted(REPLACED_ORIGINS, [])),
   /** Present while the node has no data and is not a member. It then reports an empty log. */
   waiting: t.defaulted(t.nullable<WaitingStatus>(WAITING_STATUS), null),
@@ -214,11 +221,14 @@ const STATUS = t.map("status", {
   compactRevision: t.defaulted(t.integer, 0),
   /** When the store was at that revision, in ms since 1970. Null if that was not recorded. */
   oldestRevisionAtMs: t.defaulted(t.nullable(t.integer), null),
-  /** The memory that history takes. It uses what `storeBytes` leaves of the quota. Null from 0.2. */
+  /**
+   * The memory used by old revisions, which may fill the part of the quota that `storeBytes` leaves
+   * free. Null from a 0.2 node.
+   */
   historyBytes: t.defaulted(t.nullable(t.integer), null),
   /**
-   * `quota`, `history-bytes` or (0.3.0) `memory` if this node, as the leader, has compacted revisions that
-   * `history-ms` would still keep. Otherwise null.
+   * The limit that made this node, as leader, compact revisions that `history-ms` would still keep:
+   * `quota`, `history-bytes` or (0.3.0) `memory`. Otherwise null.
    */
   historyShortenedBy: t.defaulted(t.nullable(t.identifier), null),
   /** Number of open leases. */
@@ -226,8 +236,8 @@ const STATUS = t.map("status", {
   /** Number of open watches. */
   watches: t.defaulted(t.integer, 0),
   /**
-   * When the newest backup was taken that a client has saved from this process, in ms since 1970.
-   * Null if there is none. Stale backups do not count.
+   * The time of the newest backup that a client has saved from this process, in ms since 1970. Null
+   * if there is none. Backups taken without a read barrier do not count.
    */
   lastBackupAtMs: t.defaulted(t.nullable(t.integer), null),
   /** Whether the node accepts SetFaults and AimFault. */
@@ -245,7 +255,10 @@ const STATUS = t.map("status", {
   security: t.defaulted(t.nullable<SecurityStatus>(SECURITY), null),
   /** Describes the latest snapshot if it failed its check. The node then keeps its log. */
   snapshotFailure: t.defaulted(t.nullable(t.text), null),
-  /** If the node is excluded as a clone or a reverted disk: the reason and the repair. */
+  /**
+   * If the node is barred from the cluster because its data directory was cloned or rolled back:
+   * the reason and the remedy.
+   */
   exclusion: t.defaulted(t.nullable(t.text), null),
   /** Which file was deleted or replaced under the node. Its storage is then `stalled` until it is repaired. */
   storageLoss: t.defaulted(t.nullable(t.text), null),

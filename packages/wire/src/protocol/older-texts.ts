@@ -1,6 +1,7 @@
 /*
- * Nodes up to 0.3.0 state some facts only in a message. The decoders recover them here, so that no other
- * code has to read a message's text. These sentences are released, and cannot change.
+ * Nodes up to 0.3.0 report some facts only in human-readable text. These decoders derive the
+ * structured fields from it, so that no other code has to parse text. The patterns match released
+ * versions, and must not change.
  */
 import * as t from "./codec/schema.ts";
 import type { ErrorReason } from "./error-codes.ts";
@@ -26,7 +27,10 @@ export function inferErrorFields(
   };
 }
 
-/** The field `needsOperator`, which an older node implies in the earlier field `textField`. */
+/**
+ * The field `needsOperator`. If an older node omits it, it is inferred from the text in the
+ * preceding field `textField`.
+ */
 export function needsOperatorBeside(textField: string): t.Optional<boolean> {
   return t.decodedBy(t.optional(t.boolean), (value, _, earlier) => {
     if (typeof value === "boolean") return value;

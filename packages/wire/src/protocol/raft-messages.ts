@@ -119,7 +119,7 @@ export const RAFT_CODECS = t.byType(
        * core ignores it.
        */
       freeBytes: t.optional(t.integer),
-      /** With `freeBytes`: how many more bytes of entries the sender takes. */
+      /** Sent with `freeBytes`: how many more bytes of entries the follower will accept. */
       windowBytes: t.optional(t.integer),
     }),
     {

@@ -5,7 +5,10 @@ import { TERM_RUN, type TermRun } from "./node-status.ts";
 /** Capability of a node that supports Recover and ReadCopy. */
 export const RECOVERY_CAPABILITY = "recovery";
 
-/** Identifies a node's log exactly: equal positions on one directory mean equal entries (Raft §5.3). */
+/**
+ * Identifies a node's log exactly: for the same data directory, an equal last index and term imply
+ * equal entries (Raft §5.3).
+ */
 export interface LogPosition extends t.ObjectOf<typeof POSITION> {}
 const POSITION = {
   id: t.identifier,
@@ -18,7 +21,7 @@ const POSITION = {
 export interface PlannedSurvivor extends t.ObjectOf<typeof SURVIVOR> {}
 const SURVIVOR = {
   ...POSITION,
-  /** Its configured name, which is its id in the new lineage. */
+  /** The node's configured name, which becomes its id in the recovered cluster. */
   name: t.identifier,
   /** Its advertised `host:port`. */
   address: t.address,
@@ -26,7 +29,7 @@ const SURVIVOR = {
 
 /**
  * A summary of a surviving node's log and configuration. It no longer changes once the node is
- * sealed.
+ * sealed (taken out of the old cluster for the recovery).
  */
 export interface SurvivorLog extends t.Of<typeof LOG> {}
 const LOG = t.map("survivor log", {
@@ -50,7 +53,7 @@ const LOG = t.map("survivor log", {
 /** What every survivor agrees to when it is sealed. */
 export interface RecoveryPlan extends t.Of<typeof RECOVERY_PLAN> {}
 export const RECOVERY_PLAN = t.map("plan", {
-  /** A hash of the rest, and of the survivor whose log is kept. */
+  /** A hash of the other fields, and of the survivor whose log is kept. */
   id: t.identifier,
   /** Sorted by name. */
   survivors: t.list<PlannedSurvivor>(t.map("survivor", SURVIVOR)),
@@ -62,7 +65,7 @@ export const RECOVERY_PLAN = t.map("plan", {
  * - `retired`: it was removed.
  * - `sealing`: it has left the old cluster, and is about to close its port and open it again.
  * - `sealed`: it has moved its data aside, which can still be undone.
- * - `reserved`: it has also promised to bootstrap the new lineage.
+ * - `reserved`: it has also promised to bootstrap the recovered cluster.
  */
 export type SurvivorPhase = t.Of<typeof PHASE>;
 const PHASE = t.word(["leader", "member", "retired", "sealing", "sealed", "reserved"]);
@@ -74,8 +77,11 @@ export const SURVIVOR_STATE = t.map("survivor state", {
   log: LOG,
   /** The members that it is connected to. */
   connected: t.list(t.identifier),
-  /** The plan that it is sealed for, or else the one that made it a member. Null if there is none. */
+  /**
+   * The plan for which the node is sealed, or else the plan of the recovery that made it a member.
+   * Null if there is none.
+   */
   plan: t.nullable<RecoveryPlan>(RECOVERY_PLAN),
-  /** It is a clone or a reverted disk, and counts for no quorum. */
+  /** The node runs on a cloned or rolled-back disk, and counts toward no quorum. */
   isExcluded: t.orNil(t.flag),
 });

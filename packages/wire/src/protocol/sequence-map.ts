@@ -56,7 +56,7 @@ export class SequenceMap<Value extends object> {
     this.#resetRing(SLOTS_MIN);
   }
 
-  /** Shrinks a ring that is mostly empty. Otherwise it keeps the largest size that it has had. */
+  /** Shrinks the ring if it is mostly empty. Deleting entries never shrinks it. */
   trim(): void {
     if (this.#keys.length <= Math.max(2 * SLOTS_MIN, 8 * this.#ringCount)) return;
     const entries = this.entries();

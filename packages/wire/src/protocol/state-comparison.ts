@@ -1,12 +1,18 @@
 import type { NodeStatus } from "./node-status.ts";
 
-/** The application's `hashVersion`, or -1 without a `hash`. Members check each other only if it is equal. */
+/**
+ * The application's `hashVersion`, or -1 if it has no `hash` method. Members compare state hashes
+ * only if their versions are equal.
+ */
 export function hashVersionOf({ applicationHash = null, skippedHashVersion }: NodeStatus): number {
   if (applicationHash === null) return skippedHashVersion ?? -1;
   return Number(/^(\d+):/u.exec(applicationHash)?.[1] ?? 0);
 }
 
-/** Hashes are comparable between statuses with the same key. Null if this one's is not comparable. */
+/**
+ * Nodes with the same comparison key must have the same state hash. Null if this node's hash cannot
+ * be compared.
+ */
 export function hashComparisonKey(status: NodeStatus): string | null {
   if (status.stateHash === "" || (status.skippedHashVersion ?? null) !== null) return null;
   // Release 0.1, which reports no quota, is excluded from comparisons.

@@ -42,19 +42,19 @@ export interface ApplyOptions extends RecoveryTarget {
 
 export interface RecoveryResult {
   readonly plan: RecoveryPlan;
-  /** The leader of the new lineage. */
+  /** The leader of the recovered cluster. */
   readonly leader: NodeStatus;
   /**
-   * The backup that the new lineage started from. Null if an earlier call had already bootstrapped
-   * it.
+   * The backup that the recovered cluster started from. Null if an earlier call had already
+   * bootstrapped that cluster.
    */
   readonly copy: BackupSummary | null;
 }
 
 /**
- * Seals the surviving nodes (takes them out of the old cluster), and bootstraps a new lineage on
- * them from the best log (docs/internals/decisions/0032-recovery-is-a-restore.md). All state is on
- * the nodes, so it may be interrupted at any point and repeated from anywhere.
+ * Seals the surviving nodes (takes them out of the old cluster), and bootstraps a new cluster on
+ * them from the best surviving log (docs/internals/decisions/0032-recovery-is-a-restore.md). All
+ * state is on the nodes, so the call may be interrupted at any point and repeated from any machine.
  *
  * @throws RecoveryError, or the error of `save`.
  */

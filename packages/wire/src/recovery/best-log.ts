@@ -2,9 +2,9 @@ import type { LogIndex, Term } from "../protocol/ids.ts";
 import type { SurvivorLog } from "../protocol/recovery.ts";
 
 /**
- * The log that a recovery keeps: the most up to date (Raft §5.4.1) of those that hold every entry that
- * any survivor knows to be committed. Without a quorum, the first condition does not imply the second
- * (Raft Figure 8). Ties go to the earlier of `logs`, which must not be empty.
+ * The log that a recovery keeps: the most up to date (Raft §5.4.1) of those that hold every entry
+ * that any survivor knows to be committed. Among fewer than a quorum, the most up-to-date log may
+ * lack such an entry (Raft Figure 8). Ties go to the earlier of `logs`, which must not be empty.
  */
 export function bestLog(logs: readonly SurvivorLog[]): SurvivorLog {
   const furthest = logs.reduce((a, b) => (b.commitIndex > a.commitIndex ? b : a));
@@ -15,7 +15,8 @@ export function bestLog(logs: readonly SurvivorLog[]): SurvivorLog {
 
 /** How many entries at the end of `log` are missing from `best`, and may have been committed. */
 export function divergentEntries(log: SurvivorLog, best: SurvivorLog): number {
-  // The leader of that later term had every committed entry of earlier ones (Raft §5.4.3).
+  // `best` has a commit from a later term, whose leader had every entry committed earlier (Raft
+  // §5.4.3). So `log` has no committed entry that `best` lacks.
   if (log.lastLogTerm < best.commitTerm) return 0;
   const kept = termSpans(best);
   const shared = termSpans(log).map(({ term, last }) =>

@@ -12,7 +12,10 @@ import { describeTransientFailure } from "./survey.ts";
 /** Long enough for a chunk to cross a 1 Mbit/s link that also carries uploads. */
 const CHUNK_TIMEOUT_MS = 30_000;
 
-/** The backup file that a sealed node makes of its whole log. Its methods throw a RecoveryError. */
+/**
+ * Reads the backup file that a surviving node builds from its whole log during a recovery. Methods
+ * throw RecoveryError.
+ */
 export class NodeCopy {
   readonly #caller: NodeCaller;
   readonly #source: PlannedSurvivor;
@@ -22,7 +25,10 @@ export class NodeCopy {
     this.#source = source;
   }
 
-  /** Waits until the node has written it, for as long as `onWork` returns true. Returns its size. */
+  /**
+   * Waits until the node has written the file, for as long as `onWork` returns true. Returns the
+   * file's size.
+   */
   async waitUntilWritten(onWork: (workedBytes: number) => boolean): Promise<number> {
     for (;;) {
       const { sizeBytes, workedBytes } = await this.#requestChunk(Number.MAX_SAFE_INTEGER);

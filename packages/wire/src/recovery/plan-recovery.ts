@@ -23,7 +23,7 @@ export interface RecoveryTarget extends NodeCaller, Pick<InitOptions, "extraMs">
   readonly endpoints: readonly string[];
   /** The call fails after this long without progress. */
   readonly timeoutMs: number;
-  /** Lengthens the wait for a leader to step down, if the cluster is slow. */
+  /** Scales the wait for a leader to step down, for a cluster that runs with the `slow` setting. */
   readonly paced?: (usualMs: number) => number;
 }
 
@@ -50,10 +50,11 @@ export async function planRecovery(target: RecoveryTarget): Promise<Assessment> 
 }
 
 /**
- * Returns every reachable sealed node to its old lineage, and waits until it is a member again.
- * Returns their ids.
+ * Returns every reachable sealed node (one that an unfinished recovery took out of service) to its
+ * old cluster, and waits until it is a member again. Returns their ids.
  *
- * @throws RecoveryError `reserved` once a node has promised to found the new lineage, or `mismatch`.
+ * @throws RecoveryError `reserved` once a node has promised to bootstrap the new cluster, or
+ * `mismatch`.
  */
 export async function cancelRecovery(target: RecoveryTarget): Promise<NodeId[]> {
   const { stack, endpoints, timeoutMs } = target;

@@ -1,16 +1,16 @@
 import { QuorateError } from "../protocol/errors.ts";
 
 /**
- * - `unreachable`: no node with data replies, or a survivor has stopped replying.
+ * - `unreachable`: no node with data replies, or a surviving member has stopped replying.
  * - `denied`: a node does not accept the caller.
  * - `quorum`: the cluster has a leader, or enough voters to elect one.
- * - `sealedQuorum`: it has enough voters if the sealed ones return to it.
+ * - `sealedQuorum`: it has a quorum if the voters taken out by an unfinished recovery return.
  * - `hidden`: a member that the caller cannot reach is connected to a survivor.
- * - `mismatch`: the nodes do not belong together, or one is too old.
- * - `moved`: the plan no longer describes the nodes.
- * - `refused`: a survivor cannot take a step.
+ * - `mismatch`: the nodes do not belong together, or one runs too old a version.
+ * - `moved`: the nodes' state no longer matches the recovery plan.
+ * - `refused`: a survivor rejected a recovery step.
  * - `reserved`: it is too late to cancel.
- * - `unfinished`: the new lineage is being founded, but cannot serve yet.
+ * - `unfinished`: the recovered cluster is being bootstrapped, but cannot serve yet.
  */
 export type RecoveryErrorCode =
   | "unreachable"

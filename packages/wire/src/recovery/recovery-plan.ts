@@ -16,7 +16,7 @@ export interface LostMember extends MemberAddress {
   readonly why: string;
 }
 
-/** A plan, and what it is based on. */
+/** A recovery plan, and the node states from which it was derived. */
 export interface Assessment {
   readonly plan: RecoveryPlan;
   readonly survivors: readonly Survivor[];
@@ -28,9 +28,9 @@ export interface Assessment {
 }
 
 /**
- * Derives the plan from what the nodes report. Sealed nodes report their state from before sealing,
- * so an interrupted recovery yields the same plan again. Returns an error if something prevents a
- * recovery.
+ * Derives the plan from what the nodes report. Sealed nodes (those that a recovery has already
+ * taken out of the old cluster) report their state from before sealing, so an interrupted recovery
+ * yields the same plan again. Returns an error if something prevents a recovery.
  */
 export function assess(survey: Survey): Assessment | RecoveryError {
   const unfinished = checkNotBootstrapping(survey.nodes);
@@ -75,7 +75,10 @@ export function isSealed({ phase }: ReachedNode): boolean {
   return phase === "sealing" || phase === "sealed" || phase === "reserved";
 }
 
-/** Once one survivor has bootstrapped the new lineage, the others follow automatically. */
+/**
+ * Returns an error if a survivor has already bootstrapped the recovered cluster. The others then
+ * follow automatically, so no new plan is needed.
+ */
 function checkNotBootstrapping(nodes: readonly ReachedNode[]): RecoveryError | null {
   const sealed = nodes.filter(isSealed);
   const founder = nodes.find(
@@ -91,7 +94,10 @@ function checkNotBootstrapping(nodes: readonly ReachedNode[]): RecoveryError | n
   ]);
 }
 
-/** Leaves out removed and never added nodes, and members of a lineage that another has replaced. */
+/**
+ * Leaves out nodes that were removed or never added, and members of a cluster that a restore or
+ * recovery has superseded.
+ */
 function currentNodes(nodes: readonly ReachedNode[]): ReachedNode[] {
   const listed = new Set(nodes.flatMap(({ log }) => log.members.map(({ id }) => id)));
   const replaced = new Set<string | null>(nodes.flatMap(({ log }) => log.replaces));

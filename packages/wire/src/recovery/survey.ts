@@ -7,7 +7,7 @@ import type { ClusterId } from "../protocol/ids.ts";
 import type { RecoveryPlan, SurvivorState } from "../protocol/recovery.ts";
 import { RecoveryError } from "./recovery-error.ts";
 
-/** A node that has data, running or sealed. */
+/** A node that has data. It is either running, or sealed (taken out of its cluster by a recovery). */
 export interface ReachedNode extends SurvivorState {
   readonly clusterId: ClusterId;
   /** The address at which it replied. */
@@ -17,7 +17,7 @@ export interface ReachedNode extends SurvivorState {
 /** The result of querying every known node once. */
 export interface Survey {
   readonly nodes: readonly ReachedNode[];
-  /** Why there is no data at the other addresses. */
+  /** By address: the reason why no node with data was found there. */
   readonly failures: ReadonlyMap<string, string>;
 }
 
@@ -41,10 +41,12 @@ export async function surveyNodes(
       failures.set(address, node);
       return;
     }
-    // An endpoint may be a load balancer, behind which the next connection reaches another node.
+    // Prefer a reply from the node's own address: an endpoint may be a load balancer, which could
+    // route the next connection to another node.
     const { incarnation, members } = node.log;
     if (!nodes.has(incarnation) || address === node.log.address) nodes.set(incarnation, node);
-    // Another cluster may have taken over a lost member's address.
+    // Require this cluster's id, because another cluster may have taken over a lost member's
+    // address.
     const clusterCaller = { ...caller, hello: { ...caller.hello, clusterId: node.clusterId } };
     await Promise.all([node.log, ...members].map((member) => visit(member.address, clusterCaller)));
   };
@@ -54,7 +56,8 @@ export async function surveyNodes(
 }
 
 /**
- * Sends one step to one node. Returns its state, or why it has none to report.
+ * Sends one recovery step to one node. Returns the node's state, or a message that explains why
+ * there is none.
  *
  * @throws RecoveryError `denied`, `mismatch` or `refused`.
  */

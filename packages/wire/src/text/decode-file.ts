@@ -34,11 +34,11 @@ export function decodeFile(bytes: Uint8Array): string | null {
 }
 
 /**
- * Streams the lines of such a file, without their terminators: LF, CR LF or CR. Other Unicode line
- * separators are kept, because JSON strings may contain them.
+ * Streams the lines of a file, decoded as by {@link decodeFile}, without their terminators: LF, CR
+ * LF or CR. Other Unicode line separators are kept, because JSON strings may contain them.
  *
  * @param lineMax Maximum characters per line. Without it, input with no newlines could exhaust
- *   memory.
+ * memory.
  * @throws EncodingError that names the line.
  */
 export async function* decodeLines(

@@ -1,10 +1,10 @@
 /**
- * Replaces the `~` or `$HOME` that begins a path. No shell has done that in a file of settings, in
- * quotes, or after the `=` of a flag.
+ * Expands a leading `~` or `$HOME` in a path. A shell may leave it unexpanded in quotes or after a
+ * flag's `=`, and never sees a path in a settings file.
  *
- * @param home is called only for such a path, because a user need not have a home directory.
- * @param exists whether a path exists as it is written. It then stays, because earlier releases
- *   stored data in a directory that is named `~`.
+ * @param home is called only if expansion is needed, because a user may have no home directory.
+ * @param exists whether the literal path exists. If so it is not expanded, because earlier releases
+ * stored data in a directory literally named `~`.
  */
 export function expandHome(
   path: string,

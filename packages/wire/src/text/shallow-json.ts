@@ -1,8 +1,8 @@
 const DEPTH_MAX = 2000;
 
 /**
- * `JSON.parse` for text from outside. In Node.js 26.10, a syntax error inside some ten thousand nested
- * objects corrupts the heap and crashes the process.
+ * `JSON.parse` with a nesting limit, for untrusted input. In Node.js 26.10, a syntax error inside
+ * some ten thousand nested objects corrupts the heap and crashes the process.
  *
  * @throws SyntaxError, also for text that is nested too deeply.
  */

@@ -1,5 +1,8 @@
 const COLUMNS = 80;
-/** A narrower column of descriptions is harder to read than descriptions below their terms. */
+/**
+ * If less width than this is left for descriptions, they are placed below their terms instead of
+ * beside them.
+ */
 const DESCRIPTION_MIN_COLUMNS = 28;
 
 /** An indented term, a gap, and its description. */
@@ -11,8 +14,9 @@ const ROW = /^( +\S.*? {2,})(\S.*)$/u;
 const EXAMPLES = /^Examples:$/mu;
 
 /**
- * Fits help to 80 columns: prose, indented rows of a term and its description, and indented
- * commands. It runs on output, because the length of the program's name varies (`npx quorate`).
+ * Wraps help text to 80 columns: prose, indented rows of a term and its description, and indented
+ * commands. This is done at run time, because the length of the program's name varies (`npx
+ * quorate`).
  */
 export function wrapHelp(text: string): string {
   return text

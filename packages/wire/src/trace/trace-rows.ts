@@ -1,7 +1,7 @@
 /*
- * A trace consists of rows of cells, listed in docs/internals/recording-file.md. Frequent operations are
- * written as plain values, so that tracing allocates nothing and retains no message. Rare ones are
- * one cell of JSON.
+ * A trace records the Raft core's inputs and outputs as rows of cells, listed in
+ * docs/internals/recording-file.md. Frequent operations are written as plain values, so that
+ * tracing allocates nothing and retains no message. Rare ones are one cell of JSON.
  */
 import type { LogEntry } from "../protocol/log-entry.ts";
 import type { RaftMessage } from "../protocol/raft-messages.ts";

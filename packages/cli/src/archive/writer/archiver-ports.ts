@@ -1,4 +1,4 @@
-/** What an archiver needs from outside. Tests replace all of it. */
+/** The archiver's external dependencies. Tests replace all of them. */
 import type { LineagePosition, ReadEntriesReply } from "@quorate/wire";
 import type { BackupSummary } from "@quorate/wire/backup";
 
@@ -14,7 +14,7 @@ export interface ArchiveSource {
   ): Promise<T>;
 }
 
-/** Monotonic. An archiver never reads its own wall clock. */
+/** A monotonic clock. An archiver never reads its own wall clock. */
 export interface ArchiverClock {
   nowMs(): number;
   /** Rejects with the signal's reason. */
@@ -32,16 +32,25 @@ export interface WriterProcess {
 
 /** The archiver updates these, and `/metrics` reads them. */
 export interface ArchiveProgress {
-  /** The archive can restore every write that was acknowledged before this time of the clock. */
+  /**
+   * The archive can restore every write that was acknowledged before this time on the
+   * {@link ArchiverClock}.
+   */
   currentAtMs: number;
   revision: number;
   fullBackups: number;
   failures: number;
-  /** Counts the signs that the target may have lost objects. */
+  /**
+   * Counts events, such as failed requests to the target, after which archived objects may be
+   * missing. An increase triggers a check of the archive.
+   */
   suspectedLosses: number;
 }
 
-/** The lag starts at a day, so that a restart cannot hide an archive that is behind. */
+/**
+ * The reported lag starts at one day, so that restarting the archiver cannot make an outdated
+ * archive look current.
+ */
 export function initialProgress(nowMs: number): ArchiveProgress {
   return {
     currentAtMs: nowMs - 86_400_000,

@@ -21,8 +21,9 @@ const FATAL_AT_STARTUP: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Archives the cluster's lineage and its successors. Rejects with the reason of `stop`, or with a
- * fatal error.
+ * Archives the cluster continuously. After a restore, a recovery or a loss of archived entries, it
+ * continues in a new lineage: a separate sequence of backups and log segments. Rejects with the
+ * reason of `signals.stop`, or with a fatal error.
  */
 export async function runArchiver(ports: ArchiverPorts, signals: StopSignals): Promise<never> {
   const signal = signals.stop;

@@ -30,7 +30,8 @@ export function clusterSource(client: QuorateClient, timeoutMs: number): Archive
   let endpointProbes: Promise<unknown> | undefined;
   return {
     async read(after, signal) {
-      // The client itself waits only briefly for a slow endpoint, which may lead to another cluster.
+      // Contact every endpoint before the first read, to detect one that belongs to another
+      // cluster. The client's own check waits only briefly for a slow endpoint.
       endpointProbes ??= Promise.allSettled(
         client.endpoints.map((one) =>
           client.status(one, { signal, timeoutMs: OTHER_NODE_TIMEOUT_MS }),
@@ -44,14 +45,15 @@ export function clusterSource(client: QuorateClient, timeoutMs: number): Archive
       });
       if (reply.records.length < SMALL_REPLY_BYTES) extraMs = 0;
       if (!reply.isCompacted) {
-        // Without entries, only the leader can tell the time by the clock that stamps them.
+        // Entries are timestamped by the leader's clock. A follower's reply without entries does
+        // not reveal that clock, so ask the leader.
         const lacksTime = reply.summary?.isLeader === false && reply.records.length === 0;
         const leaderReply = lacksTime ? await readFromLeader(after, signal) : null;
         return leaderReply?.origin === reply.origin && !leaderReply.isCompacted
           ? leaderReply
           : reply;
       }
-      // Members compact their logs at different times.
+      // Members compact their logs at different times, so another may still have the entries.
       for (const endpoint of client.endpoints) {
         const options = { endpoint, signal, timeoutMs: OTHER_NODE_TIMEOUT_MS };
         const other = await readEntries(client, after, options).catch((error: unknown) => {
@@ -84,7 +86,10 @@ export function clusterSource(client: QuorateClient, timeoutMs: number): Archive
   };
 }
 
-/** Its result is null if the leader is out of reach, which must not hold up the archive. */
+/**
+ * Returns a function that reads entries from the leader. The function returns null if the leader is
+ * unreachable, so that archiving can continue without it.
+ */
 function leaderReader(
   client: QuorateClient,
 ): (...request: Parameters<ArchiveSource["read"]>) => Promise<ReadEntriesReply | null> {

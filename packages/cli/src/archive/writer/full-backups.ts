@@ -9,7 +9,10 @@ import { isSameLineage, type LogFollower } from "./log-follower.ts";
 import { retry } from "./retry.ts";
 import type { WriterClaim } from "./writer-claim.ts";
 
-/** A restore replays this much in seconds, so a smaller store needs no backup sooner. */
+/**
+ * Changes below this size never trigger a full backup, however small the store: a restore replays
+ * them in seconds.
+ */
 const CHANGES_MIN_BYTES = 64 * 1024 * 1024;
 /** The most segments between full backups, since a restore needs one request for each. */
 const SEGMENTS_MAX = 10_000;
@@ -17,19 +20,25 @@ const AGE_MAX_MS = 86_400_000;
 const CHECK_EVERY_MS = 100;
 const RECHECK_PAUSE_MS = 500;
 
-/** Decides when a lineage needs a full backup, and takes it. */
+/**
+ * Decides when to take a full backup of a lineage (a cluster's data between restores or
+ * recoveries), and takes it.
+ */
 export class FullBackups {
   readonly #ports: ArchiverPorts;
   readonly #folder: string;
   #newest: ArchivePart | null;
-  /** When it was taken, by the archiver's clock: the nodes' clocks may disagree for good. */
+  /**
+   * When the newest backup was taken, by the archiver's clock, because the nodes' clocks may
+   * disagree permanently.
+   */
   #newestAtMs: number;
   #chainStart: LogIndex;
   #changes: LineageListing["changes"];
   #lastSegmentIndex: LogIndex;
   /**
-   * The value of `progress.suspectedLosses` at the last check of the archive. Null until an earlier
-   * writer's backup is verified.
+   * The value of `progress.suspectedLosses` at the last check of the archive. Null until the newest
+   * backup left by a previous archiver has been verified.
    */
   #checkedLosses: number | null = null;
 
@@ -43,12 +52,15 @@ export class FullBackups {
     this.#lastSegmentIndex = listing.lastSegment?.index ?? 0;
   }
 
-  /** Null unless a full backup and the segments after it lead to the end of the archive. */
+  /**
+   * The newest full backup, if log segments continue from it to the end of the archive without a
+   * gap. Otherwise null.
+   */
   get listedBase(): ArchivePart | null {
     return this.#newest !== null && this.#newest.index >= this.#chainStart ? this.#newest : null;
   }
 
-  /** The same, but also null while a check is outstanding. */
+  /** Like `listedBase`, but also null while the archive still has to be checked for lost objects. */
   get base(): ArchivePart | null {
     return this.#checkedLosses === this.#ports.progress.suspectedLosses ? this.listedBase : null;
   }
@@ -65,7 +77,7 @@ export class FullBackups {
     this.#changes.bytes += bytes;
   }
 
-  /** Notices objects that were deleted, and a full backup that was truncated. */
+  /** Lists the archive again, to detect deleted objects and a truncated full backup. */
   async recheck(verify?: (segment: ArchivePart) => Promise<boolean>): Promise<void> {
     const { target, log } = this.#ports;
     const [full, written] = [this.#newest, this.#lastSegmentIndex];
@@ -77,7 +89,7 @@ export class FullBackups {
     this.#forget(full);
   }
 
-  /** If the newest full backup fails, another is taken. */
+  /** Verifies a full backup's checksums. If the newest backup is damaged, a new one will be taken. */
   async verify(full: ArchivePart, signal: AbortSignal): Promise<boolean> {
     const isGood = await isIntact(this.#ports, full, signal);
     if (!isGood) this.#forget(full);
@@ -147,14 +159,15 @@ export class FullBackups {
     const beganAtMs = clock.nowMs();
     const before = { ...this.#changes };
     return source.withBackup(signal, async ({ header, sizeBytes }, file) => {
-      // Its header names no epoch, so ask whether one lineage has both the backup and the archived log.
+      // The backup's header has no epoch, which is needed to detect a diverged log. So ask the
+      // cluster whether the backup and the archived log belong to the same lineage.
       const { index, term, revision, timeMs, origin, keys, node } = header;
       const reply = await source.read({ ...follower.position, index, term }, signal);
       if (origin !== first.origin || !isSameLineage(reply, first)) {
         throw new BackupError("foreign", "the cluster's lineage changed meanwhile");
       }
       const name = fullName(this.#folder, header);
-      // If the local file is gone, the caller's retry takes another.
+      // If the local file is gone, stop retrying the upload: the caller's retry takes a new backup.
       const isFinal = (error: Error): boolean => isTargetFailure(error, "missing");
       await retry(
         this.#ports,

@@ -14,17 +14,26 @@ import {
 import { type ArchiveTarget, getIfExists, TargetError } from "../target.ts";
 import type { ArchiverPorts } from "./archiver-ports.ts";
 
-/** What a listing says about the end of a lineage. */
+/**
+ * A summary of the archived backups and latest log segments of one lineage (a cluster's data
+ * between restores or recoveries).
+ */
 export interface LineageListing {
   readonly fulls: readonly ArchivePart[];
   readonly lastSegment: ArchivePart | null;
-  /** The segments are contiguous after this entry, so a full backup must include it. */
+  /**
+   * The segments have no gaps after this log index, so restoring the latest state needs a full
+   * backup at or after it.
+   */
   readonly chainStart: LogIndex;
   /** The segments after the newest full backup. */
   readonly changes: { segments: number; bytes: number };
 }
 
-/** Lists only the groups that may continue the newest full backup. `verify` gets the segments after it. */
+/**
+ * Lists the full backups, and only those groups (folders) of segments that may follow the newest
+ * backup. `verify` is called for the segments after that backup.
+ */
 export async function listLineage(
   target: ArchiveTarget,
   folder: string,
@@ -33,7 +42,8 @@ export async function listLineage(
   const fulls = await listFulls(target, folder);
   const fullIndex = fulls.at(-1)?.index ?? Infinity;
   const groups = await listGroups(target, folder);
-  // One more, because a replaced writer may have begun a group inside its successor's.
+  // Start one group earlier: an archiver that had been superseded may have begun a group whose
+  // first index lies inside its successor's group.
   const from = Math.max(0, groups.findLastIndex((group) => group <= fullIndex) - 1);
   const changes = { segments: 0, bytes: 0 };
   let lastSegment: ArchivePart | null = null;
@@ -79,7 +89,10 @@ export async function isIntact(
   }
 }
 
-/** The header of a segment or a head. Null if the object is missing or damaged. */
+/**
+ * Reads the header of a segment, or of the head object that records where the archive ends. Null if
+ * the object is missing or damaged.
+ */
 export async function readHeader(
   target: ArchiveTarget,
   name: string,
@@ -93,7 +106,10 @@ export async function readHeader(
   }
 }
 
-/** How often the archive has seen the log fork under this origin. */
+/**
+ * The highest fork number among the archived lineages with this origin (the id that changes with
+ * each restore or recovery). The number grows whenever the cluster's log diverges from the archive.
+ */
 export async function lastFork(
   target: ArchiveTarget,
   clusterId: string,

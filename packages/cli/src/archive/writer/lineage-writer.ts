@@ -15,7 +15,10 @@ import { HEARTBEAT_MS, claimConflictError, WriterClaim, type WriterState } from 
 const RETENTION_EVERY_MS = 600_000;
 
 export interface Lineage {
-  /** The reply that has named its cluster and origin. */
+  /**
+   * The first reply from the cluster. Its cluster id and origin id identify the lineage: the
+   * cluster's data between restores or recoveries.
+   */
   readonly first: ReadEntriesReply;
   readonly name: string;
 }
@@ -29,7 +32,7 @@ export interface StopSignals {
   readonly abandon: AbortSignal;
 }
 
-/** Archives one lineage until the cluster has left it, and returns the reply that showed this. */
+/** Archives one lineage until the cluster replies from a different one, and returns that reply. */
 export async function writeLineage(
   ports: ArchiverPorts,
   lineage: Lineage,
@@ -64,7 +67,7 @@ export async function writeLineage(
       },
     );
   } finally {
-    // If this fails, the next writer only waits longer.
+    // Release the claim. If this fails, the next archiver merely waits for the claim to time out.
     await claim.renew(true).catch(() => undefined);
   }
 }
@@ -84,7 +87,8 @@ async function follow(
     log("warning", "fell behind: the cluster has compacted changes that were not archived yet");
     fulls.requireThrough(index);
   });
-  // A restart must not reset the lag. A head from a clock that was ahead says nothing about it.
+  // Restarting the archiver must not reset the reported lag, so derive it from the head object,
+  // which records where the archive ends. A head dated in the future is ignored.
   if (fulls.listedBase !== null && head !== null && head.timeMs <= first.timeMs) {
     progress.currentAtMs = clock.nowMs() - (first.timeMs - head.timeMs);
     progress.revision = head.revision;
@@ -96,7 +100,8 @@ async function follow(
   const identity = { clusterId: first.clusterId, history: name, replaces: first.replaces };
   const dependencies = { folder, identity, claim, follower, fulls, first, head };
   const runRetention = async (signal: AbortSignal): Promise<never> => {
-    // Thousands of segments take minutes to read, so the lag does not wait for this.
+    // Verifying thousands of segments takes minutes, so it runs in the background. The archive may
+    // be reported as current meanwhile.
     await retry(ports, { what: "verify the archive", signal, pauseMaxMs: 60_000 }, () =>
       fulls.recheck((segment) => isIntact(ports, segment, signal)),
     );
@@ -134,7 +139,7 @@ async function follow(
       try {
         return await follower.follow(signal);
       } finally {
-        // These may be the last entries of a cluster that is lost.
+        // Finish writing the entries already read: if the cluster is lost, they exist nowhere else.
         isEnding = true;
         await writing;
       }
@@ -142,7 +147,10 @@ async function follow(
   );
 }
 
-/** Another archiver may have seen a fork in entries that this one never read, and moved on. */
+/**
+ * Throws if the archive has a later fork of this lineage. Another archiver may have seen the log
+ * diverge, in entries that this archiver never read, and started that fork.
+ */
 async function requireLastFork(ports: ArchiverPorts, { first, name }: Lineage): Promise<void> {
   const { origin, fork } = parseLineageName(name);
   const last = await lastFork(ports.target, first.clusterId, origin);

@@ -6,9 +6,12 @@ import type { ArchiverPorts } from "./archiver-ports.ts";
 import { retry } from "./retry.ts";
 
 const POLL_MS = 250;
-/** While the target is unreachable, the follower holds at most this much, and then falls behind. */
+/**
+ * The most that is buffered while the archive's storage is unreachable. At this limit, reading
+ * pauses and falls behind the cluster.
+ */
 const PENDING_MAX_BYTES = 32 * 1024 * 1024;
-/** The memory of an entry or a batch, besides its data. */
+/** The estimated memory overhead of an entry or a batch, in addition to its data. */
 const RECORD_BYTES = 256;
 
 /** The entries of one reply. */
@@ -16,7 +19,10 @@ export interface Batch {
   readonly entries: readonly LogEntry[];
   readonly bytes: number;
   readonly followsGap: boolean;
-  /** The last entry, with the revision and the epoch of the node. */
+  /**
+   * The index and term of the last entry read. The other fields are those of `applied`, the
+   * replying node's applied position.
+   */
   readonly position: LineagePosition;
   readonly applied: LineagePosition;
   readonly timeMs: number;
@@ -25,11 +31,17 @@ export interface Batch {
   readonly stamps: StampRange | null;
   /** Whether the batch changes nothing that a restore keeps, so that writing it can wait. */
   readonly isRoutine: boolean;
-  /** When it was requested. Null if the node had later entries. */
+  /**
+   * When the batch was requested, if it reaches the node's last applied entry. Null if the node had
+   * later entries.
+   */
   readonly completeAtMs: number | null;
 }
 
-/** Whether a reply comes from the lineage that was asked for. */
+/**
+ * Whether `reply` continues the same lineage as `first`: the cluster has not been restored,
+ * recovered or replaced, and its log has not diverged.
+ */
 export function isSameLineage(reply: ReadEntriesReply, first: ReadEntriesReply): boolean {
   return reply.clusterId === first.clusterId && reply.origin === first.origin && !reply.isForked;
 }
@@ -46,13 +58,16 @@ export class LogFollower {
   #position: LineagePosition;
   #followsGap: boolean;
   /**
-   * Whether the position's revision is known to include no later entry. It includes later entries
-   * while there is a backlog. It may also do so just after a change, because a node reports the
-   * revisions of an expiry before it has finished applying that entry.
+   * Whether `#position.revision` is known to be the revision at exactly `#position.index`. It is
+   * higher while there are unread entries. It may also be higher just after a change, because a
+   * node reports the revisions of a lease expiry before it has finished applying that entry.
    */
   #isRevisionExact = false;
 
-  /** @param onGap is called with the entry after which the follower continues. */
+  /**
+   * @param onGap is called when unread entries were lost to log compaction, with the index after
+   * which reading continues.
+   */
   constructor(
     ports: ArchiverPorts,
     first: ReadEntriesReply,

@@ -9,7 +9,7 @@ import type { ArchiveProgress } from "./archiver-ports.ts";
 const CONNECTIONS_MAX = 64;
 const IDLE_MS = 10_000;
 
-/** In Prometheus's text format. */
+/** Formats the archiver's metrics in Prometheus's text format. */
 export function metricsText(progress: ArchiveProgress, nowMs: number): string {
   const lagSeconds = Math.round(nowMs - progress.currentAtMs) / 1000;
   const metrics = [

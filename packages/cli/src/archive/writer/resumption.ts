@@ -12,7 +12,7 @@ import type { ArchiverPorts } from "./archiver-ports.ts";
 import { type LineageListing, readHeader, listLineage } from "./lineage-listing.ts";
 import { isSameLineage } from "./log-follower.ts";
 
-/** Where a writer resumes after earlier writers. */
+/** Where an archiver continues an archive that earlier archivers have written. */
 export interface Resumption {
   readonly reply: ReadEntriesReply;
   readonly listing: LineageListing;
@@ -25,8 +25,9 @@ export interface Resumption {
 }
 
 /**
- * Continues after the last segment, or else after a later full backup. `seen` is the position in the
- * previous writer's claim.
+ * Finds where to continue: after the last log segment, or else after a later full backup. `seen` is
+ * the last cluster position that the previous archiver recorded. Returns `otherHistory` if the
+ * cluster was restored or recovered, or its log has diverged from the archive.
  */
 export async function findResumption(
   { source, target, log }: ArchiverPorts,
@@ -59,7 +60,11 @@ export async function findResumption(
     : { otherHistory: reply };
 }
 
-/** No archived epoch is later than the claim's, so the higher of the two revisions is in that epoch. */
+/**
+ * Combines the end of the archive with the epoch in `seen`, by which the cluster detects a diverged
+ * log. Nothing archived has a later epoch than `seen`, so the higher of the two revisions belongs
+ * to that epoch.
+ */
 function resumePosition(
   end: SegmentHeader | BackupHeader,
   seen: LineagePosition | null,

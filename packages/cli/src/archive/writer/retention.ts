@@ -1,6 +1,7 @@
 /**
- * Retention counts the time for which a lineage was kept current, on monotonic clocks. So neither a
- * wrong wall clock nor an outage can make anything expire.
+ * Deletes expired parts of the archive. The age of a lineage (a cluster's data between restores or
+ * recoveries) grows only while its archive is kept up to date, and is measured on monotonic clocks.
+ * So neither a wrong wall clock nor an outage can make anything expire.
  */
 import type { LogIndex, OriginId } from "@quorate/wire";
 import {
@@ -23,8 +24,8 @@ import { claimName, listClaims, type WriterState } from "./writer-claim.ts";
 const MARKS_PER_RETENTION = 50;
 
 /**
- * Records that the lineage has stayed current for `elapsedMs` more. Backups below `index` were
- * taken before now.
+ * Adds `elapsedMs` to the lineage's age, and periodically records a mark: the age and the archived
+ * `index`. All backups below that index were taken before the mark.
  */
 export function recordAge(
   notes: WriterState,
@@ -59,7 +60,10 @@ export interface RetainedLineage extends RetentionContext {
   readonly timeMs: number;
 }
 
-/** Deletes what no restore within the retention needs. Call only while the lineage is restorable. */
+/**
+ * Deletes everything that is not needed to restore to a time within the retention period. Call only
+ * while the current lineage is restorable.
+ */
 export async function deleteExpired(
   ports: ArchiverPorts,
   current: RetainedLineage,
@@ -75,7 +79,10 @@ export async function deleteExpired(
   }
 }
 
-/** Deletes what precedes the last intact full backup from before the retention. Writes nothing. */
+/**
+ * Finds the last intact full backup that predates the retention period, and deletes the backups and
+ * segments before it. Writes nothing, so it also works on a full disk.
+ */
 export async function deleteExpiredParts(
   ports: ArchiverPorts,
   { folder, notes, verify }: RetentionContext,
@@ -85,7 +92,7 @@ export async function deleteExpiredParts(
   const [, oldestIndex = 0] = notes.marks[lastExpiredMark(notes, retentionMs)] ?? [];
   const expired = (await listFulls(target, folder)).filter(({ index }) => index < oldestIndex);
   for (const base of expired.toReversed()) {
-    // Nothing before the oldest can be restored, so that one need not be read each time.
+    // Skip verifying the oldest backup: the segments before it cannot be restored anyway.
     if (base !== expired[0] && !(await verify(base))) continue;
     if ((await deleteBefore(ports, folder, base, signal)) > 0) {
       log("info", `deleted the expired backups and changes before revision ${base.revision}`);
@@ -99,7 +106,10 @@ function isPredecessor(name: string, { history: lineage, replaces }: RetainedLin
   return replaces.includes(other.origin) || (other.origin === own.origin && other.fork < own.fork);
 }
 
-/** A replaced lineage may live on, if its successor is only a rehearsal of a restore. */
+/**
+ * Deletes a superseded lineage, unless it was written to within the retention period. Its cluster
+ * may still be running, if the successor came from a trial restore.
+ */
 async function deleteIfEnded(
   ports: ArchiverPorts,
   folder: string,
@@ -121,8 +131,9 @@ async function deleteIfEnded(
 }
 
 /**
- * Deletes what `base` makes unnecessary, or everything, and returns the number of full backups.
- * They go first, so that after a crash no backup lacks the segments that followed it.
+ * Deletes the backups and segments before `base`, or all of them if `base` is null. Returns the
+ * number of deleted backups. Backups are deleted first, so that a crash leaves none without the
+ * segments that followed it.
  */
 async function deleteBefore(
   { target }: ArchiverPorts,
@@ -135,7 +146,8 @@ async function deleteBefore(
     signal.throwIfAborted();
     return target.delete(name);
   };
-  // By name, because `base` may have replaced a damaged backup at the same index.
+  // Compare names rather than indexes, because `base` may have replaced a damaged backup at the
+  // same index.
   const fulls = (await listFulls(target, folder)).filter(
     ({ name }) => base === null || name < base.name,
   );

@@ -9,7 +9,7 @@ const FIRST_PAUSE_MS = 100;
 const WARN_EVERY_MS = 60_000;
 
 interface RetryOptions {
-  /** Completes "cannot …". */
+  /** The action, as it appears in log messages after "cannot", such as "open the archive". */
   readonly what: string;
   readonly signal: AbortSignal;
   readonly pauseMaxMs?: number;

@@ -21,8 +21,9 @@ import { HEARTBEAT_MS, type WriterClaim } from "./writer-claim.ts";
 const SEGMENT_EVERY_MS = 1000;
 const SEGMENT_BYTES = 8 * 1024 * 1024;
 /**
- * Routine entries, which change nothing that a restore keeps, wait this long. The nodes' logs must
- * still have them if the archiver is killed.
+ * Writing routine entries, which change nothing that a restore keeps, is deferred within these
+ * limits. The limits are low enough that the nodes' logs still have the entries if the archiver is
+ * killed.
  */
 const ROUTINE_EVERY_MS = 180_000;
 const ROUTINE_ENTRIES_MAX = 2000;
@@ -34,13 +35,19 @@ export interface SegmentWriterContext {
   readonly claim: WriterClaim;
   readonly follower: LogFollower;
   readonly fulls: FullBackups;
-  /** The head that an earlier writer has left. */
+  /** The head object, which records where the archive ends, as the previous archiver left it. */
   readonly head: SegmentHeader | null;
-  /** Where the segments of earlier writers end, including lost ones, or 0. */
+  /**
+   * The last log index in the segments written by earlier archivers, including segments that were
+   * lost; 0 if there are none.
+   */
   readonly previousIndex: LogIndex;
 }
 
-/** Moves the follower's entries into segments, and keeps the head up to date. */
+/**
+ * Writes the entries that the `LogFollower` has read into segment files, and keeps the head object
+ * up to date.
+ */
 export class SegmentWriter {
   readonly #ports: ArchiverPorts;
   readonly #context: SegmentWriterContext;
@@ -81,7 +88,8 @@ export class SegmentWriter {
     const last = pending.at(-1);
     if (last === undefined || this.#position === null) return false;
     const { index } = this.#position;
-    // A log that ends before a full backup looks damaged.
+    // Do not defer entries that a full backup already covers: an archived log that ends before the
+    // backup would look damaged.
     if ((this.#context.fulls.listedBase?.index ?? 0) > index) return false;
     return (
       last.position.index - index < ROUTINE_ENTRIES_MAX &&
@@ -107,7 +115,8 @@ export class SegmentWriter {
       await this.#writeSegment({ ...header, timeMs: written.timeMs }, batches, signal);
     }
     this.#position = last.position;
-    // After a gap, a position without a segment is archived only once a full backup has it.
+    // After a gap in the log, a position that is in no segment counts as archived only once there
+    // is a full backup at that index.
     const isArchived = !first.followsGap || fulls.base?.index === header.index;
     if (written !== undefined || ((this.#isHeadDue || isLast) && isArchived)) {
       await this.#writeHead(batches, signal);
@@ -174,9 +183,10 @@ export class SegmentWriter {
     const { progress, retentionMs } = this.#ports;
     assert(completeAtMs !== null, "the batch does not reach the end of the log");
     const elapsedMs = completeAtMs - (this.#completeAtMs ?? completeAtMs);
-    // A longer interval was an outage.
+    // A longer interval means an outage, which must not count towards the retention period.
     const currentMs = Math.min(elapsedMs, 2 * HEARTBEAT_MS);
-    // An idle cluster never gets past the index of its last full backup.
+    // Retention treats backups below this index as taken before now. An idle cluster stays at the
+    // index of its last full backup, so add one to include that backup.
     const index = baseIndex === position.index ? baseIndex + 1 : position.index;
     recordAge(this.#context.claim.notes, retentionMs, currentMs, index);
     this.#completeAtMs = completeAtMs;

@@ -1,7 +1,8 @@
 /**
- * One archiver writes to a lineage: the one that has created the highest `writer/GENERATION`. It
- * rewrites that object as a heartbeat. The claim only avoids duplicate work. A writer that has lost
- * it unknowingly can add nothing but committed entries and backups, and delete only what has expired.
+ * A claim is an advisory lock on the archive of one lineage (a cluster's data between restores or
+ * recoveries). It is held by the archiver that created the highest `writer/GENERATION` object,
+ * which it rewrites as a heartbeat. The claim only avoids duplicate work: an archiver that has lost
+ * it unknowingly can add only committed entries and backups, and delete only expired data.
  */
 import type { LineagePosition } from "@quorate/wire";
 
@@ -16,11 +17,17 @@ const POLL_MS = 1000;
 
 /** What one writer of a lineage passes on to the next. */
 export interface WriterState {
-  /** The cluster's position, in an epoch no older than any that was archived. */
+  /**
+   * The last recorded position of the cluster, with which the next archiver detects a diverged log.
+   * Its epoch is at least as new as that of any archived data.
+   */
   seen: LineagePosition | null;
-  /** For how long the lineage has been kept current, by its writers' monotonic clocks. */
+  /**
+   * The total time for which the archive has been kept up to date, by the archivers' monotonic
+   * clocks. Retention is measured against it.
+   */
   ageMs: number;
-  /** The archived index at some earlier ages, oldest first. */
+  /** Earlier values of `ageMs`, each with the log index archived by then, oldest first. */
   marks: (readonly [ageMs: number, index: number])[];
 }
 
@@ -32,7 +39,7 @@ interface ClaimRecord {
 }
 
 export class WriterClaim {
-  /** Saved with each heartbeat. */
+  /** The state for the next archiver, saved with each heartbeat. */
   readonly notes: WriterState;
   readonly #ports: ArchiverPorts;
   readonly #folder: string;
@@ -78,7 +85,8 @@ export class WriterClaim {
         if (isTargetFailure(error, "unreachable")) await freeSpace(claim.notes);
         throw isTargetFailure(error, "exists") ? claimConflictError(ports, folder, null) : error;
       });
-    // The previous writer may have woken just before, and archived a later epoch.
+    // Read the old claim again: its holder may have resumed just before our takeover, and archived
+    // a later epoch.
     const final = first === null ? null : await getIfExists(target, name);
     if (final !== null) Object.assign(claim.notes, parseWriterState(final));
     await claim.renew();
@@ -96,7 +104,8 @@ export class WriterClaim {
     const renewal = this.#renewal.then(async () => {
       const attempt = { atMs: clock.nowMs(), epochNumber: this.notes.seen?.epochNumber ?? 0 };
       if (this.#stored !== null && !isReleased) {
-        // It differs if the target was emptied, replaced or reverted.
+        // The stored claim differs from our last write if the archive's storage was emptied,
+        // replaced or reverted.
         const found = await target.get(name).catch(() => null);
         if (found === null || !this.#stored.equals(found)) progress.suspectedLosses += 1;
       }
@@ -116,7 +125,8 @@ export class WriterClaim {
 
   /**
    * Call before a write, with the cluster's position when the data was read. Renews the claim if
-   * that epoch is not recorded yet, or if it may have been taken over during a pause or an outage.
+   * that position's epoch is not stored yet, or if another archiver may have taken the claim over
+   * during a pause or an outage.
    */
   async confirm(seen?: LineagePosition): Promise<void> {
     const { notes } = this;
@@ -177,7 +187,10 @@ export async function listClaims(target: ArchiveTarget, folder: string): Promise
   return generations;
 }
 
-/** Null if the claim is damaged. Its notes are then lost, which only delays retention. */
+/**
+ * Null if the claim is damaged. Its `WriterState` is then lost, which only delays the deletion of
+ * expired data.
+ */
 function parse(bytes: Uint8Array | null): ClaimRecord | null {
   try {
     const record = JSON.parse(Buffer.from(bytes ?? []).toString()) as ClaimRecord;

@@ -6,7 +6,7 @@ import type { CausalLinks } from "./event-causes.ts";
 export interface Origin extends CausalLinks {
   /** Null for an observation about the whole cluster. */
   readonly node: NodeId | null;
-  /** Terms start again in a new cluster, so facts match only within one. */
+  /** Raft terms restart in a new cluster, so causes and effects are matched only within one cluster. */
   readonly clusterId: string | null;
 }
 
@@ -17,7 +17,10 @@ export interface Occurrence {
   readonly origin: Origin | null;
 }
 
-/** How much later than its effect a recurring cause may be reported. Covers one reconnect. */
+/**
+ * For a cause that can occur repeatedly: how much later than its effect it may be reported and
+ * still be matched. Long enough for one reconnect.
+ */
 const RECENT_MS = 300;
 
 /** The causes of one occurrence. */
@@ -60,7 +63,10 @@ export function inCausalOrder<T extends Occurrence>(occurrences: readonly T[]): 
     .reverse();
 }
 
-/** Whether every fact that `one` requires is established in `all`. */
+/**
+ * Whether `all` contains a cause for every fact (such as "n3 is a candidate in term 8") that the
+ * occurrence requires.
+ */
 export function hasAllCauses({ origin }: Occurrence, all: readonly Occurrence[]): boolean {
   return (origin?.requires ?? []).every((fact) =>
     all.some((other) => other.origin?.establishes?.includes(fact) === true),
@@ -99,7 +105,7 @@ function findCauses<T extends Occurrence>(occurrences: readonly T[]): Map<T, Cau
   return causes;
 }
 
-/** At most one of `candidates`. */
+/** The candidate closest in time, as a one-element array. Empty if none is within `RECENT_MS`. */
 function closestTo<T extends Occurrence>({ atMs }: T, candidates: readonly T[]): T[] {
   const distanceOf = (other: T): number => Math.abs(other.atMs - atMs);
   return candidates

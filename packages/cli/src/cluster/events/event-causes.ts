@@ -10,7 +10,10 @@ export interface CausalLinks {
   readonly establishes?: readonly string[];
   /** Facts without which the event cannot happen. The first event that establishes one is a cause. */
   readonly requires?: readonly string[];
-  /** Facts that several nodes may establish, when the event does not say which one it heard from. */
+  /**
+   * Facts that several nodes may establish, where the event does not say which of those nodes
+   * caused it.
+   */
   readonly mayFollow?: readonly string[];
   /** Facts that recur within a term. The occurrence closest in time is taken for the cause. */
   readonly followsRecent?: readonly string[];
@@ -23,7 +26,10 @@ export const OBSERVED = {
   rebuilt: "rebuilt",
 } as const;
 
-/** The links of an event of `node`. A missing detail, as from an older release, matches nothing. */
+/**
+ * The causal links of an event on `node`. If the event lacks a detail, as one from an older release
+ * may, the resulting fact matches no other event.
+ */
 export function causalLinks(node: NodeId, event: NodeEvent): CausalLinks {
   return electionLinks(node, event) ?? replicationLinks(node, event) ?? processLinks(node, event);
 }
@@ -72,7 +78,8 @@ function followerLinks(node: NodeId, { kind, details }: NodeEvent): CausalLinks 
   const { term, leaderId } = details;
   const followsRecent = [OBSERVED.rejoined(node)];
   if (typeof leaderId === "string") return { requires: [`leader ${term}`], followsRecent };
-  // Older releases do not say whether it was the leader that ended a campaign or a leadership.
+  // Older releases omit `leaderId`, so a message from the new leader is only a possible cause of
+  // the role change.
   const leader = leaderId === undefined && kind !== "termChanged" ? [`leader ${term}`] : [];
   return { mayFollow: [`term ${term}`, `outdated ${node} ${term}`, ...leader], followsRecent };
 }

@@ -1,7 +1,7 @@
 import type { NodeEvent } from "@quorate/wire";
 import type { QuorateClient } from "@quorate/client/lib";
 
-/** The most that a node sends in one message. */
+/** The maximum number of events that a node sends in one message. */
 const EVENTS_MAX = 256;
 
 /** The recent events of the node at `address`, oldest first. Empty if it does not reply. */
@@ -11,7 +11,8 @@ export async function pastEvents(
 ): Promise<readonly NodeEvent[]> {
   const { promise, resolve } = Promise.withResolvers<readonly NodeEvent[]>();
   const ignore = (): void => undefined;
-  // A node sends its backlog before any delta or tick, so these mean that it has no past events.
+  // A node sends its past events before any status delta or tick, so receiving one of those first
+  // means that it has none.
   const resolveEmpty = (): void => resolve([]);
   const subscription = client.subscribe(
     address,

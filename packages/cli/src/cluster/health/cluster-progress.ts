@@ -8,7 +8,8 @@ import { isReduced, leaderStatus, statusOf } from "./node-health.ts";
  * behind the cluster's (Raft §5.4.2).
  */
 export function hasCommittedInItsTerm(status: NodeStatus): boolean {
-  // A user without the monitor role cannot see this, and would otherwise wait forever.
+  // A user without the monitor role cannot see the log's terms. Assume true, or callers would wait
+  // forever.
   if (isReduced(status)) return true;
   const { currentTerm, commitIndex, lastLogIndex, logTail } = status;
   const newestRun = logTail.at(-1);
@@ -22,7 +23,10 @@ function isFollowing(node: NodeReport, leader: NodeReport): boolean {
   return node.leaderId === leader.id && node.health !== "lagging";
 }
 
-/** Whether these nodes reply, and all members that reply follow the leader, if there can be one. */
+/**
+ * Whether the nodes in `ids` reply, and all replying members follow the leader. If the cluster has
+ * no quorum, no leader is required.
+ */
 export function haveRejoined(
   { nodes, leader, health, brokenLinks }: ClusterReport,
   ids: readonly NodeId[],

@@ -109,7 +109,7 @@ function countVoters(
   return { counts, minority: new Set(small.flat()) };
 }
 
-/** Nodes that reply, and are neither stuck nor lagging. */
+/** The nodes that reply, can vote and store entries, and are not lagging. */
 export function workingIds({ nodes, lagging }: Pick<ClusterReport, "nodes" | "lagging">): NodeId[] {
   return nodes
     .filter((node) => node.role !== null && !isStuck(node) && !lagging.includes(node.id))
@@ -150,7 +150,8 @@ export function reportCluster(
   const lagging = knownLagging ?? laggingVoters(leader);
   const facts = { leader, highestCommit, cuts, minority, lagging };
   const reported = known.map((node) => markIfLeftOut(reportNode(node, facts), leader));
-  // With a wrong address, a member that looks lost or refused may be sound.
+  // If nodes of several clusters replied, an address is wrong. A member that appears lost or
+  // rejected may then be healthy, so advise neither recovery nor replacement.
   const isMixed = mixed.mixedClusters !== undefined;
   const isLost = !isMixed && leader === null && isQuorumLost(groups, reported);
   const adjustedNodes = reported.map((node) => ({

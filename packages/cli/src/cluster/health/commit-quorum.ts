@@ -7,7 +7,10 @@ import { safeLosses, votingGroups } from "./safe-losses.ts";
 
 type QuorumInputs = Pick<ClusterReport, "members" | "nodes" | "cuts" | "lagging">;
 
-/** Such a node reports a full disk, but still stores small entries. */
+/**
+ * Whether the node lacks disk space only for its next snapshot. It reports a full disk, but still
+ * stores small entries.
+ */
 export function lacksOnlySnapshotSpace(node: NodeReport): boolean {
   return node.health === "disk full" && statusOf(node)?.storageShortage === NO_SNAPSHOT_ROOM;
 }

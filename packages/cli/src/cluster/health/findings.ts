@@ -47,11 +47,14 @@ export interface Cause {
 interface Finding {
   /** Why the cluster is not healthy: short, and without final punctuation. */
   readonly reasons?: readonly string[];
-  /** How it endangers the quorum. */
+  /** How the problem endangers the quorum. */
   readonly cause?: Cause & { readonly code: keyof typeof CAUSE_RANKS };
 }
 
-/** The order of causes. A recovery is last, because bringing the members back loses nothing. */
+/**
+ * The order in which causes are listed. `quorumLost`, which advises a recovery, is last: bringing
+ * the members back is preferable, because it loses no data.
+ */
 const CAUSE_RANKS = {
   mixedClusters: 0,
   filesLost: 2,
@@ -80,7 +83,10 @@ export function unhealthyReasons(facts: Facts): string[] {
   return [...findFaults(facts), ...snapshots, ...fullStore(facts), ...diskSpaceAdvice(facts)];
 }
 
-/** The reasons that make a restart unsafe. A warning must not block maintenance. */
+/**
+ * The problems that make restarting a node unsafe. Warnings are left out, because they must not
+ * block maintenance.
+ */
 export function findFaults(facts: Facts): string[] {
   return collectFindings(facts).flatMap(({ reasons = [] }) => reasons);
 }
@@ -101,10 +107,11 @@ export function statusesIn({ nodes }: Facts): NodeStatus[] {
   return nodes.flatMap((node) => statusOf(node) ?? []).filter(({ retired }) => !retired);
 }
 
-/** In the order of their reasons. */
+/** All findings, in the order in which `quorate status` lists them. */
 function collectFindings(facts: Facts): Finding[] {
   const members = memberNodes(facts);
-  // A non-member does not affect health, unless it could serve clients from other data.
+  // Problems of non-members do not affect health. The exception, in `formerMembers`, is a node that
+  // could serve clients from outdated data.
   const perNode = (find: (node: NodeReport) => Finding | Finding[]): Finding[] =>
     facts.nodes.flatMap((node) =>
       [find(node)].flat().map((one) => (members.includes(node) ? one : { ...one, reasons: [] })),
@@ -155,7 +162,8 @@ function missingNodes(all: readonly NodeReport[], { members, up, size, quorum }:
   const nodes = all.filter((node) => statusOf(node) === null);
   if (nodes.length === 0) return [];
   const commands = repairCommands(nodes);
-  // An application's slow commands can keep a node from replying for the whole replay.
+  // While a node replays its log, the slow commands of an embedded application can keep it from
+  // replying.
   const replayHint = nodes.some(({ health }) => health === "silent")
     ? "if a silent node's log says that it is replaying entries, wait; otherwise "
     : "";
@@ -208,7 +216,10 @@ function findNodeProblem(node: NodeReport): Finding {
   }
 }
 
-/** One cause for all disks with the same trouble, including those of refused nodes. */
+/**
+ * Reports full or stalled disks, grouping nodes with the same problem into one cause. Includes
+ * nodes that their peers reject.
+ */
 function stuckDisks(facts: Facts): Finding[] {
   const stuck = statusesIn(facts).filter(
     ({ storageState, storageLoss = null }) => storageState !== "ok" && storageLoss === null,
@@ -297,7 +308,10 @@ function isCut({ cuts }: Facts, from: NodeId, to: NodeId): boolean {
   return cuts.some((cut) => cut.from === from && cut.to === to);
 }
 
-/** Running nodes without a connection. Only those between working voters affect health. */
+/**
+ * Reports missing connections between running nodes. Only connections between working voters affect
+ * health.
+ */
 function brokenLinks(facts: Facts): Finding[] {
   const settled = statusesIn(facts)
     .filter(({ uptimeMs, exclusion = null }) => uptimeMs > CONNECT_GRACE_MS && exclusion === null)
@@ -344,7 +358,7 @@ function cutLinks(facts: Facts): Finding[] {
 function weakLinks(nodes: readonly NodeReport[]): Finding {
   const weak = nodes.filter((node) => {
     const { faults = [], aimedFaults = [] } = statusOf(node) ?? {};
-    // Faults in `aimedFaults` are listed individually.
+    // Skip link faults in `aimedFaults`, which `injectedFaults` lists individually.
     return (
       faults.some(({ dropRate }) => dropRate < 1) &&
       !aimedFaults.some(({ kind }) => kind === "link")
@@ -356,7 +370,10 @@ function weakLinks(nodes: readonly NodeReport[]): Finding {
   };
 }
 
-/** A fault that has led to a partition or a stuck disk already has that as its cause. */
+/**
+ * Reports a node's injected faults. One that has led to a partition or to a full or stalled disk
+ * gets no `cause`, because that effect is already reported as a cause.
+ */
 function injectedFaults(node: NodeReport): Finding[] {
   const { aimedFaults = [], storageState } = statusOf(node) ?? {};
   return aimedFaults.map((fault) => {
@@ -416,7 +433,10 @@ function diskSpaceAdvice(facts: Facts): string[] {
   return full.length === 0 ? [] : [`Free disk space${shrinkAdvice(full, facts)}`];
 }
 
-/** Deletes and compactions must be committed, and help only a node that needs a smaller snapshot. */
+/**
+ * The advice to delete keys or compact, or "" if that cannot help. Both need a quorum to commit,
+ * and help only a node that lacks space for its snapshot.
+ */
 function shrinkAdvice(full: readonly NodeReport[], facts: Facts): string {
   const leader = leaderStatus(facts);
   if (leader === null || !hasCommitQuorum(facts) || !full.some(lacksOnlySnapshotSpace)) return "";

@@ -6,8 +6,8 @@ import { type NodeObservation, statusOf } from "./node-health.ts";
 /** A cluster's members, and the observation of each node. */
 export interface IdentifiedNodes {
   /**
-   * According to the leader with the highest term or, without a leader, the node with the highest
-   * term.
+   * The member list according to the leader with the highest term or, without a leader, the node
+   * with the highest term.
    */
   readonly members: readonly MemberStatus[];
   /** The queried nodes and all members, each once, sorted by id. */
@@ -56,7 +56,10 @@ export function identifyNodes(observations: readonly NodeObservation[]): Identif
   };
 }
 
-/** A node without data refuses every peer, which says nothing about that peer. */
+/**
+ * Ignores connection refusals by nodes without data. Such a node refuses every peer, so its refusal
+ * does not indicate a problem with `node`.
+ */
 function withoutRefusalsBy(
   emptyNodeIds: readonly NodeId[],
   node: NodeObservation,
@@ -84,7 +87,8 @@ export function repliesOf(observations: readonly NodeObservation[]): Reply[] {
  */
 function groupByCluster(observations: readonly NodeObservation[]): Reply[][] {
   const replies = repliesOf(observations);
-  // A discovered member has its name as its id, and a given endpoint its address.
+  // For an endpoint given by the user, `id` is its address. A discovered member has its node id
+  // there.
   const countGivenEndpoints = (group: typeof replies): number =>
     group.filter(({ node }) => node.id === node.address).length;
   return distinctClusters(replies).toSorted((a, b) =>
@@ -103,8 +107,8 @@ function asForeign(node: NodeObservation, ownId: string | undefined): NodeObserv
 }
 
 /**
- * Nodes from before a restore or recovery do not count, although they may be the majority, and have a
- * leader and a higher term.
+ * Marks nodes with data from before a restore or recovery as unreachable. They must not count, even
+ * if they are the majority and have a leader and a higher term.
  */
 function withoutPredecessors(nodes: readonly NodeObservation[]): NodeObservation[] {
   const statuses = nodes.flatMap((node) => statusOf(node) ?? []);
@@ -129,8 +133,8 @@ function newestMembers(nodes: readonly NodeObservation[]): readonly MemberStatus
 }
 
 /**
- * Ranks observations of one node, highest first: its own reply, the reply of an excluded copy of
- * it, the state of its local process.
+ * Ranks observations with the same node id, highest first: a reply from the node, a reply from a
+ * process with that id that its peers have banned, and the state of the local process.
  */
 function observationRank(node: NodeObservation): number {
   const status = statusOf(node);

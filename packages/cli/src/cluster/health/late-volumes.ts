@@ -1,4 +1,7 @@
-/* What a report says about hosts that have started without their volume, or got it back too late. */
+/*
+ * Reports on hosts that started before their data volume was mounted. Such a host looks empty, and
+ * may have rejoined as a new member by the time the volume with its old data appears.
+ */
 import { type MemberStatus, nameOfMember, type NodeId } from "@quorate/wire";
 
 import { statusOf } from "./node-health.ts";
@@ -15,7 +18,10 @@ function successorOf(node: NodeReport, members: readonly MemberStatus[]): NodeId
   return node.health === "retired" ? (members.find(isSuccessor)?.id ?? null) : null;
 }
 
-/** Adds a note to a provisional voter, and to a node that runs on its predecessor's data. */
+/**
+ * Adds a note to a node that runs on the data of a member that has since been replaced, and to a
+ * provisional voter (an automatic replacement that no operator has confirmed).
+ */
 export function withVolumeNote(
   node: NodeReport,
   members: readonly MemberStatus[],
@@ -23,11 +29,13 @@ export function withVolumeNote(
 ): NodeReport {
   const successor = successorOf(node, members);
   if (successor !== null) {
-    // Without a quorum an empty node cannot join, and a recovery may need the data.
+    // Advise emptying the directory only if there is a leader: without a quorum an empty node
+    // cannot join, and a recovery may need the data.
     const remedy = hasLeader
       ? "if it is the right one, stop the node, empty its data directory, and start it again"
       : `start the node on the disk that has the data of ${successor}, so that it votes again`;
-    // Either disk may be the older one: the volume, or the root disk under it.
+    // The outdated data may be on the volume, or on the root disk beneath its mount point, so the
+    // note does not say which disk is right.
     const note = `runs on old data of ${node.id}, which ${successor} replaced. Check which disk is mounted: ${remedy}`;
     return { ...node, note };
   }
@@ -62,7 +70,10 @@ export function lateVolumeCauses({
   });
 }
 
-/** A host on the wrong disk looks like a lost member. Null for a local cluster, which has no mounts. */
+/**
+ * The advice to check the mounts, because a host that runs on the wrong disk looks like a lost
+ * member. Null for a local cluster, which has no mounts.
+ */
 export function mountAdvice(nodes: readonly NodeReport[]): string | null {
   return nodes.some(({ localState }) => localState !== null)
     ? null

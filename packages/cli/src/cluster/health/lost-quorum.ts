@@ -5,7 +5,10 @@ import { statusOf } from "./node-health.ts";
 import type { NodeReport } from "./report-types.ts";
 import { safeLosses } from "./safe-losses.ts";
 
-/** Whether the node takes part now, or a command on this machine can bring it back with its data. */
+/**
+ * Whether the node is participating in the cluster, or a command on this machine can bring it back
+ * with its data.
+ */
 function isRecoverable(node: NodeReport): boolean {
   const { health, role, localState } = node;
   if (health === "refused") return !hasWrongData(node);
@@ -23,7 +26,7 @@ export function isQuorumLost(
   groups: readonly (readonly NodeId[])[],
   nodes: readonly NodeReport[],
 ): boolean {
-  // If nothing answers, the addresses or the credentials are the likelier cause.
+  // If no node answers, wrong addresses or credentials are more likely than a lost quorum.
   if (nodes.every(({ role, health }) => role === null && health !== "lost data")) return false;
   const available = nodes.filter(isRecoverable).map(({ id }) => id);
   return safeLosses(groups, available) < 0;
@@ -42,12 +45,15 @@ export function withoutReplaceAdvice(node: NodeReport, isMixed: boolean): NodeRe
   return mayAdviseReplace ? { ...node, note: withoutRemedy(node.note) } : node;
 }
 
-/** A status gives a refusal as `message; remedy`. */
+/** Strips the advice from a connection refusal, which a node's status formats as `message; remedy`. */
 export function withoutRemedy(refusal: string): string {
   return refusal.split("; ", 1).join("");
 }
 
-/** A lost member stays in a local cluster's list after a recovery, but can be neither started nor replaced. */
+/**
+ * Marks a local node that a recovery has dropped from the membership. It is still in the local
+ * cluster's node list, but can be neither started nor replaced, only removed.
+ */
 export function markIfLeftOut(node: NodeReport, leader: NodeStatus | null): NodeReport {
   const isDown = node.localState === "down" && node.health !== "replaced";
   if (!isDown || node.memberRole !== null || (leader?.replaces ?? []).length === 0) return node;

@@ -18,10 +18,11 @@ export interface ReportedMember {
   readonly role: MemberRole;
   readonly isLeader: boolean;
   readonly provisional?: true;
-  /** Null if it was not queried, or is not known by this id. */
+  /** Null if the member was not queried, or no node in the report has this id. */
   readonly health: NodeHealth | null;
   /**
-   * The reporting node's view of it. Null for that node itself, or if that node is not the leader.
+   * The member's replication status as the reporting node sees it. Null for the reporting node
+   * itself, or if that node is not the leader.
    */
   readonly peer: PeerStatus | null;
   readonly note: string;

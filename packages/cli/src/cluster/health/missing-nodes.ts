@@ -37,7 +37,8 @@ export function describeMissing(nodes: readonly NodeReport[]): string | null {
 
 /** Commands that restore down or paused nodes, and remove injected faults. */
 export function repairCommands(nodes: readonly NodeReport[]): string[] {
-  // Lost members that were started now could form a quorum of the lineage that is being replaced.
+  // During a recovery, advise only finishing it. If the lost members were started now, they could
+  // form a quorum of the old cluster that the recovery is replacing.
   if (isRecovering(nodes)) return ["quorate recover"];
   const local = nodes.filter((node) => node.localState !== null && node.isLeftOut !== true);
   const down = local.filter((node) => node.health === "down").map((node) => node.id);
@@ -56,7 +57,10 @@ export function repairCommands(nodes: readonly NodeReport[]): string[] {
   ];
 }
 
-/** Whether `quorate recover` has sealed a node, and has not finished. */
+/**
+ * Whether `quorate recover` has sealed a node (taken it out of the old cluster), and has not
+ * finished.
+ */
 export function isRecovering(nodes: readonly NodeReport[]): boolean {
   return nodes.some(({ waiting }) => waiting?.isSealed === true);
 }

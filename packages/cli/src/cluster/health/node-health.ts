@@ -35,15 +35,18 @@ export interface NodeObservation {
   readonly answer: NodeAnswer;
   /** Null if the node is not part of a local cluster. */
   readonly localState: LocalNodeState | null;
-  /** Whether it has run before and its local data has since been deleted. */
+  /** Whether the node has run before and its local data has since been deleted. */
   readonly dataLost: boolean;
   /** Its startup progress until it listens; null or absent if it has reported none. */
   readonly starting?: StartProgress | null;
-  /** Present if it replies, but has no data. It is no member then, so `answer` has no status. */
+  /**
+   * Present if the node replies, but has no data. It is then not a member, so `answer` has no
+   * status.
+   */
   readonly waiting?: WaitingStatus;
   /**
-   * Present if its data is from before a restore or recovery: whether it is still running. It is no
-   * member then, so `answer` has no status.
+   * Present if the node's data is from before a restore or recovery, and says whether it is still
+   * running. It is then not a member, so `answer` has no status.
    */
   readonly replaced?: "running" | "stopped";
   /** The data directory of a local node whose last start failed. */
@@ -51,16 +54,16 @@ export interface NodeObservation {
 }
 
 /**
- * The values that are not self-explanatory:
- *
+ * A node's health. The values that are not self-explanatory:
  * - `starting`: its process is running, but still loading its data.
  * - `waiting`: it has no data, and waits for `quorate init` or to be admitted.
- * - `minority`: cut links leave it on a side without a majority, or it leads but hears from none.
+ * - `minority`: cut links leave it on a side without a majority, or it is a leader that does not
+ * hear from a majority.
  * - `stale leader`: it acts as leader, but a leader of a higher term exists.
  * - `retired`: it knows that it was removed from the cluster.
- * - `refused`: its peers reject it, because its data is not what it was.
+ * - `refused`: its peers reject it, because its data directory is not the one they knew.
  * - `lost data`: it has run before and its data is gone, so it cannot rejoin under its id.
- * - `lost files`: it is running, but its files were deleted or replaced under it.
+ * - `lost files`: its files were deleted or replaced while it was running.
  * - `replaced`: its data is from before a restore or recovery of the cluster.
  * - `lagging`: a voter that follows the leader, but is not keeping up with its log.
  */
@@ -100,14 +103,17 @@ export function leaderStatus({ leader }: { leader: NodeObservation | null }): No
 }
 
 /**
- * Whether the node has left out all but its role, term, applied index and members, because the user
- * lacks the role monitor. The other fields are then empty or zero.
+ * Whether the status is redacted because the user lacks the `monitor` role. It then has only the
+ * node's Raft role, term, applied index and members. The other fields are empty or zero.
  */
 export function isReduced({ dataDirectory, pid }: NodeStatus): boolean {
   return dataDirectory === "" && pid === 0;
 }
 
-/** How far a restarted node is with the replay that precedes its connections to peers, or null. */
+/**
+ * Describes the progress of a restarted node in replaying its log, which it does before connecting
+ * to its peers. Null if it is not replaying.
+ */
 export function describeReplay(status: NodeStatus | null): string | null {
   if (status === null || status.leaderId !== null) return null;
   const remaining = status.commitIndex - status.lastApplied;
@@ -120,14 +126,18 @@ export function relayEndpoint({ answer }: NodeObservation): string | null {
   return answer.kind === "answered" ? (answer.via ?? null) : null;
 }
 
-/** Whether the node reports an injected link fault, disk fault or gate. */
+/**
+ * Whether the node reports an injected link fault, disk fault or gate (a rule that holds or drops
+ * matching messages, or crashes on one).
+ */
 export function hasInjectedFaults(node: NodeObservation): boolean {
   return (statusOf(node)?.aimedFaults ?? []).length > 0;
 }
 
 /**
- * Why its peers refuse this node, with the remedy; null if they do not. Both ends of a connection
- * report a refusal, so the leader and its followers are never taken for the refused end.
+ * Why its peers refuse this node, with the remedy; null if they do not. Both ends of a refused
+ * connection report the refusal, so the leader and its followers are assumed to be the refusing
+ * side.
  */
 function refusalReason(node: NodeObservation, leader: NodeStatus | null): string | null {
   const status = statusOf(node);
@@ -158,8 +168,8 @@ export function healthOf(node: NodeObservation, leader: NodeStatus | null): Node
 }
 
 /**
- * In a cluster that runs in slow motion, a leader without contact to a majority does not step down,
- * but reports no leader.
+ * Whether a leader has lost contact with the majority. In a slow-motion cluster (one with stretched
+ * timeouts), such a leader does not step down, but reports a null `leaderId`.
  */
 export function isCutOffLeader(status: NodeStatus): boolean {
   return status.role === "leader" && status.leaderId === null && !isReduced(status);

@@ -5,9 +5,8 @@ import { statusOf } from "./node-health.ts";
 import type { ClusterReport } from "./report-types.ts";
 
 /**
- * The changes of membership that the nodes make by themselves, and that have not begun yet: hosts that
- * are about to join, and members that have moved. Until then the cluster looks healthy without them.
- *
+ * Describes automatic membership changes that are expected but have not begun: hosts that are about
+ * to join, and members that have moved to a new address. The health report does not show these.
  * @param replies whether a node replies to this command at an address.
  */
 export function pendingHosts(
@@ -19,7 +18,8 @@ export function pendingHosts(
   const moved = members.flatMap(({ id, address }) => {
     const node = nodes.find((each) => each.id === id);
     const own = node === undefined ? undefined : statusOf(node)?.address;
-    // The leader keeps an address that works, such as a name or a proxy.
+    // No change is pending if the registered address still works, as a DNS name or a proxy may: the
+    // leader then keeps it.
     if (own === undefined || own === address || replies(address)) return [];
     // Another node may report the move before this command has connected to the new address.
     const hasMoved = replies(own) || target.endpoints.includes(own);

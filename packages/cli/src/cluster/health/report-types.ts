@@ -49,7 +49,10 @@ export type ClusterHealth =
 export interface ClusterReport {
   readonly clusterId: ClusterId | null;
   readonly health: ClusterHealth;
-  /** Present if nodes of several clusters have replied. It names them, and the one that is reported. */
+  /**
+   * Present if nodes of several clusters have replied: a message that names those clusters, and
+   * says which one this report describes.
+   */
   readonly mixedClusters?: string;
   /** A description of each fault, worst first. Empty if the cluster is healthy. */
   readonly reasons: readonly string[];
@@ -90,8 +93,8 @@ export interface ClusterReport {
    */
   readonly lossesSafe: number;
   /**
-   * A quorum needs members that have lost their data, or that are missing and cannot be started from
-   * here. If they never return, only `quorate recover` helps.
+   * Whether a quorum needs members that have lost their data, or that are missing and cannot be
+   * started from this machine. If they never return, only `quorate recover` helps.
    */
   readonly isQuorumLost: boolean;
 }

@@ -12,8 +12,8 @@ import type { ClusterReport } from "./report-types.ts";
  */
 export class RestartCheck {
   /**
-   * The commit index when the last fault ended. Under load the members never show the same index at
-   * the same moment, so they must reach a fixed one.
+   * The index that every member must reach: the commit index when the last fault ended. It is
+   * fixed, because under load the members never show the same index at the same moment.
    */
   #target: LogIndex | null = null;
 
@@ -51,8 +51,9 @@ function pendingLeaderWork(leader: NodeStatus): string[] {
 }
 
 /**
- * A report ignores the missing connections of a node that has just started. They count here,
- * because the leader may be restarted next, and then the other voters need them at once.
+ * Lists missing connections between voters. Unlike the health report, this includes nodes that have
+ * just started: the leader may be restarted next, and the other voters then need these connections
+ * for the election.
  */
 function missingVoterLinks(members: readonly NodeStatus[], leader: NodeStatus): string[] {
   const voters = new Set(leader.members.filter(({ voter }) => voter).map(({ id }) => id));

@@ -16,7 +16,7 @@ export interface SecurityWarning {
   readonly remedy: string;
 }
 
-/** How well the cluster is protected, which is as well as its weakest node. */
+/** The cluster's security settings, as determined by its least protected node. */
 export interface SecurityReport {
   readonly mode: SecurityStatus["mode"];
   readonly isAuthEnabled: boolean;
@@ -35,7 +35,7 @@ export function reportSecurity({ nodes }: ClusterReport, nowMs: number): Securit
   const known = statuses.flatMap(({ nodeId: id, security }) =>
     security === null || security === undefined ? [] : { ...security, id },
   );
-  // A reduced status implies authentication, which requires TLS.
+  // Nodes hide parts of their status only if authentication is on, which in turn requires TLS.
   if (statuses.some(isReduced)) {
     return { mode: "required", isAuthEnabled: true, isReduced: true, warnings: [] };
   }

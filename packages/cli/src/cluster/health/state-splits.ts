@@ -3,14 +3,16 @@ import type { NodeReport } from "./report-types.ts";
 import { statusOf } from "./node-health.ts";
 
 /**
- * Two or more groups of members whose states differ. A member whose state is unknown is in none.
+ * Two or more groups of members, where each group has a different state machine state. A member
+ * whose state is unknown is in no group.
  */
 type Split = readonly (readonly NodeReport[])[];
 
 /**
- * Finds members whose states differ. In a busy cluster their alarms show it. An idle cluster runs
- * no checks, so an alarm may be missing or out of date; but its members have all applied the same
- * entry, so their hashes can be compared.
+ * Finds members whose states have diverged. In a busy cluster, members periodically compare their
+ * state hash with the leader's, and raise an alarm on a mismatch. An idle cluster runs no such
+ * checks, so an alarm may be missing or out of date; but its members have all applied the same
+ * entry, so their hashes can be compared directly.
  */
 export function stateSplits(members: readonly NodeReport[]): Split[] {
   const comparable = Map.groupBy(members, comparisonKey);
@@ -32,8 +34,8 @@ export function stateSplits(members: readonly NodeReport[]): Split[] {
 }
 
 /**
- * A member with another `hashVersion` skips the state checks. So the absence of an alarm proves
- * nothing, and an alarm is out of date.
+ * A member whose `hashVersion` differs from the leader's skips the hash checks. So the absence of
+ * an alarm proves nothing, and any alarm that it has is out of date.
  */
 function skipsChecks(node: NodeReport, leader: NodeReport): boolean {
   const [own, leaders] = [statusOf(node), statusOf(leader)];

@@ -24,9 +24,9 @@ export function knowsLeader({
 }
 
 /**
- * The status at `endpoint`. Through a balancer, it reconnects until a node satisfies `isWanted`, or
- * settles for another. A balancer without health checks also picks dead nodes, so a connection that
- * is accepted and then fails is retried while `mayRetry` holds.
+ * Requests the status at `endpoint`. Through a balancer, it reconnects until a node satisfies
+ * `isWanted`, and returns the last status if none does. A balancer without health checks also picks
+ * dead nodes, so a connection that is accepted and then fails is retried while `mayRetry` holds.
  */
 export async function findMatchingStatus(
   client: Pick<QuorateClient, "status">,
@@ -61,8 +61,9 @@ export function describeRelayFailure(relay: NodeStatus, member: NodeId | null): 
 }
 
 /**
- * For a client that reaches no member at its own address. Its failed connections say nothing about
- * the members, so they are replaced by what the node behind the balancer knows.
+ * Adjusts the observations of a client that can reach the members only through a balancer. Its
+ * direct connection errors say nothing about the members, so each error is replaced by what the
+ * node behind the balancer knows about that member.
  */
 export function seenThroughBalancer(nodes: readonly NodeObservation[]): NodeObservation[] {
   const entry = nodes.find(
@@ -96,8 +97,7 @@ export function balancerOf(node: NodeObservation): string | null {
 }
 
 /**
- * Makes the client's connection to `address` lead to the node `id`.
- *
+ * Reconnects to `address` until the balancer routes the connection to the node `id`.
  * @throws RequestError if a balancer keeps picking other nodes, or none replies.
  */
 export async function connectToNode(
@@ -112,8 +112,8 @@ export async function connectToNode(
 }
 
 /**
- * The address for the next request to this node. A balancer's connection is first made to lead to it.
- *
+ * Returns the address for the next request to this node. If that is a balancer, first reconnects
+ * until the balancer picks the node.
  * @throws RequestError if a balancer keeps picking other nodes.
  */
 export async function routeToNode(

@@ -18,7 +18,7 @@ import {
 import type { Target } from "../target.ts";
 
 const RECONNECT_MS = 50;
-/** A refused login costs the node a password hash. */
+/** Reconnect more slowly after a refused login, because each attempt makes the node hash a password. */
 const DENIED_RECONNECT_MS = 1_000;
 const POLL_MS = 200;
 const CONNECT_TIMEOUT_MS = 1_000;
@@ -165,7 +165,8 @@ export class ClusterMonitor {
 
   #record(address: string, answer: NodeAnswer): void {
     this.#answers.set(address, answer);
-    // A polled or forwarded status may list members that no stream does.
+    // A polled or forwarded status may list members that the subscriber has not discovered, so
+    // subscribe to them too.
     const members = answer.kind === "answered" ? answer.status.members : [];
     for (const member of members) this.#subscriber.follow(member.address, member.id);
     this.#pendingNotification ??= setImmediate(() => {
@@ -184,7 +185,7 @@ export class ClusterMonitor {
     return denial === null ? RECONNECT_MS : DENIED_RECONNECT_MS;
   }
 
-  /** A stream needs the role monitor, but every user may ask for a status. */
+  /** Polls as a fallback: subscribing needs the `monitor` role, but every user may request a status. */
   async #poll(address: string): Promise<void> {
     const answer = await this.#client
       .status(address)

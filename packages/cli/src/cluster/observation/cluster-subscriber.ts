@@ -3,7 +3,7 @@ import type { Subscription } from "@quorate/client/lib";
 
 import { followNode, type FollowOptions, type MemberHandlers } from "./follow-member.ts";
 
-/** What a node has sent. Recordings store these. */
+/** A message from a node's status stream. These are also stored in the dashboard's recordings. */
 export type NodeUpdate =
   /** `via`: the endpoint that fetched the status, because the node is not directly reachable. */
   | { readonly kind: "state"; readonly status: NodeStatus; readonly via?: string }
@@ -19,13 +19,16 @@ interface SubscriberOptions extends Pick<FollowOptions, "client" | "endpoints"> 
   readonly eventBacklogMax?: number;
   readonly onUpdate: (address: string, update: NodeUpdate) => void;
   /**
-   * Returns the delay in ms before the next attempt, or null for none. `failures` counts the earlier
-   * ones since the last status.
+   * Returns the delay in ms before reconnecting, or null to give up. `failures` counts the earlier
+   * disconnects since the last full status was received.
    */
   readonly onDisconnect: (address: string, error: Error, failures: number) => number | null;
-  /** Called whenever an address is named, even if it is already followed. */
+  /** Called on every call of `follow`, even if the address is already followed. */
   readonly onFollow?: (address: string, member: NodeId | null) => void;
-  /** The node at `address`, which the user may have typed, also replies at its member address. */
+  /**
+   * Called when `address`, which the user may have typed, turns out to be an alias: the same node
+   * also replies at its address in the member list.
+   */
   readonly onDuplicate?: (address: string) => void;
 }
 
@@ -35,10 +38,10 @@ interface Stream {
   failures: number;
   subscription?: Pick<Subscription, "cancel">;
   retry?: NodeJS.Timeout;
-  /** The node that last replied here. */
+  /** The node that last replied at this address. */
   nodeId?: NodeId;
   members?: NodeStatus["members"];
-  /** The last event received from its process. */
+  /** Where to resume after a reconnect: the node's process, and the last event received from it. */
   resume?: { readonly bootId: string; sequence: number };
   isBacklogNext?: boolean;
 }

@@ -13,7 +13,10 @@ import { knowsLeader, mayBeBalancer } from "./balanced-endpoint.ts";
 const DIRECT_HEAD_START_MS = 200;
 const POLL_INTERVAL_MS = 200;
 const DIRECT_RETRY_MS = 1000;
-/** Longer than an election. */
+/**
+ * How long a node behind a load balancer may be without a leader before we reconnect to get another
+ * node. Longer than an election.
+ */
 const LEADERLESS_MAX_MS = 1000;
 
 /** A member's status, fetched by the node at the endpoint `via`. */
@@ -77,7 +80,10 @@ export function followNode(
     : new MemberSubscription({ ...options, member }, handlers);
 }
 
-/** If a load balancer has picked a node without a leader, the stream ends so that it can pick another. */
+/**
+ * Subscribes at an endpoint that the user gave. If a load balancer has picked a node without a
+ * leader, the connection is dropped so that the balancer can pick another node.
+ */
 function followEndpoint(
   { client, address, stream }: FollowOptions,
   handlers: SubscriptionHandlers,
@@ -164,7 +170,10 @@ class MemberSubscription {
     return client.subscribe(address, handlers, stream);
   }
 
-  /** Seen from here, the member's address may belong to an unrelated cluster with the same names. */
+  /**
+   * Checks that the directly connected node is the one that the user's endpoints know. From this
+   * machine, the member's address may lead to an unrelated cluster with the same node names.
+   */
   async #verify({ incarnation }: NodeStatus): Promise<void> {
     const { client, endpoints, member: id, address } = this.#options;
     const forwarded = await statusThrough(client, endpoints, { id, address });

@@ -102,7 +102,8 @@ export function observeNode(
     received.kind === "answered" && local !== null
       ? checkAnswer(id, local, received.status)
       : received;
-  // A process that accepts connections is already listening, even if it does not reply.
+  // Only a local node that refuses connections is inferred to be starting. One that accepts them is
+  // already listening, even if it does not reply.
   const isRefusing = answer.kind === "refused" && local !== null;
   return {
     id,
@@ -121,7 +122,10 @@ function whyDown(local: KnownProcess): Pick<NodeObservation, "replaced" | "faile
   return failedOn === null ? {} : { failedOn };
 }
 
-/** Null unless a node without data has replied. It must not count as a member that is up. */
+/**
+ * The observation of a node that replied but has no data; null for any other node. It is marked
+ * unreachable, so that it does not count as a member that is up.
+ */
 function observeEmptyNode(address: string, received: NodeAnswer): NodeObservation | null {
   if (received.kind !== "answered") return null;
   const { nodeId: id, waiting = null } = received.status;
@@ -136,8 +140,8 @@ function observeEmptyNode(address: string, received: NodeAnswer): NodeObservatio
  */
 function checkAnswer(id: NodeId, { run }: KnownProcess, status: NodeStatus): NodeAnswer {
   if (run === null) return { kind: "answered", status };
-  // A process gets a new boot id when it turns from a waiting node into a member, and a
-  // user who may not see its pid gets 0.
+  // Also compare pids, because the boot id changes when an empty node becomes a member. The
+  // reported pid is 0 if the user may not see it.
   const isSameProcess = status.bootId === run.bootId || [run.pid, 0].includes(status.pid);
   if (status.nodeId === id && isSameProcess) return { kind: "answered", status };
   const other = `node ${status.nodeId} of cluster ${status.clusterId}, pid ${status.pid}`;

@@ -27,7 +27,10 @@ import { classifyFailure, observeNode } from "./node-answer.ts";
  * faster.
  */
 const STATUS_TIMEOUT_MS = 1_000;
-/** Further attempts while no node has replied. A password check or a long link slows all of them. */
+/**
+ * Longer timeouts for further attempts while no node has replied. A password check or a
+ * high-latency link delays the replies of all nodes.
+ */
 const SLOW_TIMEOUTS_MS = [4_000, 8_000];
 
 /** A node and its address, before it has been queried. */
@@ -105,7 +108,8 @@ export async function observeCluster(
   });
   const deadlineMs = performance.now() + timeoutMs;
   let hasReply = false;
-  // One reply is enough, so a paused node among several endpoints is not waited for twice.
+  // Stop retrying once any endpoint has replied, so that a paused node does not cost a second
+  // timeout.
   const mayRetry = (): boolean => !hasReply && performance.now() < deadlineMs;
   const known = knownNodes(target);
   let direct = await observeNodes(known, async (address) => {
@@ -157,7 +161,8 @@ async function withForwarded(
     const member = members.find(({ address }) => address === node.address);
     const isMissing = node.answer.kind === "refused" || node.answer.kind === "unreachable";
     const mayBeForeign = isBalanced && node.answer.kind === "answered";
-    // A given address may be out of date, and the others may reach the member at its new one.
+    // An address given by the user may be out of date, while the other nodes can reach the member
+    // at its new address.
     const needsRelay = given.includes(node) ? hasNoConnection(node) : isMissing || mayBeForeign;
     if (member === undefined || !needsRelay) return node;
     const forwarded = await statusThrough(client, relays, member);

@@ -7,7 +7,10 @@ import { classifyFailure } from "./node-answer.ts";
 
 const CONNECT_TIMEOUT_MS = 1_000;
 
-/** Resolves when the node's stream begins. Rejects with its denial, or with null for another failure. */
+/**
+ * Resolves when the node's status stream begins. Rejects with the error if access is denied, and
+ * with null for any other failure.
+ */
 function openStream(client: QuorateClient, address: string): Promise<void> {
   return new Promise((resolve, reject: (denial: RequestError | null) => void) => {
     const ignore = (): void => undefined;
@@ -26,9 +29,10 @@ function openStream(client: QuorateClient, address: string): Promise<void> {
 }
 
 /**
- * For a command that follows the nodes' events, and would otherwise show a healthy cluster as silent.
- *
- * @throws CommandError `denied` if no node lets this user follow it, and one refuses.
+ * Checks that the user may subscribe to the nodes' events, which needs the `monitor` role. Without
+ * this check, a command that follows events would show a healthy cluster as not answering.
+ * @throws CommandError `denied` if no node accepts the subscription, and at least one denies
+ * access.
  */
 export async function requireMonitor(target: Target, command: string): Promise<void> {
   if (target.cluster?.keyPath === null && target.credentialsRule === undefined) return;

@@ -21,13 +21,16 @@ function describeVotes({ up, size, together, members, nodes }: ClusterReport): s
   ].join(", ");
 }
 
-/** `2/3 up; tolerates no failure`. */
+/**
+ * Describes how many more failures the cluster tolerates, for example `2/3 up; tolerates no
+ * failure`.
+ */
 export function describeMargin(report: ClusterReport): string {
   const { quorum, lossesSafe, members } = report;
   const votes = describeVotes(report);
   const count = quorum === 1 ? "1 is" : `${quorum} are`;
   const needed = votingGroups(members).length > 1 ? "a majority of both sets is" : count;
-  // A leader among full disks still commits deletes.
+  // A degraded cluster with full disks still commits deletes, so do not report "no quorum".
   const isFull =
     report.health === "degraded" && report.nodes.some(({ health }) => health === "disk full");
   if (lossesSafe < 0 && isFull) return `${votes}, ${needed} needed to add data`;
@@ -74,7 +77,7 @@ function describeWaiting(report: ClusterReport): string {
   return `${what}: ${report.reasons.join("; ")}.`;
 }
 
-/** Followers that still name a leader may reach it, although this command does not. */
+/** Distinguishes an election from a leader that the followers can reach but this command cannot. */
 function describeNoLeader({ nodes }: ClusterReport): string {
   const replying = nodes.filter(({ role }) => role !== null);
   const followed = nodes.find(

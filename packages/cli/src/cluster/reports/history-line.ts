@@ -6,7 +6,7 @@ import { formatDuration } from "../../shell/durations.ts";
 import type { ClusterReport } from "../health/report-types.ts";
 import { memberStatuses } from "./upgrade-lines.ts";
 
-/** How far back the store's history reaches. */
+/** How far back the store's history (the old values of keys) reaches. */
 interface HistoryExtent {
   readonly oldestRevision: number;
   readonly atMs: number | null;
@@ -18,11 +18,11 @@ interface HistoryExtent {
 const CAUSES: Readonly<Record<string, string>> = {
   quota: "the quota (store-max-bytes)",
   "history-bytes": "its size limit (history-bytes)",
-  // Only from nodes of 0.3.0.
+  // Only nodes of version 0.3.0 report this cause.
   memory: "a member's memory",
 };
 
-/** Null if no member shows its store, or nothing has been written. */
+/** Null if no member reports its store's statistics, or nothing has been written. */
 function historyExtent(report: ClusterReport): HistoryExtent | null {
   const statuses = memberStatuses(report).filter(({ revision }) => revision > 0);
   const newest = statuses.toSorted((a, b) => b.lastApplied - a.lastApplied)[0];
@@ -31,12 +31,15 @@ function historyExtent(report: ClusterReport): HistoryExtent | null {
     oldestRevision: Math.max(1, newest.compactRevision),
     atMs: newest.oldestRevisionAtMs ?? null,
     bytes: newest.historyBytes ?? null,
-    // Only the node that led at the time knows the reason.
+    // Only the node that was leader when the history was shortened knows the reason.
     shortenedBy: statuses.flatMap((status) => status.historyShortenedBy ?? [])[0] ?? null,
   };
 }
 
-/** A shortened history is no fault, so it does not affect the cluster's health. */
+/**
+ * The status line about the history. A history shortened by a size limit gets a warning, but does
+ * not affect the cluster's health.
+ */
 export function historyLines(report: ClusterReport, paint: Painter, nowMs: number): string[] {
   const extent = historyExtent(report);
   if (extent === null) return [];
@@ -50,7 +53,10 @@ export function historyLines(report: ClusterReport, paint: Painter, nowMs: numbe
   ];
 }
 
-/** The leader's clock may be ahead of this one. */
+/**
+ * Shows at least one second, because the age is negative if the leader's clock is ahead of this
+ * machine's.
+ */
 function formatAge(ageMs: number): string {
   const days = Math.floor(ageMs / 86_400_000);
   return days >= 2 ? `${days} days` : formatDuration(Math.max(1, Math.round(ageMs / 1000)) * 1000);

@@ -33,7 +33,8 @@ function describeState(cluster: LocalCluster, node: LocalNodeReport, hints: Hint
   }
   if (node.dataReplaced === true) return "down (its data is from before a restore or recovery)";
   if (node.run === null) return "never started";
-  // The reason names a command that was run. It is not a suggestion, so it bypasses the hints.
+  // The reason names a command that was run, not one to run, so it does not go through
+  // `hints.rewrite`.
   if (node.run.lastExit !== null) return `down (${node.run.lastExit.reason})`;
   return node.pidRecycled ? "down (its pid was reused)" : "down (exited unexpectedly)";
 }

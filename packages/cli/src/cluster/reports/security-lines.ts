@@ -17,7 +17,10 @@ import type { JsonValue } from "../../output/json.ts";
 
 const DAY_MS = 86_400_000;
 
-/** Replacing a CA means new credentials for every application, which takes time. */
+/**
+ * How long before expiry to warn. A CA gets more notice, because replacing it means new credentials
+ * for every application.
+ */
 const EXPIRY_WARNING_MS = { ca: 180 * DAY_MS, certificate: 30 * DAY_MS };
 
 const REDUCED_STATUS_NOTE =
@@ -31,7 +34,10 @@ export function currentSecurity(report: ClusterReport): SecurityReport | null {
   return { ...security, warnings: [...security.warnings, ...ownExpiryWarnings(nowMs)] };
 }
 
-/** The mode and the warnings. None for plaintext on loopback, where there is nothing to protect from. */
+/**
+ * The status lines for the security mode and its warnings. Empty for a plaintext cluster that
+ * listens only on loopback, and so is not exposed.
+ */
 export function securityLines(
   security: SecurityReport | null,
   paint: Painter,
@@ -70,7 +76,7 @@ export function ownExpiryWarnings(nowMs: number): SecurityWarning[] {
     certificate === undefined || password !== undefined
       ? []
       : parsePemCertificates(certificate, "the certificate");
-  // During a rotation the old CA may run out, as long as the new one lasts.
+  // Check only the CA that expires last: during a rotation, the expiry of the old CA is harmless.
   const [authority] = parsePemCertificates(ca, "the CA").toSorted(
     (a, b) => Date.parse(b.validTo) - Date.parse(a.validTo),
   );
@@ -78,7 +84,8 @@ export function ownExpiryWarnings(nowMs: number): SecurityWarning[] {
     if (each === undefined) return [];
     const isCa = each === authority;
     const [fromMs, toMs] = [Date.parse(each.validFrom), Date.parse(each.validTo)];
-    // Tools renew short-lived certificates after two thirds of their life, which is no cause for alarm.
+    // Warn only in the last quarter of the lifetime, because tools routinely renew short-lived
+    // certificates after two thirds of it.
     const noticeMs = Math.min(EXPIRY_WARNING_MS[isCa ? "ca" : "certificate"], (toMs - fromMs) / 4);
     if (toMs - nowMs > noticeMs) return [];
     const subject = isCa ? "the cluster's CA" : "the certificate in these credentials";

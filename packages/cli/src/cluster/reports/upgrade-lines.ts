@@ -15,12 +15,18 @@ export function memberStatuses({ nodes, members }: ClusterReport): NodeStatus[] 
     );
 }
 
-/** Builds can share a version number, so the newest format that a node supports is part of it. */
+/**
+ * Includes the newest data format that the node supports, because different builds can share a
+ * version number.
+ */
 function describeVersion({ softwareVersion, newestFormat = null }: NodeStatus): string {
   return `${softwareVersion} (${newestFormat === null ? "reads only older formats" : `reads up to format ${newestFormat}`})`;
 }
 
-/** The format that the cluster holds, or null if no upgrade is unfinished. */
+/**
+ * The data format at which an upgrade is held: the cluster keeps it, to allow a rollback, until
+ * `quorate finish-upgrade`. Null if no upgrade is held.
+ */
 function heldFormat(statuses: readonly NodeStatus[]): number | null {
   // A lagging member may not have applied `finish-upgrade` yet, or even received it.
   const format = Math.max(0, ...statuses.map((status) => status.format ?? 0));
@@ -38,7 +44,10 @@ function isFinishingUpgrade({ isUpgradeHeld, format, newestFormat }: NodeStatus)
   return isUpgradeHeld === true && format === newestFormat;
 }
 
-/** Mixed versions and an unfinished upgrade. Neither affects the cluster's health. */
+/**
+ * The warnings about mixed versions and an unfinished upgrade. Neither affects the cluster's
+ * health.
+ */
 export function upgradeLines(report: ClusterReport, paint: Painter, hints: Hints): string[] {
   const statuses = memberStatuses(report);
   const versions = [...Map.groupBy(statuses, describeVersion)].map(

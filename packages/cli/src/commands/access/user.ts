@@ -70,7 +70,10 @@ async function setPassword(
   await changeAccess(context, [{ kind: "setPassword", user, password }], message);
 }
 
-/** The cluster takes an unknown serial for one of an outside CA, so a typo would revoke nothing. */
+/**
+ * Rejects an unknown serial unless `--own-ca` is given. The cluster would assume that it comes from
+ * an external CA, so a typo would succeed without revoking anything.
+ */
 async function revokeCertificate(
   context: CommandContext,
   user: string,
@@ -227,13 +230,16 @@ interface AddFlags
     Partial<CredentialsFlags>,
     Readonly<Partial<Record<PermissionType | "role", readonly string[]>>> {}
 
-/** The type of each prefix. A second grant of a prefix would replace the first, so they are merged. */
+/**
+ * The permission type for each prefix. Flags that name the same prefix are merged, because a second
+ * grant would replace the first.
+ */
 function permissionsByPrefix(flags: AddFlags): Map<string, PermissionType> {
   const types = new Map<string, PermissionType>();
   for (const type of ["read", "write", "readwrite"] as const) {
     for (const prefix of flags[type] ?? []) {
       if (prefix === "") {
-        // More often an unset variable in a script than a request for every key.
+        // An empty prefix is more often an unset variable in a script than a request for every key.
         throw new CommandError("usage", `--${type}: an empty prefix would cover every key`, {
           try: [`quorate role grant-permission ROLE ${type} "" --prefix   (if you mean that)`],
         });
@@ -366,7 +372,10 @@ interface PasswordFlags {
   readonly interactive?: string;
 }
 
-/** The hidden flags are etcdctl's. A password on a command line is visible to other processes. */
+/**
+ * The hidden flags exist for etcdctl compatibility. They are not advertised, because a password on
+ * a command line is visible to other processes.
+ */
 function addPasswordFlags(command: Command, noPasswordHelp: string): Command {
   return command
     .option("--password-stdin", "read the password from standard input", false)

@@ -39,7 +39,8 @@ export async function printArchiveStatus(context: CommandContext, location: stri
   if (damage.length === 0) return;
   const why = damage.slice(0, 2).map((problem) => problemText(location, problem));
   const usable = lineages.filter(({ spans }) => (spans.at(-1)?.to.revision ?? 0) > 0);
-  // The target may also have another cluster, which is intact.
+  // Base the advice on the damaged lineage (a cluster's data between restores or recoveries), since
+  // the archive may also hold another cluster that is intact.
   const lineage =
     usable.findLast(({ isReplaced, problems }) => !isReplaced && problems.length > 0) ??
     usable.at(-1);

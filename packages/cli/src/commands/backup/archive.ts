@@ -16,7 +16,7 @@ import { metricsText, serveMetrics } from "../../archive/writer/metrics-server.t
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { withHome } from "../../input/input-file.ts";
-import { parseAge, rejectMonthUnit } from "../../input/typed-time.ts";
+import { parseAge, rejectMonthUnit } from "../../input/parse-time.ts";
 import { observeProcess, pidNamespaceId, stateOfProcess } from "../../process/process-identity.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
@@ -29,7 +29,10 @@ interface ArchiveFlags {
 
 const RETENTION_MS = 7 * 86_400_000;
 const RETENTION_MIN_MS = 10_000;
-/** After Ctrl-C or SIGTERM, the changes that were already read have this long to reach the target. */
+/**
+ * After Ctrl-C or SIGTERM, the time allowed for writing the changes that were already read to the
+ * archive.
+ */
 const STOP_MS = 3000;
 
 const EXAMPLES = `

@@ -23,7 +23,7 @@ import { exitCodeOf } from "../../shell/exit-codes.ts";
 import { sendRequest } from "../../target/request.ts";
 import { jsonCount, type JsonValue } from "../../output/json.ts";
 
-/** As packages/node/src/lab/main.ts defines it. */
+/** The output of the `check-backup` helper program. Must match packages/node/src/lab/main.ts. */
 type CheckResult = { summary: BackupSummary } | { code: BackupErrorCode; message: string };
 
 const EXAMPLES = `
@@ -64,7 +64,7 @@ async function printStatus(context: CommandContext, file: string): Promise<void>
   printer.document("SnapshotStatus", backupFields(file, backup));
 }
 
-/** etcd restores with a command of this name. */
+/** etcd users expect `snapshot restore`, so point them to the equivalent commands. */
 function explainRestore(file: string): never {
   throw new CommandError("usage", "a backup is restored by founding a new cluster from it", {
     try: [
@@ -104,8 +104,7 @@ export function addSnapshotCommand({ program, runAction }: CommandLine): void {
 }
 
 /**
- * Checks a backup in the helper program, which has the node's loader.
- *
+ * Checks a backup in a helper process, which uses the same loading code as a node.
  * @throws BackupError, or the error of `input`.
  */
 async function checkBackup(
@@ -158,7 +157,8 @@ async function saveSnapshot(
   }
   if (file === "") throw new CommandError("usage", "the file name is empty");
   const began = performance.now();
-  // A closed pipe ends the process at once, with this code. Here that must not look like success.
+  // A closed stdout pipe ends the process at once, with `process.exitCode`. Set that to failure
+  // meanwhile, so that a truncated backup does not look like success.
   const { exitCode } = process;
   process.exitCode = exitCodeOf("failed");
   const backup = await receive(context, file, flags).finally(() => {
@@ -214,7 +214,10 @@ async function receive(
   }
 }
 
-/** Resolves once the system has taken the chunk, so that success covers the last one too. */
+/**
+ * Resolves once the operating system has accepted the chunk, so that success is not reported before
+ * the last chunk is written.
+ */
 function writeOut({ stdout, printer }: CommandContext, chunk: Uint8Array): Promise<void> {
   if (!(stdout instanceof Writable)) return printer.writeAndDrain(chunk);
   return new Promise((resolve) => {
@@ -226,7 +229,10 @@ function writeOut({ stdout, printer }: CommandContext, chunk: Uint8Array): Promi
   });
 }
 
-/** Nodes that wait for `quorate init` have no leader either, but nothing to save. */
+/**
+ * Whether the error means a lost quorum. Excludes nodes that wait for `quorate init`: they also
+ * have no leader, but have no data to save.
+ */
 function lacksQuorum(error: unknown): boolean {
   if (!(error instanceof CommandError) || error.remedies.includes("quorate init")) return false;
   return error.cause instanceof RequestError && NO_QUORUM.has(error.cause.code);
@@ -239,7 +245,10 @@ function describeProgress(progress: BackupProgress | null): string {
   return `${activity}: ${progressText(bytes, totalBytes)}`;
 }
 
-/** Leaves other errors to `sendRequest`, which asks the nodes why they failed. */
+/**
+ * Explains a failure of the backup itself. Other errors are returned unchanged for `sendRequest`,
+ * which diagnoses them by querying the nodes.
+ */
 function saveFailure(error: unknown, file: string, progress: BackupProgress | null): unknown {
   const retryCommand = `quorate snapshot save ${quoteForShell(file)}`;
   const outputState =

@@ -76,7 +76,7 @@ export function addDataCommand({ program, runAction }: CommandLine): void {
   add("verify", "check every checksum, and rebuild the store in memory");
 }
 
-/** As packages/node/src/inspection/directory-report.ts defines it. */
+/** The helper program's output. Must match packages/node/src/inspection/directory-report.ts. */
 interface DirectoryReport {
   readonly verdict: "intact" | "repairable" | "damaged";
   readonly problem: string | null;
@@ -130,7 +130,10 @@ async function examineDirectory(
   }
 }
 
-/** Only its owner can read it: the copy of a log contains values and the hashes of passwords. */
+/**
+ * Creates a temporary folder that only its owner can read, because the copied log contains values
+ * and password hashes.
+ */
 function privateFolder(): string {
   try {
     return mkdtempSync(join(tmpdir(), "quorate-data-"));

@@ -17,7 +17,10 @@ Every member must be up and run the new version. Needs the role operator.
 See docs/guides/upgrading.md.
 `;
 
-/** The leader checks the members too, but a leader of 0.2.0 or earlier does not know the request. */
+/**
+ * Checks that no member runs an old version. The leader checks this too, but a leader running 0.2.0
+ * or earlier would not understand the finish-upgrade request.
+ */
 async function requireUpgradedMembers(context: CommandContext, target: Target): Promise<void> {
   const report = await observeCluster(target, context.options.timeoutMs);
   const statuses = memberStatuses(report);

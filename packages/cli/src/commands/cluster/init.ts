@@ -39,7 +39,7 @@ Run it by hand, never from a start script: after the loss of every disk, a scrip
 empty cluster without anyone noticing.
 `;
 
-/** Nodes that were started a moment ago must come up, found the cluster and elect a leader. */
+/** Long enough for freshly started nodes to come up, form the cluster and elect a leader. */
 const TIMEOUT_DEFAULT_MS = 30_000;
 
 type InitSettings = Pick<InitOptions, "endpoints" | "members" | "timeoutMs" | "extraMs"> & {
@@ -172,7 +172,10 @@ function failureAdvice(command: string): Failures {
   };
 }
 
-/** The error to show for a failed founding. `command` repeats it. Returns other errors unchanged. */
+/**
+ * Converts an `InitError` to the error to show. `command` is the command line to suggest for a
+ * retry. Returns other errors unchanged.
+ */
 function initFailure(error: unknown, command: string): unknown {
   if (!(error instanceof InitError)) return error;
   const [reason, ...remedies] = failureAdvice(command)[error.code];

@@ -112,7 +112,10 @@ function describe(nodes: readonly PlannedNode[]): string {
     .join(" ");
 }
 
-/** Refuses to change what an earlier run wrote, unless that was asked for. */
+/**
+ * Refuses to change the node list or turn on etcd's API in an existing folder, unless `--update`
+ * was given.
+ */
 function checkFolder(folder: DeploymentFolder, platform: Platform, isUpdate: boolean): void {
   if (folder.settings === null) return;
   if (!isUpdate && addsEtcd(platform.deployment, folder)) {
@@ -127,7 +130,10 @@ function checkFolder(folder: DeploymentFolder, platform: Platform, isUpdate: boo
   });
 }
 
-/** The user's settings, with those that the command line changes. */
+/**
+ * The text of the configuration file: the existing settings, with the changes from the command line
+ * applied.
+ */
 function formatConfiguration(folder: DeploymentFolder, platform: Platform): string {
   const { deployment } = platform;
   const fresh = daemonSettings(deployment, platform.dataDirectory);
@@ -159,7 +165,7 @@ function requireNoConflicts(folder: DeploymentFolder, conflicts: readonly Writte
   });
 }
 
-/** Writes all but the configuration. */
+/** Writes every file except the nodes' configuration. */
 async function writeFiles(
   folder: DeploymentFolder,
   platform: Platform,
@@ -280,7 +286,8 @@ async function create(
     if (!packs) return;
     await printer.progressDuring("packing this version", () => packThisPackage(folder.path));
   };
-  // An update ends with the configuration: until then, a repeated command prints the same steps.
+  // An update writes the configuration last. The printed steps come from comparing it with the new
+  // nodes, so an interrupted update can be repeated and prints the same steps.
   if (options.update) await pack();
   files.push(folder.writeSettings(formatConfiguration(folder, platform)));
   if (!options.update) await pack();
@@ -291,8 +298,8 @@ async function create(
     ...(platform.warnings?.() ?? []),
     ...editedFileWarnings(files),
   ];
-  // This does not depend on which files this run changed, or a repeated command would print no
-  // restarts.
+  // Restarts must not depend on which files this run changed, or repeating the command would print
+  // none.
   const mustRestart =
     describe(folder.nodes) === describe(nodes) || addsEtcd(platform.deployment, folder);
   const next = nextSteps(platform, options.update ? folder.nodes : [], mustRestart);
@@ -360,8 +367,8 @@ export function addNewCommand({ program, runAction }: CommandLine): void {
 }
 
 /**
- * The commands that bring a cluster with the nodes `running` to what its folder describes.
- *
+ * The commands that change a cluster from its current nodes, `running`, to the deployment in the
+ * folder.
  * @param mustRestart whether the nodes that stay are restarted with the folder's files.
  */
 function nextSteps(
@@ -371,7 +378,7 @@ function nextSteps(
 ): string[] {
   const { admin, deployment } = platform;
   const removed = running.filter((old) => deployment.nodes.every(({ name }) => name !== old.name));
-  // The folder does not show whether the operator has removed a member already.
+  // The operator may have removed a member already, so each removal checks the member list first.
   const removals = removed.flatMap((node) => [
     `members=$(${admin} member list) && if echo "$members" | grep -q '^${node.name}[.[:space:]]'; then ${admin} member remove ${node.name}; fi`,
     ...(platform.stop === undefined ? [] : [platform.stop(node)]),
@@ -379,12 +386,13 @@ function nextSteps(
   const added = deployment.nodes.filter((node) => running.every(({ name }) => name !== node.name));
   const joins = removed.length === 0 ? [] : added.map((node) => waitForVoterStep(admin, node));
   const starts = platform.start(running);
-  // Hosts are replaced by adding first. A smaller StatefulSet stops pods, which must have left by then.
+  // Normally new hosts are added before old ones are removed. But shrinking a StatefulSet stops
+  // pods, so their members must be removed first.
   const removesFirst = platform.stop === undefined && added.length === 0;
   const untilHealthy = (running.length === 0 ? undefined : platform.waitInUpdate) ?? [
     `${admin} ${UNTIL_HEALTHY}`,
   ];
-  // One at a time, so that the others keep their quorum.
+  // Restart one node at a time, so that the others keep their quorum.
   const restarts = (mustRestart ? deployment.nodes : (platform.moved ?? []))
     .filter((node) => !added.includes(node))
     .map((node) => platform.restart(node))
@@ -397,15 +405,19 @@ function nextSteps(
   ];
 }
 
-/** A wait for a healthy cluster would never end if the member to be removed is down. */
+/**
+ * A shell step that waits until a new node is a voter. Waiting for a healthy cluster instead would
+ * never end if the member to be removed is down.
+ */
 function waitForVoterStep(admin: string, { name }: PlannedNode): string {
   const votes = `${admin} member list | cut -f 1,3 | grep -q '^${name}[.[:space:]].*voter'`;
   return `(for try in $(seq 150); do if ${votes}; then exit; fi; sleep 2; done; echo 'error: ${name} is not a voter yet: see quorate status'; exit 1)`;
 }
 
-/** The lines to print, which stop at the first failure when they are pasted. */
+/** Formats the steps so that, when pasted into a shell, they stop at the first failure. */
 function chainSteps(steps: readonly string[]): string[] {
-  // Nodes on this machine start in the background. In a subshell, they would not be the user's jobs.
+  // Nodes on this machine start in the background. Avoid a subshell, so that they become jobs of
+  // the user's own shell.
   if (steps.some((step) => step.endsWith("&"))) {
     return steps
       .map((step) => (step.endsWith("&") ? `{ ${step} }` : step))

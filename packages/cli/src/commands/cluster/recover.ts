@@ -33,7 +33,10 @@ It refuses while a quorum answers. --apply is safe to interrupt and to repeat, a
 start them instead: nothing is lost then.
 `;
 
-/** Survivors must close and reopen their ports twice, and then elect a leader. */
+/**
+ * Long enough for the surviving nodes to close and reopen their ports twice during the recovery,
+ * and then elect a leader.
+ */
 const TIMEOUT_DEFAULT_MS = 30_000;
 
 interface RecoverFlags {
@@ -78,7 +81,8 @@ function toCommandError(error: RecoveryError, retryCommand: string): CommandErro
 
 function recoveryTarget(target: Target, timeout: Timeout): RecoveryTarget {
   const hello = clientHello("quorate-recover", String(process.pid));
-  // A survivor may be too far behind to know every member.
+  // Also contact every node of a local cluster, because a surviving node may be too far behind to
+  // know every member.
   const local = target.cluster?.file.nodes.map((node) => addressOf(node)) ?? [];
   return {
     dialer,

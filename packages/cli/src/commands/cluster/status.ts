@@ -73,11 +73,12 @@ async function waitFor(
     ];
   };
   const isMet = (report: ClusterReport): boolean => blockers(report).length === 0;
-  // One misconfigured node must not end the wait for the others.
+  // Give up early only if all nodes deny access: one misconfigured node must not end the wait.
   const isOver = (now: ClusterReport): boolean => isMet(now) || now.nodes.every(hasDenied);
   const until = (waitMs: number): Promise<ClusterReport | null> =>
     monitor.until((now) => (isOver(now) ? now : null), waitMs, null);
-  // The default grows if the nodes turn out to be slow.
+  // The default `timeoutMs` grows once the cluster turns out to run in slow mode (`up --slow`), so
+  // read it again and wait for the remainder.
   const firstMs = options.timeoutMs;
   const ended = (await until(firstMs)) ?? (await until(options.timeoutMs - firstMs));
   const { timeoutMs } = options;
@@ -91,7 +92,10 @@ async function waitFor(
   });
 }
 
-/** A node knows the URLs only of the members that it has heard from, so all replies count. */
+/**
+ * The members' URLs for etcd's API. All replies are merged, because a node knows the URLs only of
+ * the members that it has heard from.
+ */
 function etcdUrlsOf({ cluster }: Target, { members, nodes }: ClusterReport): string[] {
   if (cluster !== null) return etcdEndpointsOf(cluster.file);
   const known = nodes.flatMap((node) => statusOf(node)?.members ?? []);

@@ -47,7 +47,7 @@ export async function injectFaults(
   injections: readonly FaultInjection[],
   ttlMs: number,
 ): Promise<void> {
-  // The command fails without each confirmation, so a busy node gets the whole of --timeout.
+  // Every node must confirm its fault, so allow a busy node the full --timeout.
   await using client = await createNodeClient(observed, Infinity);
   const inject = async ({ id, fault }: FaultInjection, forMs: number): Promise<void> => {
     const [node] = reportsOf(observed, [{ id }]);

@@ -50,7 +50,8 @@ function toHeal({ nodes, report }: ObservedCluster): NodeAddress[] {
 
 async function clearFaults(client: QuorateClient, address: string): Promise<void> {
   await client.setFaults(address, [], 0);
-  // Sent only if needed, because a 0.1 node does not know this request.
+  // Clear link, disk and message faults only if the node has any, because a node of version 0.1
+  // does not know this request.
   const { aimedFaults = [] } = await client.status(address);
   if (aimedFaults.length > 0) await client.inspect(address).aim(null, 0);
 }

@@ -123,7 +123,8 @@ async function deleteRange(
     const at = inParts
       ? `from revision ${firstRevision} to ${revision}`
       : `at revision ${revision}`;
-    // An interrupt or an outage during the probe must not lose the revision.
+    // Print the revision now, so that the user has it even if the compaction check below is
+    // interrupted or fails.
     printer.note(`deleted ${at}`);
     const before = firstRevision - 1;
     const advice = (await isSoonCompacted(context, keys, before))
@@ -154,13 +155,19 @@ async function confirmEveryKey(context: CommandContext, isConfirmed: boolean): P
   await confirm(context, "Delete every key in the cluster?", isConfirmed);
 }
 
-/** As in etcd, a NUL byte stands for the first key, and as a range_end for no end. */
+/**
+ * Whether the range covers all keys. As in etcd, a single NUL byte means the lowest key as the
+ * start, and no upper bound as the range_end.
+ */
 function isEveryKey([from, to]: Bounds, { prefix }: RangeFlags): boolean {
   const isNul = (key: Uint8Array): boolean => key.length === 1 && key[0] === 0;
   return (from.length === 0 || (!prefix && isNul(from))) && (to === null || isNul(to));
 }
 
-/** `revert` takes a prefix, so for another range it is the longest one that covers it. */
+/**
+ * The `revert` command that undoes the delete. It accepts only a prefix, so for any other range the
+ * longest prefix that covers the range is used.
+ */
 function undoAdvice(hints: Hints, before: number, [from, to]: Bounds, isPrefix: boolean): string {
   const differsAt = isPrefix ? -1 : from.findIndex((byte, at) => byte !== to?.[at]);
   const prefix = formatKeyArguments(differsAt === -1 ? from : from.subarray(0, differsAt));

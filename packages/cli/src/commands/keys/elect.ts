@@ -70,7 +70,7 @@ function lead(
 
 function listen(context: CommandContext, name: Uint8Array): Promise<void> {
   return sendRequest(context, { isWrite: false }, async (client) => {
-    // An observer retries forever. This read fails instead, which reports a mistyped endpoint.
+    // `observe` retries forever. Do one read first, so that a mistyped endpoint causes an error.
     await client.leader(name);
     const onDisconnect = denialNotice(context.printer);
     for await (const { key, value, createRevision } of client.observe(name, { onDisconnect })) {

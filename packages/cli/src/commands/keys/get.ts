@@ -227,7 +227,10 @@ async function getRange(
   });
 }
 
-/** For a count or a small limit, the node selects much faster than reading the whole range here. */
+/**
+ * Whether only a count or a few keys are wanted. Letting the node select them is then much faster
+ * than reading the whole range into this process.
+ */
 function isSmallResult({ limit = 0, countOnly = false }: SelectOptions): boolean {
   return countOnly || (limit > 0 && limit <= PAGE_KEYS);
 }

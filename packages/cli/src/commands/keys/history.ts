@@ -8,7 +8,7 @@ import { startOfBytes, textOfBytes, visibleText } from "@quorate/wire/text";
 
 import { type CommandLine, wholeNumberArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
-import { formatTime } from "../../input/typed-time.ts";
+import { formatTime } from "../../input/parse-time.ts";
 import { lineDiff } from "../../keys/line-diff.ts";
 import type { KeySelection, RangeFlags } from "../../keys/range-argument.ts";
 import { addRangeArguments, parseKeySelection } from "../../keys/range-argument.ts";
@@ -53,7 +53,7 @@ const SHOWN_VALUE_BYTES = 80;
 const DIFF_TONES = { "-": "bad", "+": "good", " ": "dim", "…": "dim" } as const;
 
 type Changes = AsyncIterable<HistoryChange>;
-/** Null if the key did not exist. */
+/** A key's record before a change. Null if the key did not exist. */
 type Previous = StoredRecord | null | "compacted";
 
 async function history(
@@ -135,8 +135,10 @@ async function printEach(
 }
 
 /**
- * For changes that come newest first. A transaction can put a key once, and delete it with an open
- * range before and after that. A delete after the put removes the value of its own revision.
+ * Returns a function that finds a key's record before each change. Changes must be passed newest
+ * first. A single transaction can put a key once, and delete it with an open range both before and
+ * after the put. For a delete after the put, the previous record is that put, which has the same
+ * revision.
  */
 function previousReader(client: QuorateClient): (change: HistoryChange) => Promise<Previous> {
   let current = { revision: 0, puts: new Set<string>() };

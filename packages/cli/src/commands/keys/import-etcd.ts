@@ -134,7 +134,10 @@ class EtcdImport {
     return writer.outcome;
   }
 
-  /** The keys under their names in the store. Their leases have been granted. */
+  /**
+   * Yields the keys to write, with the `--into` prefix added. Each key's lease is granted before
+   * the key is yielded.
+   */
   async *#keys(pages: EtcdPages, leases: LeaseCopier): AsyncGenerator<NumberedKey> {
     const keepsLeases = !this.#flags.leased;
     const into = parseKeyOrEmpty(this.#flags.into, this.#flags);
@@ -218,7 +221,10 @@ export async function importFromEtcd(
   }
 }
 
-/** etcdctl's variables are not read: they may well be set for the cluster that is written to. */
+/**
+ * How to connect to the source etcd. The `ETCDCTL_*` environment variables are ignored, because
+ * they may be set for the destination cluster.
+ */
 interface SourceFlags {
   readonly etcdCacert?: string;
   readonly etcdCert?: string;
@@ -245,7 +251,7 @@ async function sourceSettings(
 }
 
 function parseUrl(text: string): string {
-  // The text is not quoted here, because it may hold a password.
+  // The error does not repeat the URL, which may contain a password.
   if (text.includes("@")) {
     throw new CommandError("usage", "a URL of etcd takes no user", { try: ["--etcd-user NAME"] });
   }

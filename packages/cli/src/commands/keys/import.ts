@@ -90,7 +90,8 @@ class ImportRun {
     const { printer } = this.#context;
     const { format, hasLines } = this.#input;
     const text = `format: ${format} (${IMPORT_FORMATS[format]})`;
-    // Scripts expect one line of output from the import of an export.
+    // Scripts expect exactly one line of output when importing a `quorate export` file, so the
+    // format is shown only as progress.
     if (hasLines && !this.#flags.dryRun) printer.progress(text);
     else printer.line(text);
   }

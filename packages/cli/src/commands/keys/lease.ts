@@ -12,7 +12,7 @@ import { textOfBytes } from "@quorate/wire/text";
 import { sendRequest } from "../../target/request.ts";
 import { inSeconds, leaseIdArgument, leaseTtlArgument } from "../../keys/lease-arguments.ts";
 
-/** How a request times out while the cluster cannot commit. */
+/** The error codes with which a request can fail while the cluster is unable to commit. */
 const OUTAGE_CODES: ReadonlySet<string> = new Set([
   "noLeader",
   "unreachable",
@@ -71,8 +71,8 @@ async function keepAlive(
 }
 
 /**
- * An outage does not count against the lease's TTL, so only the cluster can say that it has
- * expired.
+ * Retries a renewal for as long as the cluster is unavailable. An outage does not count against the
+ * TTL, so only the cluster can tell whether the lease has expired.
  */
 async function retryDuringOutage<Result>(
   { printer }: CommandContext,

@@ -70,7 +70,10 @@ async function lock(
   });
 }
 
-/** A contender waits for the cluster forever. This read fails instead, which reports a mistyped endpoint. */
+/**
+ * Checks with one read that the cluster is reachable. Acquiring a lock or campaigning retries
+ * forever, so a mistyped endpoint would otherwise hang.
+ */
 export async function requireCluster(
   client: QuorateClient,
   name: Uint8Array,
@@ -79,7 +82,8 @@ export async function requireCluster(
   try {
     await client.list(name, { keysOnly: true, signal });
   } catch (error) {
-    // The contender needs other permissions, and its own error names them.
+    // Ignore a denied read: the lock or election needs different permissions, and reports its own
+    // error if they are missing.
     if (!(error instanceof RequestError) || error.code !== "permissionDenied") throw error;
   }
 }

@@ -13,7 +13,7 @@ import type { CommandLine } from "../../input/command-line.ts";
 import { confirm } from "../../input/confirm.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { addPointInTimeOptions, type PointInTimeFlags } from "../../input/point-in-time.ts";
-import { formatTime } from "../../input/typed-time.ts";
+import { formatTime } from "../../input/parse-time.ts";
 import {
   addKeyArgument,
   parseKeyOrEmpty,
@@ -42,7 +42,10 @@ More than 100 keys, or 256 KiB, are written in parts, not atomically.
 After an interruption, run the command again with the --to-rev that it printed.
 `;
 
-/** Before the question, this many keys are listed for each action. A dry run lists all. */
+/**
+ * The preview before the confirmation prompt lists this many keys for each action. A dry run lists
+ * all.
+ */
 const SHOWN_KEYS_MAX = 10;
 const JSON_SKIPS_MAX = 1000;
 
@@ -150,7 +153,8 @@ class RevertRun {
     if (dryRun) return false;
     const question = `This will ${describeCounts(preview, "planned")}. Revert to ${goal}?`;
     await confirm(this.#context, question, yes || total === 0);
-    // Until now, an interrupt had nothing to report.
+    // Handle Ctrl-C from here on, to report how many keys were reverted. Nothing was written before
+    // this point.
     const interrupt = interrupts.claim();
     interrupt.addEventListener("abort", () => this.#abort.abort(interrupt.reason));
     this.#confirmed = preview;
@@ -184,7 +188,10 @@ class RevertRun {
     });
   }
 
-  /** Names a revision, because `10m ago` moves. It omits -y, since the preview may then differ. */
+  /**
+   * The revert command to suggest. It uses a revision, because a relative time such as `10m ago`
+   * would shift. It omits -y, because the preview may have changed by then.
+   */
   #commandTo(revision: number): string {
     return this.#command("revert", `--to-rev ${revision} `);
   }
@@ -256,7 +263,10 @@ async function printDryRun(printer: Printer, preview: RevertPreview): Promise<vo
   printer.line(`would ${describeCounts(preview, "planned")}; nothing was written (--dry-run)`);
 }
 
-/** The first keys that the plan skips, for the result. Says how to set a leased one by hand. */
+/**
+ * Returns the first skipped keys, for the JSON result. If a key is skipped because of its lease,
+ * prints how to revert it by hand.
+ */
 function reportSkips(printer: Printer, preview: RevertPreview): RevertStep[] {
   const skips: RevertStep[] = [];
   let hasLeased = false;

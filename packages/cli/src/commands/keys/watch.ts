@@ -60,7 +60,10 @@ async function watch(
   });
 }
 
-/** A watch retries forever. This read fails instead, which reports a mistyped endpoint. */
+/**
+ * The revision to start from. Always does a read, so that a mistyped endpoint causes an error: the
+ * watch itself would retry forever.
+ */
 async function firstRevision(
   client: QuorateClient,
   keys: KeySelection["keys"],

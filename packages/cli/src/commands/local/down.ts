@@ -64,7 +64,7 @@ function describeStopped(stopped: readonly StoppedNode[]): string {
   return `Stopped ${parts.join(", ")}.`;
 }
 
-/** Deletes a cluster's damaged description when no node data is stored with it. */
+/** Deletes a cluster's damaged metadata file (its description), when no node data is stored with it. */
 async function purgeDescription(
   context: CommandContext,
   name: string,
@@ -112,7 +112,10 @@ function printPurged(
   printKept(context, kept);
 }
 
-/** Includes the data that an interrupted restore has set aside. Returns the paths that remain. */
+/**
+ * Deletes the cluster, including old data that an interrupted restore has moved aside. Returns the
+ * paths that remain.
+ */
 function purge(cluster: LocalCluster): string[] {
   const old = findSetAside(cluster.stateRoot, cluster.name);
   return [...(old === null ? [] : deleteSetAside(old)), ...cluster.delete()];

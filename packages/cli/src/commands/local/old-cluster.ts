@@ -36,8 +36,8 @@ export async function confirmRemoval(
 }
 
 /**
- * Deletes the old cluster or, for a restore, sets it aside, unless the new one cannot be created.
- * Returns the new one's shape.
+ * Deletes the old cluster or, for a restore, moves it aside. Throws first if the new cluster could
+ * not be created. Returns the settings for the new cluster.
  */
 export async function removeOld(
   context: CommandContext,
@@ -48,24 +48,29 @@ export async function removeOld(
   const old = LocalCluster.open(context.stateRoot, name);
   if (old === null) return requested;
   old.rejectLink();
-  const shape = inheritPorts(old.file, requested);
+  const settings = inheritPorts(old.file, requested);
   try {
-    await checkReplacement(old, shape);
+    await checkReplacement(old, settings);
   } catch (error) {
     throw withNextStep(error, { why: `cluster "${name}" was not stopped or deleted`, try: [] });
   }
-  if (old.keyPath !== null && shape.secure !== true) {
+  if (old.keyPath !== null && settings.secure !== true) {
     printer.note(`"${name}" was secure. Without --secure, the new one has no TLS or users.`);
   }
-  const wasOnlyLinked = safeDepth(old.nodes()) === "link";
+  const wasAppRunSkipped = safeDepth(old.nodes()) === "link";
   await stopAll(old, null, "quorate up --fresh");
-  if (wasOnlyLinked) {
+  if (wasAppRunSkipped) {
     const start = "quorate up   (starts the old cluster again)";
-    await checkApp(shape.app, "run", [start], `cluster "${name}" is stopped, and has all its data`);
+    await checkApp(
+      settings.app,
+      "run",
+      [start],
+      `cluster "${name}" is stopped, and has all its data`,
+    );
   }
-  if (shape.restoreFrom === undefined) {
+  if (settings.restoreFrom === undefined) {
     printDeleted(context, name, old.delete());
-    return shape;
+    return settings;
   }
   const upCommand = printer.hints.rewrite("quorate up");
   printer.line(
@@ -78,13 +83,14 @@ export async function removeOld(
       `The data from before an unfinished restore is kept in ${setAsideFolder(earlier)}`,
     );
   }
-  return shape;
+  return settings;
 }
 
 /**
- * Deletes a cluster that was set aside if the restore has succeeded, and otherwise puts it back in
- * place of the unfinished one. If a node has founded that one, both stay. Returns whether the old one was
- * put back. The caller must hold the cluster's lock.
+ * Deals with an old cluster that was moved aside for a restore. If the restore has succeeded, the
+ * old cluster is deleted. Otherwise it replaces the unfinished new cluster, unless a node has
+ * already initialized the new cluster: then both are kept. Returns whether the old cluster was put
+ * back. The caller must hold the cluster's lock.
  */
 export async function deleteOrRestoreOld(context: CommandContext, given: string): Promise<boolean> {
   const { stateRoot } = context;
@@ -96,10 +102,11 @@ export async function deleteOrRestoreOld(context: CommandContext, given: string)
     return false;
   }
   const current = LocalCluster.open(stateRoot, name);
-  // Nodes that have not moved yet are found by their logs, as the old cluster itself.
+  // If moving aside was interrupted, `current` may be the old cluster itself, found through the
+  // logs of the nodes that have not moved yet. So compare the ids.
   if (current !== null && current.file.clusterId !== old.file.clusterId) {
     if (countInitializedNodes(current.file) === 0) await stopAll(current, null, "quorate up");
-    // Only now is it certain: a node may have founded it while it was being stopped.
+    // Check again: a node may have initialized the new cluster while it was being stopped.
     if (countInitializedNodes(current.file) > 0) return false;
     current.delete();
   }
@@ -134,7 +141,7 @@ export async function handleFailedRestore(
     context.printer.note(`${why}: ${start}`);
     return error;
   }
-  // The logs of the failed cluster are gone with it.
+  // Do not suggest `quorate logs`: the logs were deleted with the failed cluster.
   const remedies = error.remedies.filter((remedy) => !remedy.startsWith("quorate logs"));
   const parts = { why: [...error.why.slice(0, 2), why], try: [start, ...remedies], cause: error };
   return new CommandError(error.code, error.message, parts);
@@ -145,20 +152,20 @@ function printDeleted(context: CommandContext, name: string, kept: readonly stri
   printKept(context, kept);
 }
 
-/** Fills in the ports and settings that `shape` leaves open, as the cluster's clients expect them. */
-export function inheritPorts(old: ClusterFile, shape: RequestedSettings): RequestedSettings {
+/** Fills in unspecified ports and settings from the old cluster, so that its clients keep working. */
+export function inheritPorts(old: ClusterFile, settings: RequestedSettings): RequestedSettings {
   const [first] = old.nodes;
-  if (first === undefined) return shape;
+  if (first === undefined) return settings;
   // Ports are consecutive, so if n1 was removed, the base port follows from the first remaining
   // node's number.
   const number = Number(/^n(\d{1,2})$/u.exec(first.id)?.[1] ?? 1);
   const port = Math.max(1, first.port - number + 1);
   const sidePorts = sidePortsOf({ ...old, nodes: [{ ...first, port }] });
-  const { maxTxnOps = old.maxTxnOps, slow = old.slow, app = old.app } = shape;
+  const { maxTxnOps = old.maxTxnOps, slow = old.slow, app = old.app } = settings;
   return {
-    ...shape,
-    basePort: shape.basePort ?? port,
-    ...mergePorts(sidePorts, shape),
+    ...settings,
+    basePort: settings.basePort ?? port,
+    ...mergePorts(sidePorts, settings),
     maxTxnOps,
     app,
     ...(slow === undefined ? {} : { slow }),
@@ -170,13 +177,13 @@ export function inheritPorts(old: ClusterFile, shape: RequestedSettings): Reques
  *
  * @throws CommandError as `createCluster` would.
  */
-async function checkReplacement(old: LocalCluster, shape: RequestedSettings): Promise<void> {
+async function checkReplacement(old: LocalCluster, settings: RequestedSettings): Promise<void> {
   const { stateRoot, name, file } = old;
   const running = file.nodes.filter(({ id }) => old.node(id).state !== "down");
   const freed = running.flatMap((node) => portsOf(file, node));
-  const { clusterFolder, directory } = await planCluster(stateRoot, name, shape, freed);
+  const { clusterFolder, directory } = await planCluster(stateRoot, name, settings, freed);
   if (directory === clusterFolder || isSameFolder(directory, file.directory)) return;
   const undo = makeNodesFolder(stateRoot, clusterFolder, directory);
   undo();
-  if (shape.secure === true) rejectExistingKey({ ...file, directory, secure: true });
+  if (settings.secure === true) rejectExistingKey({ ...file, directory, secure: true });
 }

@@ -102,7 +102,10 @@ interface Startup {
   readonly waitMs: number | null | false;
 }
 
-/** Checks the module that the nodes will run: the one that was given, or else the one that `old` has. */
+/**
+ * Checks the state machine module that the nodes will run: the one from `--app`, or else the one
+ * saved with the existing cluster.
+ */
 async function checkModule(
   { app: given }: RequestedSettings,
   old: LocalCluster | null,
@@ -141,18 +144,18 @@ async function openOrCreate(
   if (isFresh) {
     await checkModule(requested, LocalCluster.open(context.stateRoot, name), { isFresh, backup });
   }
-  const shape = isFresh ? await removeOld(context, name, requested) : requested;
-  const existing = openForUp(context.stateRoot, name, shape);
-  if (!isFresh) await checkModule(shape, existing, { isFresh, backup });
+  const settings = isFresh ? await removeOld(context, name, requested) : requested;
+  const existing = openForUp(context.stateRoot, name, settings);
+  if (!isFresh) await checkModule(settings, existing, { isFresh, backup });
   if (existing !== null) {
     checkRestoreAllowed(existing, backup);
-    await moveSidePorts(existing, shape);
-    if (shape.maxTxnOps !== undefined) existing.setMaxTxnOps(shape.maxTxnOps);
-    if (shape.slow !== undefined) existing.setSlow(shape.slow);
-    if (shape.app !== undefined) changeApp(context, existing, shape.app);
+    await moveSidePorts(existing, settings);
+    if (settings.maxTxnOps !== undefined) existing.setMaxTxnOps(settings.maxTxnOps);
+    if (settings.slow !== undefined) existing.setSlow(settings.slow);
+    if (settings.app !== undefined) changeApp(context, existing, settings.app);
     return { cluster: existing, isNew: false };
   }
-  return { cluster: await createCluster(context.stateRoot, name, shape), isNew: true };
+  return { cluster: await createCluster(context.stateRoot, name, settings), isNew: true };
 }
 
 async function launch(context: CommandContext, startup: Startup): Promise<LaunchedNode[]> {
@@ -184,7 +187,10 @@ async function launch(context: CommandContext, startup: Startup): Promise<Launch
   return launched;
 }
 
-/** A new or restoring cluster stays locked, because data may be deleted once its nodes have started. */
+/**
+ * Releases the cluster's lock once the nodes are spawned. A new or restoring cluster stays locked,
+ * because this command may still delete data.
+ */
 function releaseEarly({ cluster, isNew, clusterLock }: Startup): void {
   if (!isNew && cluster.file.restoreFrom === undefined) clusterLock.release();
 }
@@ -328,7 +334,10 @@ function printRunning(
   });
 }
 
-/** Call once there is a leader. Completes a restore that the nodes finished after its command had died. */
+/**
+ * Call once there is a leader. Cleans up after a restore that the nodes completed after the `up
+ * --from` that began it had exited.
+ */
 async function finishRestore(context: CommandContext, cluster: LocalCluster): Promise<void> {
   const { file } = cluster;
   if (file.restoreFrom === undefined || countInitializedNodes(file) < file.nodes.length) return;
@@ -340,7 +349,8 @@ async function finishRestore(context: CommandContext, cluster: LocalCluster): Pr
 async function startCluster(context: CommandContext, startup: Startup): Promise<void> {
   const { cluster, isNew, backup, signal, waitMs } = startup;
   let launched: readonly LaunchedNode[] = [];
-  // A replacement is never deleted here: `handleFailedRestore` decides which cluster stays.
+  // A restored cluster that replaces an old one is never deleted here: `handleFailedRestore`
+  // decides which of the two stays.
   const isReplacement = backup !== null && findSetAside(context.stateRoot, cluster.name) !== null;
   try {
     launched = await launch(context, startup);
@@ -371,7 +381,7 @@ async function up(context: CommandContext, options: UpOptions): Promise<void> {
   }
 }
 
-function requestedShape(options: UpOptions, backup: BackupArgument | null): RequestedSettings {
+function requestedSettings(options: UpOptions, backup: BackupArgument | null): RequestedSettings {
   if (options.etcd === false && options.etcdBasePort !== undefined) {
     throw new CommandError("usage", "choose --no-etcd or --etcd-base-port");
   }
@@ -397,7 +407,7 @@ async function upFrom(
 ): Promise<void> {
   const name = context.options.clusterName ?? CLUSTER_NAME_DEFAULT;
   nameInHints(context, name);
-  const shape = requestedShape(options, backup);
+  const settings = requestedSettings(options, backup);
   if (options.fresh) {
     if (backup !== null) checkTlsRequirement(backup, options.secure);
     await confirmRemoval(context, name, options.yes);
@@ -408,7 +418,7 @@ async function upFrom(
     if (await deleteOrRestoreOld(context, name)) {
       context.printer.note(`A restore had not finished, so "${name}" has its old data again.`);
     }
-    const opened = await openOrCreate(context, name, shape, { isFresh: options.fresh, backup });
+    const opened = await openOrCreate(context, name, settings, { isFresh: options.fresh, backup });
     await createKeyIfNew(opened.cluster.file);
     await writeCaFile(opened.cluster.file);
     connectAsOwner(opened.cluster);

@@ -3,11 +3,11 @@ import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
 import { describeStarts } from "../../local-cluster/processes/start-progress.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
 
-/** Without a terminal, the first line comes after this time. */
+/** Without a terminal, the first progress line is printed after this time. */
 const FIRST_NOTE_MS = 5_000;
 const NOTE_INTERVAL_MS = 30_000;
 
-/** The line on a terminal; empty while no node reports progress. */
+/** The progress line for a terminal; empty while no node reports progress. */
 export function progressLine(progress: string, isNew: boolean): string {
   const onInterrupt = isNew ? "cancels and deletes the new cluster" : "stops waiting";
   return progress === "" ? "" : `  ${progress}   Ctrl-C ${onInterrupt}`;

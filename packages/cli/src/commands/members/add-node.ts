@@ -125,7 +125,8 @@ async function waitForPromotion(
       lastProgress = admission.progress;
       return null;
     }
-    // Until the node has been seen staging, a report without it may simply be out of date.
+    // Until the node has been seen catching up (`staging`), a report that does not list it may
+    // simply be out of date.
     return admission.kind === "voter" || wasStaging ? admission : null;
   };
   const stallMs = totalMs === null ? scaleIfSlow(STALL_TIMEOUT_MS) : Infinity;
@@ -244,7 +245,7 @@ function checkNewId(cluster: LocalCluster, id: NodeId): void {
   });
 }
 
-/** The first port above `highest` that is free, together with the side ports that follow from it. */
+/** The first free port above `highest` whose derived ports, for HTTP and etcd's API, are free too. */
 async function findNodePort(file: ClusterFile, highest: number): Promise<number | null> {
   // A stopped node's ports are not in use, but stay reserved for it.
   const reserved = new Set(file.nodes.flatMap((node) => portsOf(file, node)));

@@ -69,7 +69,8 @@ export function printChange(
   }
   const sign = flags.dryRun ? printer.paint("dim", "would") : printer.paint("good", "✓");
   for (const step of result.steps) {
-    // A step that counts votes is not an action, so it gets no "would".
+    // A step that begins with "votes" reports the vote count and is not an action, so it gets no
+    // "would".
     printer.line(flags.dryRun && step.startsWith("votes") ? step : `${sign} ${step}`);
   }
   if (flags.dryRun) printer.line("Nothing was changed (--dry-run).");

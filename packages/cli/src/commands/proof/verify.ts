@@ -68,11 +68,14 @@ interface VerifyFlags {
   readonly history?: string;
 }
 
-/** The checker holds the whole history in memory. */
+/** The most operations in one run, because the checker holds the whole history in memory. */
 const OPERATIONS_MAX = 500_000;
 
 const DURATION_MS = 60_000;
-/** Enough for each kind of fault, and the election that follows it. */
+/**
+ * The run's length on a cluster in slow mode (`up --slow`): enough for each kind of fault, and the
+ * election that follows it.
+ */
 const SLOW_DURATION_MS = 180_000;
 const MIN_RATE = 10;
 const STATES_PER_SECOND = 10;
@@ -116,11 +119,15 @@ interface TargetConnection {
   close(): Promise<void>;
 }
 
-/** A run whose writes are all denied would find nothing wrong, and pass. */
+/**
+ * Checks the user's permissions first: a run whose writes are all denied would find nothing wrong,
+ * and pass.
+ */
 async function requireAccess({ options }: CommandContext, target: Target): Promise<void> {
   await requireMonitor(target, "verify");
   await using client = connect({ endpoints: target.endpoints, timeoutMs: options.timeoutMs });
-  // The condition is never true. Other failures are for the run to find.
+  // Probe with a delete whose condition is never true. Only a denial matters here: the run itself
+  // detects other failures.
   await client
     .delete("verify-", { ifRevision: Number.MAX_SAFE_INTEGER })
     .catch((error: unknown) => {

@@ -46,7 +46,10 @@ export async function retireKey(
   printer.document("KeyRetireResult", { ...keyFields({ ...file, key }), ...result });
 }
 
-/** @throws CommandError unless every member has the new CA, and every user who needs it. */
+/**
+ * @throws CommandError if retiring the old CA would lock out a member that lacks the new CA, or a
+ * user who has only old certificates.
+ */
 async function check(
   context: CommandContext,
   file: KeyFile,
@@ -91,7 +94,10 @@ async function readUsers(
   return affectedUsers(info, key, Date.now());
 }
 
-/** Null, with a note, if the cluster cannot list its users. */
+/**
+ * The users affected by retiring the old CA. Prints a warning and returns null if the cluster
+ * cannot list its users.
+ */
 export async function usersIfKnown(
   context: CommandContext,
   file: KeyFile,

@@ -55,7 +55,10 @@ function clusterIdArgument(text: string): string {
   });
 }
 
-/** Returns whether it wrote the file. Of two commands at the same time, only one does. */
+/**
+ * Creates the key file unless it exists, and returns whether it did. If two commands race, only one
+ * writes the file.
+ */
 async function createIfAbsent(path: string, clusterId: string): Promise<boolean> {
   if (readKeyFile(path) !== null) return false;
   const text = pki.serializeClusterKey(await pki.createClusterKey(clusterId));
@@ -217,7 +220,8 @@ function nextSteps(
   users: AffectedUsers | null,
 ): string[] {
   const { key, argument } = file;
-  // Copying an outdated file over theirs would undo a rotation, or trust a retired CA again.
+  // Never advise copying this file to members with a newer key: that would undo a rotation, or
+  // trust a retired CA again.
   const ahead = members.filter((member) => hasNewerKey(member, key)).map(({ id }) => id);
   if (ahead.length > 0) {
     return [`Use the key of ${ahead.join(", ")}: it is newer than ${file.path}.`];

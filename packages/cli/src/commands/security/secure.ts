@@ -36,7 +36,8 @@ async function secure(context: CommandContext, { dryRun, force }: SecureFlags): 
   const members = await pollMemberSecurity(context, target, () => true);
   const isReached = members.some(({ security }) => security !== null);
   const isReady = isReached && (force || findBlockers(members).length === 0);
-  // A cluster that is not ready may have a leader without TLS, which could not be asked.
+  // If the cluster is not ready, its leader may lack TLS and so be unreachable. Query it only if
+  // some member reports that TLS is already required.
   const mayBeDone = members.some(({ security }) => security?.mode === "required");
   const access =
     isReady || mayBeDone
@@ -60,7 +61,10 @@ async function secure(context: CommandContext, { dryRun, force }: SecureFlags): 
   printOutcome(printer, access, isChanged);
 }
 
-/** Connecting with TLS also proves that the operator will not be locked out. */
+/**
+ * Resolves the target, and requires TLS credentials. Connecting with them also proves that the
+ * operator will not be locked out.
+ */
 function targetWithTls(context: CommandContext): Target {
   const target = resolveTarget(context);
   if (connectionSettings().credentials !== false) return target;

@@ -125,8 +125,9 @@ function sendSignal(cluster: LocalCluster, id: NodeId, signal: "SIGSTOP" | "SIGC
 }
 
 /**
- * The process actions that the dashboard's keys trigger on a local cluster. Each listing and
- * each start reads its file again, because other commands add and remove nodes, or replace the whole cluster.
+ * The process actions that the dashboard's shortcuts trigger on a local cluster. Listing and
+ * starting nodes reload the cluster's metadata file, because other commands may add or remove
+ * nodes, or replace the whole cluster.
  */
 export function createLocalActions(
   cluster: LocalCluster,

@@ -35,7 +35,10 @@ const CLOCK_READINGS = 5;
 const CLOCK_RESOLUTION_MS = 1;
 const HEADINGS = ["NODE", "SYNC p50", "SYNC max", "ROUND TRIP", "LOOP DELAY", "CLOCK"];
 
-/** Tolerates failed requests: a 0.1 node cannot measure. */
+/**
+ * Turns a failed request into null. For example, a node of version 0.1 does not support
+ * measurements.
+ */
 function orNull<T>(request: Promise<T>): Promise<T | null> {
   return request.catch((error: unknown) => {
     if (error instanceof RequestError) return null;
@@ -64,7 +67,10 @@ async function causeSyncs({ printer }: CommandContext, client: QuorateClient): P
   }
 }
 
-/** The reading with the shortest round trip, because it has the smallest error. */
+/**
+ * Measures the node's clock offset. Keeps the reading with the shortest round trip, which has the
+ * smallest error.
+ */
 async function readClock(node: NodeInspector): Promise<NodeTiming["clock"]> {
   let best: NodeTiming["clock"] = null;
   for (let reading = 0; reading < CLOCK_READINGS; reading += 1) {
@@ -123,7 +129,10 @@ function rowOf({
   return [status.nodeId, ...times, ahead];
 }
 
-/** None for plaintext on loopback, as in `status`. */
+/**
+ * The security checks. As in `quorate status`, there are none for a plaintext cluster that listens
+ * only on loopback.
+ */
 function checkSecurity(
   report: ClusterReport,
 ): { name: string; text: string; advice: string | null }[] {

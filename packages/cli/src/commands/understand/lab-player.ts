@@ -1,4 +1,7 @@
-/* The tour, the stories and the course on a terminal. */
+/*
+ * Plays stories (scripted Raft scenarios on real nodes) full-screen in a terminal: the tour, a
+ * single story, or the course's menu of stories.
+ */
 import { setTimeout as sleep } from "node:timers/promises";
 import { runDash, runScreen, whyPlain } from "../../dash/index.ts";
 import type { Caption } from "../../dash/story/caption.ts";
@@ -11,7 +14,7 @@ import { RecordingStoryRunner } from "../../lab/film/recording-story-runner.ts";
 import { createLabActions } from "../../lab/local-actions.ts";
 import type { Story } from "../../lab/story-runner.ts";
 import { COURSE } from "../../lab/stories/index.ts";
-import { leadersIn } from "../../lab/stories/scenes.ts";
+import { leadersIn } from "../../lab/stories/shared-steps.ts";
 import { slowTour, thingsToTry } from "../../lab/stories/slow-tour.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { dashDefaults } from "./dash-defaults.ts";
@@ -84,7 +87,10 @@ async function play(
   return ending;
 }
 
-/** The nodes run ahead of the player and never wait for it, so a pause cannot time anything out. */
+/**
+ * Runs a story on real nodes while playing back its recording. The nodes run ahead and never wait
+ * for the playback, so pausing it cannot cause a timeout.
+ */
 async function playOnce(
   context: CommandContext,
   story: Story,
@@ -94,9 +100,9 @@ async function playOnce(
   await using daemons = await Daemons.reserve();
   const quit = new AbortController();
   const film = new FilmEditor(story.name, story.question);
-  const stage = new RecordingStoryRunner(daemons, film, quit.signal);
+  const runner = new RecordingStoryRunner(daemons, film, quit.signal);
   const player = new StoryPlayer(film, { isStepped, endsByItself: story === slowTour });
-  const recorded = stage.run(story).then(
+  const recorded = runner.run(story).then(
     () => {
       film.isComplete = true;
       return null;
@@ -113,10 +119,11 @@ async function playOnce(
   const clock = setInterval(() => player.animate(frameMs), frameMs);
   const ending = await runScreen(player, ended, options).finally(() => clearInterval(clock));
   quit.abort();
-  await stage.close();
+  await runner.close();
   const failure = await recorded;
   if (typeof ending === "number") return ending;
-  // A request to a killed node may fail the story just before the exit is reported.
+  // If the user killed a node, a request to it may fail the story just before its exit is reported.
+  // So wait briefly for that report.
   const killed = await Promise.race([daemons.killedFromOutside, sleep(EXIT_NOTICE_MS, null)]);
   if (killed !== null) {
     await daemons.slowDown();
@@ -131,7 +138,7 @@ async function playOnce(
   if (story !== slowTour || ending === "left") return ending;
   return await openLiveDash(context, story, daemons, {
     title: options.hint("The cluster is yours. Three things to try, then the course: quorate lab"),
-    texts: thingsToTry(daemons.ids, leadersIn(stage.nodes)),
+    texts: thingsToTry(daemons.ids, leadersIn(runner.nodes)),
   });
 }
 
@@ -160,7 +167,8 @@ async function openLiveDash(
     clusterName: name,
     localActions: createLabActions(daemons),
     readOnly: false,
-    // These two commands need a cluster's folder, and the lab has none.
+    // These two commands need the state folder of a cluster from `quorate up`, which this temporary
+    // cluster lacks.
     runCommand: async (words) =>
       words[0] === "add-node" || words[0] === "remove-node"
         ? {

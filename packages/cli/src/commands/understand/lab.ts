@@ -53,15 +53,18 @@ function storyNamed(name: string): Story {
   });
 }
 
-/** Resolves with the reason for the story's failure, or null if it passed. */
+/**
+ * Runs a story (a scripted Raft scenario) on a temporary cluster. Resolves with the reason for its
+ * failure, or null if it passed.
+ */
 async function runStory(
   story: Story,
-  audience: NarrationSink,
+  sink: NarrationSink,
   signal: AbortSignal,
 ): Promise<string | null> {
   await using daemons = await Daemons.reserve();
   try {
-    await new StoryRunner(daemons, audience, signal).run(story);
+    await new StoryRunner(daemons, sink, signal).run(story);
     return null;
   } catch (error) {
     signal.throwIfAborted();
@@ -77,7 +80,7 @@ async function runStories(
 ): Promise<void> {
   const { printer } = context;
   const signal = context.interrupts.claim();
-  using terminal = new TerminalAudience(context, pace, signal);
+  using terminal = new TerminalNarrator(context, pace, signal);
   const results = [];
   for (const story of stories) {
     const beganMs = performance.now();
@@ -143,7 +146,10 @@ async function run(
   return await runStories(context, stories, flags.step ? "step" : "fast");
 }
 
-/** Null unless a screen can be drawn. Other runs do not pay for loading the dashboard. */
+/**
+ * Loads the full-screen player, or returns null if the terminal cannot show it. The import is lazy,
+ * because the dashboard's code is slow to load.
+ */
 async function loadPlayer(
   context: CommandContext,
 ): Promise<Omit<typeof import("./lab-player.ts"), "canDraw"> | null> {
@@ -222,7 +228,7 @@ const TONES: Readonly<Partial<Record<Passage["kind"], Tone>>> = {
 const READING_MS = 20_000;
 
 /** Prints a story as it is played. */
-class TerminalAudience implements NarrationSink {
+class TerminalNarrator implements NarrationSink {
   readonly #context: CommandContext;
   readonly #pace: Pace;
   readonly #signal: AbortSignal;

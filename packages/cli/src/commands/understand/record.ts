@@ -26,7 +26,10 @@ interface RecordFlags {
   readonly force: boolean;
 }
 
-/** Long enough to reach every node. Each node's trace already covers the recent past. */
+/**
+ * How long to record when only a test is exported: just long enough to reach every node, since each
+ * node's trace already covers the recent past.
+ */
 const TRACE_ONLY_DURATION_MS = 1000;
 
 interface ReplayResult {

@@ -95,7 +95,7 @@ export function addWhyCommand({ program, runAction }: CommandLine): void {
     .command("read-only")
     .summary("explain why writes are rejected")
     .action(() => ask(whyReadOnly));
-  // Last, so that the topics do not inherit the setting.
+  // This must come last, or the subcommands above would inherit `allowExcessArguments`.
   why.allowExcessArguments().action(() => {
     if (why.args.length === 0) return ask((evidence) => diagnose(evidence, Date.now()));
     throw new CommandError("usage", `why: there is no topic "${why.args.join(" ")}"`, {

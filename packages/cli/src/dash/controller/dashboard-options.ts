@@ -11,7 +11,7 @@ export interface Replay {
   readonly episodes: EpisodeSource;
   /** The moment at which the replay opens. */
   readonly first: ClusterMoment;
-  /** Says which part was loaded, or null if all of it was. */
+  /** A warning that says which part of the recording was loaded, or null if all of it was. */
   readonly warning: string | null;
 }
 
@@ -28,9 +28,12 @@ export interface DashboardOptions extends TaskOptions {
   readonly onQuit: (reason: ExitReason) => void;
   /** A recording to show instead of a live cluster. */
   readonly replay?: Replay;
-  /** The elections and writes that slow motion replays. */
+  /** The source of past elections and writes, for slow-motion replay. */
   readonly episodes?: EpisodeSource;
-  /** Shown above a cluster that the user takes over from the tour or a story. */
+  /**
+   * A text shown above the cluster, when the tour or a scripted lab scenario hands its cluster over
+   * to the user.
+   */
   readonly caption?: Caption;
   readonly traces?: Pick<LiveTraces, "at">;
   /** Initial text of the status line. */

@@ -35,7 +35,7 @@ import { type Task, INITIAL_UI, type UiState } from "../controls/ui-state.ts";
 /** Maximum length of key=value at the prompt. For more, `quorate put` reads from a file. */
 const DRAFT_MAX_LENGTH = 4_096;
 
-/** Moments kept for rewinding: about a quarter of an hour under load. */
+/** The number of past cluster states kept for rewinding: about a quarter of an hour under load. */
 const MOMENTS_MAX = 1000;
 
 /**
@@ -106,7 +106,10 @@ export class Dashboard {
     this.#notifyListeners();
   }
 
-  /** Advances slow motion, and has the messages of a slow cluster drawn at their new places. */
+  /**
+   * Advances a slow-motion replay. If the cluster runs in slow mode (`up --slow`), also triggers a
+   * redraw so that messages in flight move.
+   */
   animate(passedMs: number, isSlow: boolean): void {
     this.player.animate(passedMs);
     if (isSlow && this.#ui.frozen === null && this.#ui.page === "nodes") this.#notifyListeners();
@@ -257,7 +260,8 @@ export class Dashboard {
   }
 
   /**
-   * Plans from the last poll of the processes. The process is checked again before it is signalled.
+   * Plans a kill, pause or start from the last polled state of the local processes. The process is
+   * checked again before it is signalled.
    */
   #startFault(action: FaultAction): void {
     const { view, selected, permissions } = this.model();

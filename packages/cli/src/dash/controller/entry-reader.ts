@@ -7,7 +7,10 @@ import type { Dashboard } from "./dashboard.ts";
 const PAUSE_MS = 200;
 const RETRY_MS = 2000;
 
-/** Reads what the leader's new entries contain. While its log does not grow, nothing is sent. */
+/**
+ * Fetches the contents of the leader's new log entries. Sends no requests while the log does not
+ * grow.
+ */
 export class EntryReader {
   readonly #dashboard: Dashboard;
   readonly #client: () => QuorateClient;
@@ -20,17 +23,18 @@ export class EntryReader {
     this.#nowMs = nowMs;
   }
 
-  /** Call it after every change. */
+  /** Fetches unknown entries, if there are any. Call after every change of the dashboard's state. */
   observe(): void {
     const { report, entries } = this.#dashboard.cluster;
     const status = leaderStatus(report);
-    // Reading a protected log needs a permission and is audited, so the user must ask for it.
+    // With authentication on, reading the log needs a permission and is audited, so it is never
+    // done automatically.
     if (report.leader === null || status === null || status.security?.isAuthEnabled === true) {
       return;
     }
     const count = unknownEntries(entries, status);
     if (count === 0 || this.#nowMs() < this.#nextReadMs) return;
-    // Under a heavy load, single entries are not drawn.
+    // Under heavy load individual entries are not drawn, so do not fetch them.
     if (entriesPerCell(this.#dashboard.model().view.scale, 1) > 1) this.#pause(RETRY_MS);
     else void this.#read(report.leader.address, count, status.lastLogIndex);
   }

@@ -2,7 +2,10 @@
 import type { ClusterState } from "../../dash-state/cluster-state.ts";
 import type { UiState } from "../controls/ui-state.ts";
 
-/** Names, indexes and revisions mean something else in a rebuilt cluster. */
+/**
+ * Resets the UI state after the cluster was deleted and created again, since the old node names,
+ * indexes and revisions no longer apply.
+ */
 export function afterRebuild(ui: UiState): UiState {
   return {
     ...cancelConfirmation(ui, "the cluster was rebuilt"),
@@ -15,7 +18,10 @@ export function afterRebuild(ui: UiState): UiState {
   };
 }
 
-/** Selects the first node by its name: once all are known, and again if the selected one is gone. */
+/**
+ * Selects the first node once all members are known, and again if the selected node has left the
+ * cluster.
+ */
 export function withSelectedNode(ui: UiState, { report }: ClusterState): UiState {
   const { nodes, members } = report;
   const hasRow = (wanted: string | null): boolean => nodes.some(({ id }) => id === wanted);

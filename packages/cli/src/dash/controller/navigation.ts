@@ -96,7 +96,10 @@ function openHistory(model: ScreenModel): Change {
   return selectedKey === undefined ? {} : { page: "history", selectedKey, anchor: null };
 }
 
-/** On the sequence page, plays the episode from the marked step. */
+/**
+ * Opens the selected node's page. On the sequence page, instead replays the election or write from
+ * the selected step.
+ */
 function inspect({ page, playback }: UiState): Change {
   if (page === "history") return {};
   if (page !== "sequence" || playback === null) return { page: "node", anchor: null };

@@ -30,7 +30,7 @@ export function checkChangesAllowed(permissions: Permissions): string | null {
   return permissions.readOnly ? "this dashboard is read-only" : null;
 }
 
-/** Why a process key cannot act on `row`, or null if it can. */
+/** Why a kill, pause or restart shortcut cannot act on the node in `row`, or null if it can. */
 export function checkFaultAllowed(
   action: FaultAction,
   row: NodeRow | null,

@@ -1,4 +1,7 @@
-/* Keys that run a `quorate` command, and the description of its effect that is shown first. */
+/*
+ * Keyboard shortcuts that run a `quorate` command, and the confirmation prompts that describe each
+ * command's effect.
+ */
 import { isSlow, type NodeId } from "@quorate/wire";
 import { workingIds } from "../../cluster/health/cluster-report.ts";
 import { safeLosses, votingGroups } from "../../cluster/health/safe-losses.ts";
@@ -49,7 +52,10 @@ export function planCommand(action: ClusterAction, context: KeyContext): Plan {
   }
 }
 
-/** No confirmation, because a split vote needs two timeouts within one message delay. */
+/**
+ * Plans a forced election timeout. It asks for no confirmation, so that the user can time out two
+ * nodes within one message delay and cause a split vote.
+ */
 function planTimeOut({ id, address, status, local }: NodeRow): Plan {
   // A node that has just been started may reply before its status arrives.
   if (status === null || (local !== null && local.state !== "running")) {
@@ -106,7 +112,10 @@ function planMembers(
   );
 }
 
-/** The editor opens with the sides of the current partition, or else as it was left. */
+/**
+ * The sides with which the partition editor opens: those of the current partition, or else the
+ * user's last choice.
+ */
 export function initialSides({ view, ui }: KeyContext): UiState["sides"] {
   const { sides } = liveScene(view, null);
   if (sides.length === 0 || sides.length > SIDES.length) return ui.sides;

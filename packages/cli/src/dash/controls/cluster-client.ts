@@ -4,8 +4,9 @@ import type { ClusterState } from "../../dash-state/cluster-state.ts";
 import { streamClient } from "../../dash-state/stream.ts";
 
 /**
- * The client for the dashboard's requests. A client stays with its first cluster, and an idle one
- * hears of no new members, so it is replaced after a rebuild or when all of its nodes are gone.
+ * Holds the client for the dashboard's requests. A client is bound to the first cluster that it
+ * reaches, and does not discover new members while idle. So it is replaced when the cluster is
+ * created anew, or when none of its endpoints works any more.
  */
 export class ClusterClient {
   readonly #cluster: () => ClusterState;
@@ -18,7 +19,7 @@ export class ClusterClient {
     this.#cluster = cluster;
   }
 
-  /** Where members reply now, or else the endpoints that the user gave. */
+  /** The addresses at which members currently reply, or else the endpoints that the user gave. */
   get endpoints(): readonly string[] {
     const working = workingEndpoints(this.#cluster());
     return working.length > 0 ? working : this.#initialEndpoints;

@@ -15,7 +15,10 @@ const IN_FLIGHT_MAX = 4;
 /** How long the keys outlive a dashboard that was killed. */
 const LEASE_TTL_MS = 10_000;
 
-/** Longer than a failover. It also bounds how long quitting waits for the lease's revocation. */
+/**
+ * The request timeout, which is longer than a failover. It also bounds how long quitting waits for
+ * the lease to be revoked.
+ */
 const limits = (): { timeoutMs: number } => ({ timeoutMs: scaleIfSlow(1_000) });
 
 /** One period of load, from its start to its stop. */
@@ -58,7 +61,10 @@ class LoadRun {
     this.#inFlight -= 1;
   }
 
-  /** Also replaces a lease that was lost while the cluster had no quorum. */
+  /**
+   * Grants the lease for the load's keys: at the start, and again if it was lost while the cluster
+   * had no quorum.
+   */
   async #grant(): Promise<void> {
     this.#lease =
       (await this.#client.grantLease(scaleIfSlow(LEASE_TTL_MS), limits()).catch(ignoreFailure)) ??
@@ -67,7 +73,10 @@ class LoadRun {
   }
 }
 
-/** Requests fail while the user breaks the cluster, which the graphs show. */
+/**
+ * Failed requests are expected while the user injects faults, and the graphs already show their
+ * effect.
+ */
 function ignoreFailure(error: unknown): undefined {
   if (!(error instanceof RequestError)) throw error;
 }

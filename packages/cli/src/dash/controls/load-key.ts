@@ -1,4 +1,4 @@
-/* Decides what the demo load's key does. Pure. */
+/* Handles the keyboard shortcut that starts and stops the demo load. Pure. */
 import { checkChangesAllowed } from "./actions.ts";
 import { LOAD_PREFIX, LOAD_RATE } from "./demo-load.ts";
 import type { UiState } from "./ui-state.ts";
@@ -13,7 +13,7 @@ export function checkLoadAllowed({ ui, view, permissions }: KeyContext): string 
   if (!permissions.hasLocalActions) {
     return "the demo load runs only on a cluster started on this machine by quorate up";
   }
-  // Otherwise another cluster may be listening on its ports.
+  // Require a running local node: if all are down, another cluster may be listening on their ports.
   const isUp = view.rows.some(({ local }) => local?.state === "running");
   return isUp ? null : "the demo load needs a running node; r starts the selected one";
 }

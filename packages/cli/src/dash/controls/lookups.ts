@@ -66,8 +66,9 @@ export function rowOfChange(changes: readonly ShownChange[], revision: number | 
 }
 
 /**
- * A client never reads an older revision than it has seen, so one that has talked to other nodes
- * could not show the keys of a node that lags. Each selected process gets a new one.
+ * Provides a new client whenever another node process is selected. A client never reads an older
+ * revision than it has seen, so a client that has talked to other nodes could not show the keys of
+ * a lagging node.
  */
 export class LookupClient {
   readonly #connect: () => QuorateClient;
@@ -163,7 +164,7 @@ async function lookUpKeys(
     const isSame = (old: ShownKey): boolean =>
       old.modRevision === modRevision && Buffer.compare(old.bytes, bytes) === 0;
     let value = before.find(isSame)?.value ?? null;
-    // The selected key may be in the first row or in the last.
+    // Fetch values up to one screen above the selected key, which may be shown in any row.
     if (value === null && keys.length >= row - ROWS && fetchedBytes < FETCHED_MAX_BYTES) {
       const { found } = await client.get(bytes, { consistency: "stale", endpoint });
       if (found === null) continue;

@@ -64,7 +64,8 @@ function clickTargets(lines: readonly string[], column: number, row: number): Mo
 function nodeOfRow(lines: readonly string[], column: number, row: number): string | undefined {
   const line = lines[row] ?? "";
   const start = line.slice(0, column + 1).search(/(?<=^|[│|])[│|](?!.*[│|]{2})/u);
-  // In ASCII, a node at the left edge of the diagram looks like such a row.
+  // In ASCII mode, a node box at the left edge of the diagram looks like a table row, so ignore the
+  // "Cluster" panel.
   const topEdge = lines.slice(0, row).findLast((text) => /[╭+]/u.test(text.charAt(start)));
   if (topEdge?.startsWith("Cluster ", start + 3) === true) return undefined;
   return /^[│|][ ▸>] (\w\S*)/u.exec(line.slice(Math.max(0, start)))?.[1];

@@ -1,4 +1,7 @@
-/* The position in an episode of slow motion or in a story, and how it moves. Pure. */
+/*
+ * The playback position in a slow-motion replay of an election or write (an episode), or in a
+ * scripted lab scenario, and how it advances. Pure.
+ */
 import type { Episode } from "../../playback/episode.ts";
 import { foldEpisode } from "../../playback/folded-steps.ts";
 import type { KeyAction } from "./keymap.ts";
@@ -75,7 +78,10 @@ function togglePause<Shown extends Playable>(playback: Playback<Shown>): Playbac
   return { ...playback, motion: playback.motion === "playing" ? "paused" : "playing" };
 }
 
-/** Switches between the folded steps and all steps, and stays at the same time of the episode. */
+/**
+ * Switches between the folded steps, which group related messages, and one step per message. Keeps
+ * the current time in the episode.
+ */
 export function toggleFolding(playback: Playback): Playback {
   const episode = playback.episode.unfolded ?? foldEpisode(playback.episode);
   const { offsetMs = 0, sentence, message } = playback.episode.steps[playback.step] ?? {};

@@ -4,7 +4,7 @@ import type { LocalActions } from "../../dash-state/local-actions.ts";
 import type { DashInput } from "../../dash-state/store.ts";
 import type { Fault, Screen, StatusMessage, Task } from "./ui-state.ts";
 
-/** The ways in which keys change the cluster. */
+/** The operations through which keyboard shortcuts change the cluster. */
 export interface TaskOptions {
   /** Null if no node runs on this machine. */
   readonly localActions: LocalActions | null;
@@ -20,7 +20,7 @@ export interface TaskOptions {
     words: readonly string[],
     endpoints?: readonly string[],
   ) => Promise<StatusMessage>;
-  /** Where the cluster replies now. */
+  /** The addresses at which the cluster's members currently reply. */
   readonly endpoints?: () => readonly string[];
 }
 

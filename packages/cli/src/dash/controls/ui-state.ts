@@ -3,7 +3,7 @@ import type { ClusterMoment } from "../../dash-state/moments.ts";
 import type { Mode } from "./keymap.ts";
 import type { Playback } from "./playback.ts";
 
-/** A signal or a start requested by a key. */
+/** An action on a local node's process, requested by a keyboard shortcut. */
 export interface Fault {
   readonly kind: "kill" | "start" | "restart" | "pause" | "resume";
   readonly nodeId: NodeId;
@@ -22,7 +22,7 @@ export interface StatusMessage {
   readonly text: string;
 }
 
-/** The pages of the keys 1 to 6. */
+/** The pages that the number keys 1 to 6 open. */
 export const TABS = ["nodes", "log", "events", "speed", "keys", "sequence"] as const;
 
 export type Page = (typeof TABS)[number] | "node" | "compare" | "history";
@@ -48,7 +48,7 @@ export interface UiState {
   readonly frozen: ClusterMoment | null;
   /** Whether a recording is playing. */
   readonly isPlaying: boolean;
-  /** What the shown moment is compared with. */
+  /** The moment that the user has marked, which the compare page compares with the shown moment. */
   readonly mark: ClusterMoment | null;
   /** In mode `partition`: each node's side. The default is the first. */
   readonly sides: ReadonlyMap<NodeId, number>;
@@ -57,11 +57,17 @@ export interface UiState {
   /** What was typed, in modes `write` and `filter`. */
   readonly draft: string;
   readonly message: StatusMessage | null;
-  /** The episode of mode `slow` and of the sequence page. */
+  /**
+   * The election or write (episode) that is replayed in mode `slow`, and shown on the sequence
+   * page.
+   */
   readonly playback: Playback | null;
   /** Why the sequence page has no episode. Null while it is being loaded. */
   readonly noEpisode: string | null;
-  /** The moment at which an election was last replayed. It is not offered again. */
+  /**
+   * The moment at which an election was last replayed, so that the dashboard does not offer that
+   * replay again.
+   */
   readonly replayedAtMs: number | null;
   readonly isLoadRunning: boolean;
 }

@@ -13,7 +13,7 @@ export interface Rect extends Point {
   readonly height: number;
 }
 
-/** A tone, or the colour of a term. */
+/** A named colour, or the colour assigned to a Raft term. */
 export type CellStyle = Tone | { readonly term: number; readonly fill: "solid" | "open" };
 
 /** A braille character has two columns of four dots. */
@@ -64,7 +64,7 @@ export class Canvas {
     return x + cells.length;
   }
 
-  /** Sets a dot. A cell has one colour, so it loses its dots of any other. */
+  /** Sets a dot. A cell can have only one colour, so its existing dots of another colour are erased. */
   plot(dot: Point, style: CellStyle): void {
     const cell = cellAt(dot);
     if (!this.isFree(cell, 1)) return;
@@ -88,7 +88,10 @@ export class Canvas {
     return Array.from({ length: this.height }, (_, y) => this.#line(y, paint));
   }
 
-  /** Erases a wide character that would lose a part, because a text starts or ends before `at`. */
+  /**
+   * Erases a wide character that spans the boundary before cell `at`, so that new text does not
+   * overwrite only half of it.
+   */
   #cutAt(at: number): void {
     if (this.#glyphs[at] !== "") return;
     let [first, end] = [at, at];

@@ -9,7 +9,7 @@ import { arrowOf, cellAlong, drawPath, mark, type Path, pathBetween } from "./pa
 
 const TONES = { request: "accent", granted: "leader", refused: "bad", lost: "bad" } as const;
 
-/** A label that would be more columns than this from its arrow gives way to its short form. */
+/** If a label cannot be placed within this many columns of its arrow, its short form is used. */
 const LABEL_REACH = 9;
 
 /** The fraction of its path that a lost message travels. */
@@ -24,7 +24,7 @@ export function diagramLines(
   const layout = scene.nodes.length === 0 ? null : layOut(scene, size.columns, size.rows);
   if (layout === null) return null;
   const canvas = new Canvas(size.columns, size.rows);
-  // Text is never overwritten, so the order is that of importance.
+  // Text is never overwritten, so draw the most important things first.
   for (const node of scene.nodes) {
     const box = layout.boxes.get(node.id);
     if (box !== undefined) drawNode(canvas, node, box);
@@ -36,14 +36,18 @@ export function diagramLines(
   for (const { path } of arrows) drawPath(canvas, path, "dotted", "frame");
   const taken = arrows.flatMap(({ path }) => path.map(cellAt));
   if (scene.isMoving === true && layout.client !== null) taken.push(...cellsAround(layout.client));
-  // Labels come before the tips, which move and would push them around.
+  // Place labels before arrowheads: the arrowheads move, and would make the labels jump between
+  // frames.
   for (const arrow of arrows) labelArrow(canvas, arrow, taken);
   for (const arrow of arrows) drawArrow(canvas, arrow);
   labelLinks(canvas, lines);
   return canvas.lines(paint);
 }
 
-/** A label just above or below the client would seem to be the client's. */
+/**
+ * The cells just above and below the client's box. They are kept free, because a label there would
+ * seem to belong to the client.
+ */
 function cellsAround({ x, y, width }: Rect): Point[] {
   return [y - 1, y + 1].map((row) => ({ x: x + Math.floor(width / 2), y: row }));
 }
@@ -111,7 +115,10 @@ function drawArrow(canvas: Canvas, { message, path, tone }: Arrow): void {
   mark(canvas, cellAlong(path, share), isLost && message.progress >= 1 ? "✗" : arrowOf(path), tone);
 }
 
-/** A label that stays in place is easier to read than one that travels with the tip. */
+/**
+ * Puts the label near the middle of the arrow. A fixed label is easier to read than one that moves
+ * with the arrowhead.
+ */
 function labelArrow(
   canvas: Canvas,
   { message, middle, tone }: Arrow,

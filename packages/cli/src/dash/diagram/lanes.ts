@@ -1,4 +1,7 @@
-/* Messages that travel beside the logs, on a screen that has no room for the ring. */
+/*
+ * Draws messages in flight on horizontal lanes beside the logs, for screens that are too small for
+ * the ring diagram of nodes.
+ */
 import type { NodeId } from "@quorate/wire";
 import { type Canvas, cellsOf, type Point } from "./canvas.ts";
 import { LOST_AT, messageTone } from "./draw.ts";
@@ -16,8 +19,9 @@ interface Lane {
 const TRAVEL_MIN = 3;
 
 /**
- * Gives each node up to `perNode` lanes. A request and its reply share the lane of the node that is
- * asked, so a broadcast fans out. If that is taken, a message uses the lane at its other end.
+ * Gives each node up to `perNode` lanes. A request and its reply both use a lane of the request's
+ * receiver, so a broadcast spreads over several rows. If that node has no free lane, the message
+ * uses a lane of the node at its other end.
  */
 export function assignLanes(
   messages: readonly SceneMessage[],

@@ -22,8 +22,8 @@ const BOXES: readonly BoxSize[] = [
 ];
 
 /**
- * The sizes for a slow cluster. These boxes must show a tally, so the gaps shrink before the widths
- * do.
+ * The box sizes for the animated view of a cluster in slow mode (`up --slow`). These boxes must
+ * have room for a count of votes or acknowledgements, so the gaps shrink before the widths do.
  */
 const MOVING_BOXES: readonly BoxSize[] = [
   { width: 29, height: 4, gap: { x: 12, y: 3 } },
@@ -37,7 +37,7 @@ const MOVING_BOXES: readonly BoxSize[] = [
 const RING_ASPECT_MAX = 4.2;
 /** From this height on, an empty row separates the headings of a partition from its nodes. */
 const HEADING_GAP_MIN_ROWS = 22;
-/** Boxes shrink by up to this many sizes, if then no link passes behind a third node. */
+/** Boxes shrink by up to this many sizes, if that keeps all links from passing behind a third node. */
 const SHRINKS_MAX = 2;
 /** Rows between two boxes in which a message can be seen to travel. */
 const FLIGHT_ROWS = 4;
@@ -74,7 +74,7 @@ export function layOut(scene: Scene, width: number, height: number): Layout | nu
   for (const groups of scene.sides.length > 0 ? [groupsOf(scene), whole] : [whole]) {
     const fitting: Layout[] = [];
     for (const box of scene.isMoving === true ? MOVING_BOXES : BOXES) {
-      // A single row has no room for the role, which matters more.
+      // Do not shrink to one-row boxes just to unhide links: they have no room for the node's role.
       if (fitting.length > 0 && box.height === 1) break;
       const layout = place(groups, area, box, scene);
       if (layout !== null && (layout.hiddenLinks === 0 || scene.isMoving === true)) return layout;
@@ -124,10 +124,13 @@ function servesClient({ ids }: Group, { messages }: Scene): boolean {
   );
 }
 
-/** The free place that is nearest to the middle, from where every node of a ring is in sight. */
+/**
+ * Places the client as near to the middle of the ring as possible, where lines to all nodes are
+ * unobstructed.
+ */
 function placeClientInMiddle(area: Rect, taken: readonly Rect[]): Rect | null {
   const middle = middleOf(area);
-  // The link between two nodes runs through the middle.
+  // With only two nodes, their link runs through the middle, so put the client at the left edge.
   const isPair = taken.filter(({ x }) => x >= area.x && x < area.x + area.width).length === 2;
   const x = isPair ? area.x : Math.round(middle.x - CLIENT_WIDTH / 2);
   const spots = [0, 1, -1, 2, -2, 3, -3, 4, -4, 5, -5].map((down) => ({
@@ -154,14 +157,17 @@ function regionsOf(groups: readonly Group[], area: Rect, box: BoxSize): Region[]
   });
 }
 
-/** One or two nodes need no ring, and so hardly more width than a box. */
+/**
+ * A side's share of the spare width. One or two nodes need no ring, and so hardly more width than
+ * one box.
+ */
 function weightOf({ ids }: Group): number {
   return ids.length <= 2 ? ids.length / 2 : ids.length;
 }
 
 function layOutRing(area: Rect, count: number, box: BoxSize, isWide: boolean): Rect[] | null {
   if (area.width < box.width || area.height < box.height) return null;
-  // A few nodes look lost at the edges of a large area.
+  // Limit the height, so that a few nodes are not spread to the edges of a large area.
   const height = Math.min(
     area.height,
     Math.max(2, count) * (box.height + (isWide ? FLIGHT_ROWS : box.gap.y)),
@@ -237,7 +243,10 @@ function stretch(points: readonly Point[], extent: Point): Point[] {
   return points.map(({ x, y }) => ({ x: scale("x", x), y: scale("y", y) }));
 }
 
-/** The client takes a corner that the ring leaves free, if possible in sight of the leader. */
+/**
+ * Places the client in a corner that the ring leaves free, if possible with an unobstructed line to
+ * the leader.
+ */
 function placeClientInCorner(
   area: Rect,
   taken: readonly Rect[],
@@ -258,7 +267,7 @@ function placeClientInCorner(
     { x: extent.x, y: area.y },
     { x: 0, y: area.y + extent.y },
     { x: extent.x, y: area.y + extent.y },
-    // In the middle it would be in the way of the links.
+    // The middle is a last resort for small boxes, because the client would cover the links there.
     ...(box.height < 3
       ? [{ x: Math.floor(extent.x / 2), y: area.y + Math.floor(extent.y / 2) }]
       : []),
@@ -295,10 +304,13 @@ function middleOf({ x, y, width, height }: Rect): Point {
   return { x: x + width / 2, y: y + height / 2 };
 }
 
-/** A line that only grazes the box's frame, or the padding of one without a frame, does not count. */
+/**
+ * Whether the line passes through the box. Touching only its frame, or the padding of a frameless
+ * box, does not count.
+ */
 function crosses(start: Point, end: Point, box: Rect): boolean {
   const inset = box.height >= 3 ? { x: 0.5, y: 0.5 } : { x: 2, y: 0.25 };
-  // The shares of the line between which it is within the box's extent on one axis.
+  // Where the line enters and leaves the box on one axis, as fractions of the line's length.
   const within = (axis: "x" | "y", size: number): number[] =>
     [box[axis] + inset[axis], box[axis] + size - inset[axis]]
       .map((edge) => (edge - start[axis]) / (end[axis] - start[axis]))

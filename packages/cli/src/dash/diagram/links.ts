@@ -95,7 +95,8 @@ function styleOf(pair: Pair, scene: Scene, { regions, boxes }: Layout): LineStyl
   if (forward?.state === "cut" && back?.state === "cut") {
     const regionOf = ({ id }: SceneNode) =>
       regions.find(({ side }) => side?.nodes.includes(id) === true);
-    // The wall between two sides stands for all of their cut links.
+    // Draw no line between two sides of a partition: the divider between them represents all their
+    // cut links.
     if (regionOf(a) !== regionOf(b)) return null;
     return { rank: RANKS.cut, stroke: "dotted", tone: "bad", labels: ["✗ cut", "✗"] };
   }
@@ -109,7 +110,8 @@ function styleOf(pair: Pair, scene: Scene, { regions, boxes }: Layout): LineStyl
 }
 
 function idleStyle({ a, b, forward, back }: Pair, { nodes, isMoving }: Scene): LineStyle | null {
-  // Followers exchange no messages, and their links would distract from those that travel.
+  // In the animated view, omit links between followers: they carry no messages, and would distract
+  // from the messages in flight.
   if (isMoving === true && a.role === "follower" && b.role === "follower") return null;
   if (a.role === "unknown" || b.role === "unknown") return null;
   return (forward ?? back) !== undefined && nodes.length <= IDLE_LINKS_NODES_MAX ? IDLE : null;
@@ -188,9 +190,12 @@ function rateOf(link: SceneLink | undefined): number {
   return link?.perSecond ?? 0;
 }
 
-/** The smaller the boxes, the less room there is between them for figures. */
+/**
+ * Labels with the message rate and round-trip time. Small boxes get fewer figures, because there is
+ * less room between them.
+ */
 function trafficLabels({ perSecond, roundTripMs = null }: SceneLink, boxHeight: number): string[] {
-  // The rate is of the last complete second, so under a new leader it is still 0.
+  // Omit a rate of 0: it covers the last complete second, so it is still 0 just after an election.
   const rate =
     perSecond === null || perSecond === 0 || boxHeight < 3
       ? []

@@ -5,7 +5,10 @@ import { compactDuration } from "../text/format.ts";
 import type { ClusterView, NodeCondition, NodeRow } from "../../dash-state/select.ts";
 import type { Scene, SceneLink, SceneNode, SceneSide } from "./scene.ts";
 
-/** The scene that the nodes' latest statuses describe. Statuses show no single messages. */
+/**
+ * Builds the diagram's scene from the nodes' latest statuses. It has no messages in flight, because
+ * statuses do not report individual messages.
+ */
 export function liveScene(view: ClusterView, selectedId: NodeId | null): Scene {
   const { rows } = view;
   return {
@@ -96,7 +99,8 @@ function memberOf(member: MemberStatus | undefined): SceneNode["member"] {
 function votesOf(candidate: NodeStatus, { rows }: ClusterView): SceneNode["votes"] {
   const { votesGranted, nodeId, currentTerm, role, members } = candidate;
   if (votesGranted === null) return null;
-  // A pre-vote leaves no mark on the node that grants it.
+  // Granting a pre-vote does not set `votedFor`, so only real votes can be attributed to other
+  // nodes.
   const isVoter = (row: NodeRow): boolean =>
     row.id === nodeId ||
     (role === "candidate" &&
@@ -140,7 +144,10 @@ function leads(leader: NodeStatus | null, follower: NodeStatus | null): boolean 
   return follower.leaderId === leader.nodeId && follower.currentTerm === leader.currentTerm;
 }
 
-/** @param groups - the sets of voters that each need a majority */
+/**
+ * The sides of a partition, and whether each has a quorum. Empty if there is no partition.
+ * @param groups - the sets of voters that each need a majority
+ */
 export function sceneSides(
   ids: readonly NodeId[],
   live: readonly NodeId[],
@@ -148,7 +155,8 @@ export function sceneSides(
   groups: readonly (readonly NodeId[])[],
 ): SceneSide[] {
   if (cuts.length === 0) return [];
-  // Two unavailable nodes report no cut between them, so they must not connect their sides.
+  // Group the live nodes first. Unavailable nodes report no cuts, so two of them would appear to
+  // connect their sides.
   const sides = partitionSides(live, cuts);
   for (const id of ids.filter((one) => !live.includes(one))) {
     const side = sides.find((nodes) => partitionSides([nodes[0] ?? id, id], cuts).length === 1);

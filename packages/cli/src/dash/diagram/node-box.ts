@@ -74,7 +74,10 @@ export function drawNode(canvas: Canvas, node: SceneNode, rect: Rect): void {
   writeSpans(canvas, start, [...timer, ...label], rect.width - 2);
 }
 
-/** A slow node's role and what it is counting, with its timer in the bottom edge. */
+/**
+ * For a cluster in slow mode (`up --slow`): draws the node's role, its count of votes or
+ * acknowledgements, and its election timer in the bottom edge.
+ */
 function drawInternals(
   canvas: Canvas,
   node: SceneNode,
@@ -96,7 +99,7 @@ function drawInternals(
   writeSpans(canvas, start, timerBar(node, rect.width - 2), rect.width - 2);
 }
 
-/** What is left of a slow node's election timeout. */
+/** A bar that shows the time left until the node's election timeout, in slow mode. */
 export function timerBar({ workings: internals }: SceneNode, width: number): Span[] {
   const timer = internals?.timer ?? null;
   if (timer === null) return [];
@@ -150,7 +153,10 @@ function drawTitle(canvas: Canvas, node: SceneNode, { x, y, width }: Rect): void
   canvas.write({ x: x + width - 1 - term.length, y }, term, termStyle(node));
 }
 
-/** The term of an unavailable node is only the last that it reported. */
+/**
+ * The style of a node's term. It is dimmed for an unavailable node, whose last reported term may be
+ * outdated.
+ */
 export function termStyle({ role, term }: SceneNode): CellStyle {
   const { frame } = ROLE_STYLES[role];
   if (term === null || frame === DASHED) return "dim";
@@ -246,7 +252,7 @@ function drawChip(canvas: Canvas, node: SceneNode, { x, y, width, height }: Rect
   }
 }
 
-/** Long names usually differ at their ends, as in `quorate-0`, so they lose their middles. */
+/** Shortens a long name in the middle, because names such as `quorate-0` usually differ at the end. */
 export function shortenName({ id }: SceneNode, width: number): string {
   const cells = cellsOf(id);
   if (cells.length <= width) return id;

@@ -13,7 +13,7 @@ export type Path = readonly Point[];
 
 /** The line between the middles of two boxes, without the parts inside them. */
 export function pathBetween(from: Rect, to: Rect): Path {
-  // Both directions must round to the same dots.
+  // Always compute the path downwards, so that both directions round to the same dots.
   const isUpward = from.y > to.y || (from.y === to.y && from.x > to.x);
   if (isUpward) return pathBetween(to, from).toReversed();
   const [start, end] = [middleOf(from), middleOf(to)];
@@ -86,7 +86,7 @@ export function mark(canvas: Canvas, cell: Point | null, glyph: string, style: C
   if (cell !== null && canvas.isFree(cell, 1)) canvas.write(cell, glyph, style);
 }
 
-/** Where a label is tried, as shares of the path. */
+/** The positions at which a label is tried, as fractions of the path's length. */
 const LABEL_SPOTS = [0.5, 0.6, 0.4, 0.7, 0.3, 0.8, 0.2] as const;
 
 /** The cells on which a label of the path can be centred, best first. */

@@ -5,13 +5,22 @@ import type { SceneEntry } from "./scene.ts";
 
 const NAME_COLUMNS = 12;
 
-/** Measuring text is slow, and every frame needs the names in every log. */
+/**
+ * Caches the entries' truncated display names: measuring text is slow, and every frame needs the
+ * names in every log.
+ */
 const NAMES = new WeakMap<DescribedEntry, string>();
 
-/** The lab fills the logs of the paper's figures with these. */
+/**
+ * Matches the filler entries with which `quorate lab` recreates the logs in the Raft paper's
+ * figures.
+ */
 const FIGURE_ENTRY = /^put log=\d/u;
 
-/** C_new may be appended by a later leader than C_old,new. */
+/**
+ * How many terms to search back for the joint configuration (C_old,new), since a later leader may
+ * append C_new.
+ */
 const TERMS_SEARCHED = 20;
 
 interface StoredEntry {

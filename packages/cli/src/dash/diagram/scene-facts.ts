@@ -1,4 +1,7 @@
-/* What the header, the diagram and the grid all read from a scene, so that they agree. */
+/*
+ * Facts derived from a scene (the model of one frame). The header, the diagram and the log grid
+ * share them, so that they agree.
+ */
 import type { Scene, SceneNode } from "./scene.ts";
 
 export function isAvailable({ role }: SceneNode): boolean {
@@ -12,7 +15,7 @@ export function leadersIn({ nodes }: Scene): SceneNode[] {
     .toSorted((a, b) => (b.term ?? 0) - (a.term ?? 0));
 }
 
-/** The partition, or else the links that are cut, slow or lossy. Null if there are none. */
+/** Describes the partition, or else the links that are cut, slow or lossy. Null if there are none. */
 export function networkFault({ sides, links }: Scene): string | null {
   if (sides.length > 0) {
     const names = sides.map(

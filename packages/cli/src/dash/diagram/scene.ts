@@ -10,9 +10,12 @@ export interface Scene {
   readonly sides: readonly SceneSide[];
   readonly messages: readonly SceneMessage[];
   readonly hasClient: boolean;
-  /** Whether it shows a slow cluster live. Its boxes then stay in place when a client appears. */
+  /**
+   * Whether this is the animated view of a cluster in slow mode (`up --slow`). Node boxes then stay
+   * in place when a client appears.
+   */
   readonly isMoving?: boolean;
-  /** The voters of both configurations, while the newest leader's is a joint one (Raft §6). */
+  /** The old and the new voters, while the newest leader is in a joint configuration (Raft §6). */
   readonly joint?: { readonly old: readonly NodeId[]; readonly new: readonly NodeId[] } | null;
 }
 
@@ -34,7 +37,7 @@ export interface SceneNode {
   readonly member: "voter" | "learner" | "joining" | "leaving";
   readonly term: number | null;
   readonly votedFor: NodeId | null;
-  /** A candidate's votes. `granted` is their number, if not all of the voters are known by name. */
+  /** A candidate's votes. `granted` is their total, for when `from` cannot name all the voters. */
   readonly votes: {
     readonly from: readonly NodeId[];
     readonly needed: number;
@@ -50,7 +53,10 @@ export interface SceneNode {
   readonly isLogFirst?: boolean;
   /** Whether it is selected, or the subject of the current step. */
   readonly isFocus: boolean;
-  /** In a replay, which has no `internals`: the terms of its latest entries. */
+  /**
+   * The terms of the node's latest entries. Used in a replay, where the internal state in
+   * `workings` is absent.
+   */
   readonly logTail?: NodeStatus["logTail"] | undefined;
   readonly workings?: NodeInternals;
 }
@@ -59,7 +65,7 @@ export interface SceneNode {
 export interface NodeInternals {
   /** The end of its log, without gaps. A node that is down keeps its log. */
   readonly log: readonly SceneEntry[];
-  /** The last entry that its snapshot stands for. */
+  /** The last entry included in the node's snapshot. */
   readonly snapshot?: { readonly index: number; readonly term: number } | null;
   /** Only on a leader: the next entry that it will send to each follower. */
   readonly nextIndex?: ReadonlyMap<NodeId, number>;
@@ -73,9 +79,15 @@ export interface Majority {
   readonly needed: number;
 }
 
-/** What a node is counting. In a joint configuration, `count` and `needed` are those of C_old. */
+/**
+ * A node's progress towards a majority. In a joint configuration, `count` and `needed` are those of
+ * C_old.
+ */
 export interface Tally extends Majority {
-  /** Its votes, the copies of an entry that it knows of, or the confirmations for a read. */
+  /**
+   * What is counted: a candidate's votes, the replicas of an entry that a leader knows of, or the
+   * confirmations of its leadership for a read.
+   */
   readonly of: "votes" | "copies" | "confirmations";
   /** The entry whose copies are counted. */
   readonly index?: number;
@@ -89,12 +101,16 @@ export interface SceneEntry {
   /** A user's command, such as `x=1`. Null for any other entry. */
   readonly name: string | null;
   /**
-   * What an entry without a name is; bookkeeping by default. `joint` is C_old,new, `new` is the
-   * C_new after it, and `members` is any other configuration. `bare` is drawn as its term alone: an
-   * entry from a figure of the paper, or one whose content is unknown.
+   * The kind of an entry without a name. If absent, it is an internal entry, such as a session
+   * keep-alive. `joint` is C_old,new, `new` is the C_new after it, and `members` is any other
+   * configuration. `bare` is drawn as its term alone: an entry from a figure of the Raft paper, or
+   * one whose content is unknown.
    */
   readonly kind?: "noop" | "members" | "joint" | "new" | "bare";
-  /** What this node has done with it. The last three are the outcomes of applying it. */
+  /**
+   * How far this node has processed the entry. The last three are the possible outcomes of applying
+   * it.
+   */
   readonly stage: "stored" | "committed" | "applied" | "duplicate" | "refused";
 }
 
@@ -126,8 +142,11 @@ export interface SceneSide {
 export interface SceneMessage extends StepMessage {
   /** 0: at the sender. 1: at the receiver. */
   readonly progress: number;
-  /** For a place where the label does not fit. */
+  /** Used where the full label does not fit. */
   readonly shortLabel?: string;
-  /** A heartbeat, bookkeeping or a reply to them. It is drawn lightly. */
+  /**
+   * Whether it is a heartbeat, carries only internal entries, or replies to either. Such messages
+   * are drawn faintly.
+   */
   readonly isRoutine?: boolean;
 }

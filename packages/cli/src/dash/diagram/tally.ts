@@ -1,4 +1,8 @@
-/* Counts towards a majority. Each function returns its variants, longest first. */
+/*
+ * Formats a node's progress towards a majority of votes, replicas or read confirmations. The
+ * exported functions return alternative wordings, longest first, so that the caller can pick one
+ * that fits.
+ */
 import type { Majority, Scene, Tally } from "./scene.ts";
 import type { Span } from "./spans.ts";
 
@@ -21,7 +25,8 @@ export function tallyVariants(tally: Tally, joint: Scene["joint"] = null): Span[
     of === "confirmations" ? " for a read" : index === undefined ? "" : ` of entry ${index}`;
   if (inNew === undefined) {
     const counted = ` ${count} ${count === 1 ? SINGULAR[of] : of}`;
-    // More copies may be drawn than the leader has heard of.
+    // Say "known", because the screen may show more copies of the entry than have been acknowledged
+    // to the leader.
     const texts =
       index === undefined
         ? [counted + subject + majorityText(tally), counted + majorityText(tally), counted, ""]
@@ -62,7 +67,10 @@ export function tallyVariants(tally: Tally, joint: Scene["joint"] = null): Span[
   ];
 }
 
-/** What all nodes are counting, on one line, or else the two halves of a joint configuration. */
+/**
+ * One line with every node's progress towards a majority. If no node has any, the old and new
+ * voters of a joint configuration.
+ */
 export function countingVariants({ nodes, joint = null }: Scene): Span[][] {
   const counts = nodes.flatMap(({ id, workings: internals }) => {
     const tally = internals?.tally ?? null;

@@ -3,22 +3,23 @@ import { isMessageEvent, type Message, type TraceEvent } from "../../playback/tr
 
 export interface LiveEvent extends TraceEvent {
   /**
-   * The arrival time of a sent message, if it is known in advance, as in a story. Null if it never
-   * arrives.
+   * The arrival time of a sent message, if it is known in advance, as in a recorded lab scenario.
+   * Null if the message never arrives.
    */
   readonly arrivesAtMs?: number | null;
 }
 
-/** What the nodes have done. */
+/** The Raft events read from the nodes' traces, and the contents of the entries that they mention. */
 export interface Activity {
   /** Oldest first, on one clock. */
   readonly events: readonly LiveEvent[];
   /**
-   * An index and a term identify an entry in every log, except across a recovery or where nodes
-   * lack a rule of Raft. So the description from `nodeId` itself comes first.
+   * Looks up an entry's contents, preferring what `nodeId` itself reported. An index and a term
+   * normally identify an entry in every log, but not across a quorum recovery, or in a lab scenario
+   * that disables a Raft safety rule.
    */
   readonly entryAt: (index: number, term: number, nodeId: NodeId) => DescribedEntry | undefined;
-  /** Up to when each node's events are complete. Default: all are. */
+  /** For each node, the time up to which its trace has been read. If absent, all events are known. */
   readonly readUntilMs?: ReadonlyMap<NodeId, number>;
   /** Why a running node's messages are missing, as a sentence. */
   readonly problem: string | null;
@@ -27,7 +28,8 @@ export interface Activity {
 /** Whether this is a heartbeat, or a reply to one, that brings no news and changes nothing. */
 export function isIdle(event: TraceEvent): boolean {
   const { before, after, detail, detailBefore, previous } = event;
-  // Only the leader's end knows whether a read waits for a new round.
+  // A heartbeat with a new round number is significant only if a read is waiting for it, which only
+  // the leader's events show.
   const isReading = (detail?.round ?? detailBefore?.round ?? null) !== null;
   if (!isMessageEvent(event) || !repeats(event.fact.message, previous, isReading)) return false;
   return (

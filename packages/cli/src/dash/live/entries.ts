@@ -3,7 +3,10 @@ import type { SceneEntry } from "../diagram/scene.ts";
 import { sceneEntry } from "../diagram/scene-entry.ts";
 import type { Activity, LiveEvent } from "./activity.ts";
 
-/** Only a command needs its description: the trace tells what any other entry is. */
+/**
+ * Converts a traced entry for drawing. Only a command's contents must be looked up: the trace fully
+ * describes other kinds of entry.
+ */
 function toSceneEntry(
   { nodeId, index, term, kind }: LoggedEntry,
   { entryAt }: Activity,
@@ -35,7 +38,10 @@ export interface NamedEntry extends LoggedEntry {
   readonly isWrite: boolean;
 }
 
-/** Leaves out bookkeeping, and commands whose content is not known yet. */
+/**
+ * The entries that the narration can mention. Leaves out internal entries, such as no-ops, and
+ * commands whose content is not known yet.
+ */
 export function namedEntries(entries: readonly LoggedEntry[], activity: Activity): NamedEntry[] {
   return entries.flatMap((entry): NamedEntry[] => {
     const { index, term } = entry;
@@ -61,7 +67,8 @@ export function entriesBetween(
 /** The entries that a leader commits in this event. */
 export function committedBy(event: LiveEvent): LoggedEntry[] {
   const { before, after, fact } = event;
-  // A leader that commits its own removal steps down in the same moment.
+  // Check the role before the event: a leader that commits its own removal steps down in the same
+  // event.
   const isOwn = before.role === "leader" && before.term === after.term && fact.kind !== "snapshot";
   return isOwn ? entriesBetween(event, before.commitIndex, after.commitIndex) : [];
 }

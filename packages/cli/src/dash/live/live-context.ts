@@ -7,7 +7,10 @@ import type { ObservedFacts } from "./observed-facts.ts";
 /** How long an event counts as recent and may be narrated, in message delays. */
 const RECENT_MESSAGE_DELAYS = 12;
 
-/** All that is known at one moment. A node is represented by its last event. */
+/**
+ * Everything known about the cluster at one moment, for drawing and narrating it. Each node's state
+ * is represented by its latest trace event.
+ */
 export interface LiveContext extends Activity, ObservedFacts {
   /** The events that are recent enough to narrate. */
   readonly recent: readonly LiveEvent[];
@@ -57,7 +60,10 @@ function lastTermOf({ detail }: LiveEvent): number {
   return (detail?.log.at(-1) ?? detail?.snapshot)?.term ?? 0;
 }
 
-/** The present state of the node of `event`, if it is running and leads the same term. */
+/**
+ * The current state of the node that produced `event`, if it is running and is the leader of that
+ * event's term.
+ */
 export function stillLeading(event: LiveEvent, { leaders }: LiveContext): LiveEvent | undefined {
   return leaders.find(
     ({ nodeId, after }) => nodeId === event.nodeId && after.term === event.after.term,
@@ -84,7 +90,10 @@ export function isClientRead(requestId: number, { events }: LiveContext): boolea
   return events.some(({ fact }) => fact.kind === "read" && fact.requestId === requestId);
 }
 
-/** The followers that have confirmed a leader. Null unless a client's read waits for that. */
+/**
+ * The followers that have confirmed the node's leadership in the current ReadIndex round. Null
+ * unless a client's read is waiting for that round.
+ */
 export function confirmers(
   detail: LiveEvent["detail"],
   context: LiveContext,

@@ -29,8 +29,9 @@ export function buildLiveFrame(activity: Activity, observed: ObservedFacts): Liv
 }
 
 /**
- * True from a write's first copy until shortly after every running node has committed it.
- * Bookkeeping entries do not count, or the picture would change for no visible reason.
+ * Whether to draw the logs: from a write's first append until shortly after every running node has
+ * committed it. Internal entries, such as no-ops, do not count, or the layout would change for no
+ * visible reason.
  */
 function needsLogs(context: LiveContext): boolean {
   const { states, running, recent } = context;

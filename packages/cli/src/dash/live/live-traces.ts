@@ -9,7 +9,10 @@ import { type Inspector, TraceTailer } from "./trace-tailer.ts";
 /** How far back events are used. It exceeds the duration of any election or write that is narrated. */
 const WINDOW_MS = 30_000;
 const RETRY_MS = 1000;
-/** A smaller difference between two clocks may be only the age of the last row. */
+/**
+ * A smaller estimated clock skew is ignored: it may only reflect the age of the node's last trace
+ * record.
+ */
 const SKEW_MIN_MS = 200;
 
 interface PollState {
@@ -19,7 +22,10 @@ interface PollState {
   readonly bootIds: Set<string>;
 }
 
-/** Polls the traces of slow nodes for the dashboard. It sends no request to any other node. */
+/**
+ * Polls the Raft event traces of nodes that run in slow mode (`up --slow`), so that the dashboard
+ * can animate them. Other nodes are never polled.
+ */
 export class LiveTraces {
   readonly #inspect: (address: string) => Inspector;
   readonly #nowMs: () => number;
@@ -55,11 +61,12 @@ export class LiveTraces {
     }
   }
 
-  /** Null unless the cluster is slow. */
+  /** The animated frame for the time of `view`. Null unless the cluster runs in slow mode. */
   at(view: ClusterView, selectedId: NodeId | null): LiveFrame | null {
     if (!this.isFollowing) return null;
     const nodes = [...this.#nodes.values()];
-    // A status is better than a trace that has stopped, or that belongs to an earlier process.
+    // Ignore a trace that can no longer be read, or that belongs to an earlier process. The node's
+    // status is then used instead.
     const isCurrent = ({ nodeId }: NodeRecord): boolean => {
       const bootId = view.rows.find(({ id }) => id === nodeId)?.status?.bootId ?? "";
       return nodes.some(({ problem, bootIds }) => problem === null && bootIds.has(bootId));
@@ -84,14 +91,17 @@ export class LiveTraces {
       node.nextReadMs = 0;
     } catch (error) {
       const why = error instanceof Error ? error.message : String(error);
-      // The first failure may be that of a node that has just been killed.
+      // Report only repeated failures: the first may just mean that the node was killed.
       if (isRetry) node.problem = `${nodeId}'s messages are missing: cannot read its trace: ${why}`;
       node.nextReadMs = this.#nowMs() + RETRY_MS;
     }
   }
 }
 
-/** A node's recent events on the dashboard's clock, and the one before them, which has its state. */
+/**
+ * A node's recent events, converted to the dashboard's clock. Includes the last event before the
+ * window, which supplies the node's state.
+ */
 function eventsUntil({ events, aheadMs }: NodeRecord, nowMs: number): TraceEvent[] {
   if (aheadMs === null) return [];
   const skewMs = Math.abs(aheadMs) < SKEW_MIN_MS ? 0 : aheadMs;

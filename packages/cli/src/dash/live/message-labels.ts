@@ -61,7 +61,8 @@ function appendLabels(message: Append, event: TraceEvent, context: LiveContext):
     const isRoutine = isBookkeeping(entriesBetween(event, prevLogIndex, lastIndex), term, context);
     return { label: `AppendEntries ${range}`, shortLabel: `entries ${range}`, isRoutine };
   }
-  // A receiver that has rejected the message may have another entry at its index.
+  // Match the term too: a receiver that rejected the message may have a different entry at that
+  // index.
   const carried = entriesBetween(event, prevLogIndex, lastIndex).filter(
     (one) => one.term === lastTerm,
   );
@@ -115,13 +116,17 @@ function successLabels(
   const peer = context.events.findLast(
     ({ nodeId, atMs }) => nodeId === event.fact.peer && atMs <= event.atMs,
   );
-  // "ok" would suggest that the two logs are equal.
+  // If either log goes beyond matchIndex, avoid the label "ok", which would suggest that the logs
+  // are equal.
   return matchIndex < Math.max(event.after.lastIndex, peer?.after.lastIndex ?? 0)
     ? { label: `matches up to ${matchIndex}`, shortLabel: `matches ${matchIndex}`, isRoutine: true }
     : { label: "ok", isRoutine: true };
 }
 
-/** Whether these are entries that the leader of `term` has added for itself, after its no-op. */
+/**
+ * Whether all these entries are internal ones, rather than users' writes, that the leader of `term`
+ * appended after its no-op.
+ */
 function isBookkeeping(
   entries: readonly LoggedEntry[],
   term: number,

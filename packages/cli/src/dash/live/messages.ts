@@ -1,4 +1,7 @@
-/* The arrows. One reaches its receiver only if the receiver's own trace shows the message. */
+/*
+ * Builds the diagram's arrows for messages in flight. An arrow reaches the receiver only if the
+ * receiver's own trace shows that the message arrived.
+ */
 import { classifyMessage } from "../../playback/message-wording.ts";
 import {
   messageEndpoints,
@@ -27,7 +30,10 @@ const UNCONFIRMED_PROGRESS = 0.75;
 
 type Exchange = LiveEvent & TraceEvent<MessageFact>;
 
-/** A line has room for one message: the latest, but a heartbeat never hides anything else. */
+/**
+ * At most one message for each pair of nodes: the latest, except that a heartbeat never replaces a
+ * more important message.
+ */
 export function messagesInFlight(context: LiveContext): SceneMessage[] {
   const { events, nodes, nowMs, messageDelayMs, links } = context;
   const longestMs =
@@ -101,7 +107,10 @@ function lostArrow(send: Exchange, context: LiveContext): SceneMessage | null {
     : { ...arrow, verdict: "lost" };
 }
 
-/** An overdue message may have been dropped, or be held somewhere. */
+/**
+ * The arrow for a message whose arrival has not been seen. Once overdue, it is labelled "not
+ * received" rather than lost, because it may only be delayed.
+ */
 function unconfirmedArrow(
   send: Exchange,
   tripMs: number,
@@ -127,7 +136,10 @@ function unconfirmedArrow(
   };
 }
 
-/** No trace shows a reply leaving for the client, so it is drawn as ready, and stays near its node. */
+/**
+ * The arrow between the client and the leader. Traces do not record when a reply is sent to a
+ * client, so a reply is labelled "reply ready" and stays near the leader.
+ */
 export function clientMessages(context: LiveContext): SceneMessage[] {
   const { recent, nowMs, messageDelayMs } = context;
   for (const event of recent.toReversed()) {

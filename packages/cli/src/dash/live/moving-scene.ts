@@ -18,7 +18,7 @@ const UNKNOWN = {
 
 const NO_LOG = { log: [], snapshot: null, lastApplied: 0 };
 
-/** The scene that the traces describe. */
+/** Builds the animated diagram's scene from the nodes' Raft event traces. */
 export function movingScene(context: LiveContext): Scene {
   const { links, configuration } = context;
   const nodes = context.nodes.map((node) => toSceneNode(node, context));
@@ -110,7 +110,8 @@ function nodeInternals(
   const { id, absence, timer = null, reportedLog = NO_LOG } = node;
   const state = context.states.get(id);
   const end = state?.detail ?? reportedLog;
-  // The detail is from the end of an input, which may have several events.
+  // `detail` is the state after a whole input to the Raft core, which may produce several events.
+  // So cut its log at this event's last index.
   const lastIndex = state?.after.lastIndex ?? Infinity;
   const log = sceneLog(end, commitIndex ?? 0, context).filter(({ index }) => index <= lastIndex);
   const kept = { log, snapshot: end.snapshot };

@@ -7,16 +7,22 @@ import type { SceneLink, SceneNode, NodeInternals } from "../diagram/scene.ts";
 
 const ABSENCES = ["killed", "down", "paused", "unknown"] as const;
 
-/** What the traces do not show: the time, and the state of the processes and links. */
+/**
+ * What the nodes' Raft event traces do not show: the current time, and the state of the processes
+ * and links.
+ */
 export interface ObservedFacts {
   readonly nowMs: number;
-  /** How long a message travels. It also sets the pace of the sentences. */
+  /** How long a message travels. It also sets the pace of the on-screen narration. */
   readonly messageDelayMs: number;
   readonly nodes: readonly ObservedNode[];
   /** Links without a fault may be left out. */
   readonly links: readonly SceneLink[];
   readonly selectedId: NodeId | null;
-  /** In a story: leaders commit an older term's entry by counting copies, against Raft §5.4.2. */
+  /**
+   * Set in a lab scenario in which leaders commit an older term's entry by counting replicas, in
+   * violation of Raft §5.4.2.
+   */
   readonly lacksCommitRule?: boolean;
 }
 
@@ -25,7 +31,7 @@ export interface ObservedNode {
   readonly absence: (typeof ABSENCES)[number] | null;
   readonly note?: string | null;
   readonly timer?: NodeInternals["timer"];
-  /** These come from its status, and are used only where it has no trace. */
+  /** The node and its log according to its status. Used only if the node has no trace. */
   readonly reported?: SceneNode;
   readonly reportedLog?: LogEnd;
 }
@@ -53,7 +59,10 @@ function observedNode(reported: SceneNode, row: NodeRow | undefined): ObservedNo
   return { ...node, timer, reportedLog: reportedLog(status) };
 }
 
-/** A status has only the terms of the entries. */
+/**
+ * Rebuilds the end of a node's log from its status, which gives the entries' terms but not their
+ * contents.
+ */
 function reportedLog(status: NodeStatus): LogEnd {
   const { lastLogIndex, lastApplied, snapshotIndex } = status;
   const log: LoggedEntry[] = [];

@@ -5,7 +5,10 @@ import type { LiveEvent } from "./activity.ts";
 import { entriesBetween, committedBy, namedEntries } from "./entries.ts";
 import { confirmers, countVoters, knownCopies, type LiveContext } from "./live-context.ts";
 
-/** What a node is counting. It includes only the replies that the node has received. */
+/**
+ * A node's progress towards a majority: of votes, of replicas of an entry, or of leadership
+ * confirmations for a read. Counts only the replies that the node has received.
+ */
 export function tallyOf(state: LiveEvent, context: LiveContext): Tally | null {
   const { nodeId, after, detail, configuration } = state;
   if (after.votes !== null) return { of: "votes", ...countVoters(configuration, after.votes.from) };
@@ -21,7 +24,8 @@ export function tallyOf(state: LiveEvent, context: LiveContext): Tally | null {
   if (awaited !== undefined && (awaited.term === after.term || context.lacksCommitRule === true)) {
     return copiesTally(state, awaited.index);
   }
-  // The copies of an older term's entry decide nothing (Raft §5.4.2).
+  // An older term's entry is not committed by counting its replicas (Raft §5.4.2), so count those
+  // of the leader's first own entry.
   const first = pending.find(({ term }) => term === after.term);
   const hasJustWon = win !== undefined && context.nowMs - win.atMs < context.messageDelayMs;
   if (awaited !== undefined && first !== undefined && !hasJustWon) {
@@ -30,7 +34,10 @@ export function tallyOf(state: LiveEvent, context: LiveContext): Tally | null {
   return lastMajority(state, own, context);
 }
 
-/** The replies arrive almost together, so a count that has reached its majority stays for a while. */
+/**
+ * The most recent count that reached a majority. It stays on screen for a while, because the
+ * replies arrive almost together and it would otherwise vanish at once.
+ */
 function lastMajority(
   state: LiveEvent,
   own: readonly LiveEvent[],

@@ -7,10 +7,16 @@ import { ENTRIES_SHOWN } from "../../playback/node-detail.ts";
 import type { NodeRecord } from "../../playback/trace-event.ts";
 import type { Activity } from "./activity.ts";
 
-/** About eight minutes of an idle slow leader with four followers. */
+/**
+ * The events kept per node: about eight minutes for an idle leader with four followers in slow mode
+ * (`up --slow`).
+ */
 const EVENTS_MAX = 2000;
 const DESCRIBED_MAX = 5000;
-/** More pages than a node retains. A busy node may write them as fast as they are read. */
+/**
+ * Bounds one read, because a busy node may write trace pages as fast as they are fetched. It is
+ * more pages than a node retains.
+ */
 const PAGES_MAX = 48;
 
 export type Inspector = Pick<ReturnType<QuorateClient["inspect"]>, "trace" | "log">;
@@ -22,9 +28,12 @@ export class TraceTailer {
   readonly #traces: ClusterTraces;
   readonly #cursors = new Map<NodeId, Pick<TracePage, "bootId" | "position">>();
   readonly #reading = new Map<NodeId, Promise<void>>();
-  /** Traces hold no keys or values. By index and term, and then by node. */
+  /**
+   * The contents of entries, by index and term, and then by node. They are fetched separately,
+   * because traces hold no keys or values.
+   */
   readonly #described = new Map<string, Map<NodeId, DescribedEntry>>();
-  /** The state of each node's log when it was last described. */
+  /** The state of each node's log when its entries were last fetched. */
   readonly #describedAt = new Map<NodeId, string>();
 
   /** With `isWhole`, it starts at each node's oldest page and keeps every event. */
@@ -50,7 +59,10 @@ export class TraceTailer {
     return all.find(({ text, outcome }) => text === own?.text && outcome !== undefined) ?? own;
   };
 
-  /** Reads to the end of a node's trace, after any earlier call for it. Rejects if it cannot. */
+  /**
+   * Reads a node's trace to its end, once any earlier read of that node has finished. Rejects if
+   * the trace cannot be read.
+   */
   read(id: NodeId, inspector: Inspector): Promise<void> {
     const read = async (): Promise<void> => {
       await this.#readPages(id, inspector);

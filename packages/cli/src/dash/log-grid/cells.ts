@@ -3,7 +3,10 @@ import type { SceneEntry } from "../diagram/scene.ts";
 import type { Sign } from "./legend.ts";
 import { type GridLog, isConflict } from "./logs.ts";
 
-/** What a cell shows besides its term: `all` also names no-ops and plain configurations. */
+/**
+ * What a log cell shows. `terms`: only the entry's term. `commands`: also users' commands and
+ * membership changes. `all`: also no-ops and other configuration entries.
+ */
 export type Detail = "all" | "commands" | "terms";
 
 export interface Cell {

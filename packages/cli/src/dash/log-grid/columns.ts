@@ -1,4 +1,4 @@
-/* Chooses the indexes that a grid of a given width shows. */
+/* Chooses which log indexes fit into the grid that shows all nodes' logs, one row per node. */
 import { cellsOf } from "../diagram/canvas.ts";
 import { type Cell, type Detail, entryCell, FOLDED, isNamed } from "./cells.ts";
 import { type GridLog, isConflict } from "./logs.ts";
@@ -10,7 +10,10 @@ export interface Column {
   readonly isFolded: boolean;
   /** Excluding its vertical borders. */
   readonly width: number;
-  /** By log. Null where a log has ended, or has a snapshot instead. */
+  /**
+   * One cell for each log. Null if that log ends earlier, or has these entries only in its
+   * snapshot.
+   */
   readonly cells: readonly (Cell | null)[];
 }
 
@@ -31,7 +34,10 @@ export function gridWidth(columns: readonly Column[]): number {
   return columns.reduce((sum, { width }) => sum + width + 1, END_WIDTH);
 }
 
-/** The newest entries up to `lastIndex`, with `step` of them in a cell, which shows the last. */
+/**
+ * Columns for the newest entries up to `lastIndex`. Each cell covers `step` entries, and shows the
+ * last of them.
+ */
 export function latestColumns(
   logs: readonly GridLog[],
   window: { readonly lastIndex: number; readonly step: number; readonly detail: Detail },
@@ -51,8 +57,8 @@ export function latestColumns(
 }
 
 /**
- * Whole logs if they fit. Otherwise the entries on which all logs agree are left out, bookkeeping
- * first.
+ * Columns for the whole logs, if they fit. Otherwise entries on which all logs agree are left out,
+ * starting with internal entries such as no-ops.
  */
 export function mostRelevantColumns(logs: readonly GridLog[], width: number): Column[] {
   const ranked = rankIndexes(logs, width);
@@ -70,8 +76,8 @@ export function mostRelevantColumns(logs: readonly GridLog[], width: number): Co
   }
   const chosen: Column[] = [];
   for (const index of ranked) {
-    // A write without its command would look like bookkeeping, so it is left out unless it is
-    // essential.
+    // A write shown as only its term would look like an internal entry. So allow that only for
+    // essential entries: the last of a log, or a conflict.
     const details: Detail[] = logs.some((log) => isEssential(log, index))
       ? ["commands", "terms"]
       : ["commands"];
@@ -135,7 +141,8 @@ function columnAt(logs: readonly GridLog[], from: number, to: number, style: Sty
     const index = Math.min(to, log.lastIndex);
     if (index < from || index <= log.snapshotIndex) return null;
     const cell = entryCell(log, index, style.detail);
-    // The mark for nextIndex replaces a border, unless the commit index is marked on that border.
+    // The nextIndex mark normally replaces the cell's left border. If the commit mark is on that
+    // border, leave a space for it inside the cell.
     const holdsMark = from === to && log.nextIndex === from && log.commitIndex === from - 1;
     const left = holdsMark && from > 1 ? " " : margin;
     return { ...cell, text: left + cell.text + (cell.text.endsWith("!") ? "" : margin) };

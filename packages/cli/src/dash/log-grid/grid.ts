@@ -5,7 +5,10 @@ import { type Column, gridWidth } from "./columns.ts";
 import type { Sign } from "./legend.ts";
 import type { GridLog } from "./logs.ts";
 
-/** Lines per log: 1 has no horizontal edges, 2 shares them between logs, and 3 does not. */
+/**
+ * Screen lines per log. 1: no horizontal borders. 2: adjacent logs share a border. 3: each log has
+ * its own top and bottom border.
+ */
 export type Pitch = 1 | 2 | 3;
 
 interface Grid {
@@ -19,7 +22,7 @@ interface PlacedColumn extends Column {
   readonly x: number;
 }
 
-/** Including the line of indexes. */
+/** The grid's height in lines, including the heading with the log indexes. */
 export function gridHeight(logCount: number, pitch: Pitch): number {
   return 1 + logCount * pitch + (pitch === 2 ? 1 : 0);
 }
@@ -41,7 +44,7 @@ export function gridLines(
   return { lines: canvas.lines(paint), signs };
 }
 
-/** Draws from the top of the canvas, and returns the signs that it used. */
+/** Draws the grid from the top of the canvas. Returns the symbols that it used, for the legend. */
 export function drawGrid(canvas: Canvas, left: number, { logs, columns, pitch }: Grid): Set<Sign> {
   let end = left;
   const placed = columns.map((column) => {
@@ -84,7 +87,10 @@ function rightBorder({ x, width }: PlacedColumn): number {
   return x + width + 1;
 }
 
-/** An index that is wider than its column gets a tick, and only round ones are shown. */
+/**
+ * Draws the heading with the log indexes. Where they are wider than their columns, only every fifth
+ * column is labelled, with a tick mark.
+ */
 function drawIndexes(canvas: Canvas, columns: readonly PlacedColumn[], end: number): void {
   let free = 0;
   for (const { from, to, x, width, isFolded } of columns) {
@@ -133,7 +139,7 @@ function drawMarks(
   return [...signs, "next"];
 }
 
-/** Null if that entry is not shown by itself. */
+/** The x position of the nextIndex mark. Null if the entry at nextIndex has no column of its own. */
 function nextMarkColumn(
   { nextIndex, lastIndex }: GridLog,
   columns: readonly PlacedColumn[],

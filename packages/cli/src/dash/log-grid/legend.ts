@@ -1,6 +1,9 @@
 import type { Paint, Tone } from "../text/paint.ts";
 
-/** The signs around logs, those that most need an explanation first. */
+/**
+ * The symbols in the log grid, with those that most need explaining first. Each has an id, a
+ * symbol, a colour, and a long and a short meaning.
+ */
 const SIGNS = [
   ["conflict", "!", "bad", "conflicts with the leader", "conflict"],
   ["commit", "┃", "leader", "committed up to here", "committed"],

@@ -1,4 +1,4 @@
-/* The logs that the grid draws, from a scene or from statuses. */
+/* Builds the logs that the log grid draws, either from the diagram's scene or from node statuses. */
 import type { NodeStatus, Term } from "@quorate/wire";
 import { reportedTermAt } from "../../cluster/health/node-health.ts";
 import type { LogScale, NodeRow } from "../../dash-state/select.ts";
@@ -24,15 +24,22 @@ export interface GridLog {
 interface LeaderLog {
   readonly term: Term;
   readonly lastIndex: number;
-  /** Absent if the terms of its committed entries are partly inferred. */
+  /**
+   * Absent if the terms of the leader's committed entries are partly inferred, and so cannot prove
+   * a conflict with a committed entry.
+   */
   readonly commitIndex?: number;
   readonly termAt: (index: number) => Term | null;
 }
 
-/** Whether the leader has another entry, or none, in the place of this older one (Raft §5.3). */
+/**
+ * Whether an entry from an earlier term conflicts with the leader's log, which has a different
+ * entry or none at that index (Raft §5.3).
+ */
 export function isConflict({ leader, commitIndex }: GridLog, { index, term }: SceneEntry): boolean {
   if (leader === null || term >= leader.term) return false;
-  // The leader may be outdated, so only its own commit contradicts a committed entry.
+  // The leader may be stale, so a committed entry counts as a conflict only if the leader has also
+  // committed that index.
   if (index <= commitIndex && index > (leader.commitIndex ?? 0)) return false;
   return index > leader.lastIndex || (leader.termAt(index) ?? term) !== term;
 }
@@ -118,7 +125,10 @@ export function termIn(status: NodeStatus, index: number, { termStarts }: LogSca
 /** With more entries than this in ten seconds, individual entries scroll by too fast to read. */
 const READABLE_ENTRIES_MAX = 200;
 
-/** One, except under load, when a grid of this width covers about ten seconds. */
+/**
+ * How many entries each cell covers. Normally one; under load, enough for a grid of this width to
+ * span about ten seconds.
+ */
 export function entriesPerCell({ recentEntries }: LogScale, width: number): number {
   if (recentEntries <= READABLE_ENTRIES_MAX) return 1;
   const least = Math.max(2, recentEntries / Math.max(1, width / 2));

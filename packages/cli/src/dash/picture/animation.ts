@@ -47,7 +47,10 @@ export function renderAnimatedSvg(
   );
 }
 
-/** Shorter text takes less room than a reference to it. */
+/**
+ * Matches text elements that are worth deduplicating. Text under 12 characters takes fewer bytes
+ * than a reference to it.
+ */
 const SHARED_TEXT = /<text (x="\d+") (y="\d+")([^>]*>[^<]{12,})<\/text>/gu;
 
 /** Text that scrolls is the same in many rows, so it is defined once and referred to. */
@@ -65,7 +68,10 @@ function shareText(groups: readonly string[]): string[] {
   ];
 }
 
-/** Backgrounds first, because their text may be in another layer. */
+/**
+ * Groups the pieces by the frames in which they are visible. Background layers come first, so that
+ * they do not cover text in another layer.
+ */
 function splitIntoLayers(frames: readonly Frame[]): Layer[] {
   const seen = new Map<string, { piece: Piece; shown: Set<number> }>();
   for (const [at, { lines }] of frames.entries()) {

@@ -99,7 +99,10 @@ const DOT_ROWS = [
 ] as const;
 const DOT_PITCH = 4;
 
-/** Each row of adjacent dots is one line, which the pen's dashes turn into dots. */
+/**
+ * The path data for braille text. Each horizontal run of dots is one line, which the stroke's dash
+ * pattern renders as separate dots.
+ */
 function dotsOf(piece: string): string {
   const codes = Array.from(piece, (glyph) => glyph.charCodeAt(0));
   let data = "";

@@ -36,21 +36,29 @@ const END_MS = 1500;
 /** How long the first frame without a leader is shown. */
 const LOSS_MS = 2000;
 
-/** A sentence that repeats an earlier one for other nodes needs less time to read. */
+/**
+ * How long a step is shown. A sentence that differs from an earlier one only in node names and
+ * numbers needs less time to read.
+ */
 const STEP_MS = { novel: 1800, repeated: 750 } as const;
 
-/** The parts of a step's time at which its message is drawn in flight, and for how long each. */
+/**
+ * The frames that show a step's message in flight: at which fractions of the step's time, and how
+ * long each frame lasts.
+ */
 const FLIGHT = { elapsed: [0.15, 0.3, 0.45], frameMs: 130 } as const;
 
 /**
- * The frames of a failover: the seconds before it, the loss of the leader, each step of the election,
- * and the seconds after it. `still` is the frame that stands for all of them.
+ * The frames of a failover: the seconds before it, the loss of the leader, each step of the
+ * election, and the seconds after it. `still` is the index of the frame to show when animation is
+ * off.
  */
 export function storyboard(input: StoryboardInput): { frames: Frame[]; still: number } {
   const { past, election } = input;
-  // The statuses from during the election would give its result away.
+  // End the "before" part when the election starts, because later statuses would reveal its result
+  // too early.
   const startMs = election.atMs - (election.steps.at(-1)?.offsetMs ?? 0);
-  // The statuses may miss the loss, if the next leader is elected between two of them.
+  // There may be no leaderless moment, if the next leader was elected between two status updates.
   const loss = past.moments.find(
     ({ atMs, cluster }) =>
       atMs >= startMs &&
@@ -115,7 +123,10 @@ function slowMotion({ election, past }: StoryboardInput, during: ClusterMoment):
   });
 }
 
-/** The end of the last step in which a candidate is collecting votes; else the first shot. */
+/**
+ * The index of the shot to use as the still image: the end of the last step in which a candidate is
+ * collecting votes, or else the first shot.
+ */
 function decisiveShot({ steps }: Episode, shots: readonly Shot[]): number {
   const step = steps.findLastIndex(
     ({ message, states }) =>
@@ -128,7 +139,7 @@ function decisiveShot({ steps }: Episode, shots: readonly Shot[]): number {
   );
 }
 
-/** The screen, without its last row, which is the caption's. */
+/** Renders the screen, leaving the last row free for the caption. */
 function renderShot({ model, past, size, ascii }: StoryboardInput, { moment, ui }: Shot): string[] {
   const shown: ScreenModel = {
     ...model,

@@ -41,7 +41,10 @@ export function svgDocument(
   ].join("\n");
 }
 
-/** The elements that draw these pieces: one path for each pen and colour, and then the text. */
+/**
+ * The SVG elements that draw these pieces: one path for each line style and colour, and then the
+ * text.
+ */
 export function renderPieces(pieces: readonly Piece[]): string {
   const paths = new Map<string, string>();
   const texts = new Map<string, string>();
@@ -67,7 +70,10 @@ export function renderPieces(pieces: readonly Piece[]): string {
   ].join("");
 }
 
-/** Places relative path data at a position. Its first move is merged into that, to save bytes. */
+/**
+ * Makes relative path data start at (x, y). Its first relative move is merged into the absolute
+ * move, to save bytes.
+ */
 function pathFrom(x: number, y: number, data: string): string {
   const [move = "", right = "0", down = "0"] = /^m(-?\d+) (-?\d+)/u.exec(data) ?? [];
   return `M${x + Number(right)} ${y + Number(down)}${data.slice(move.length)}`;
@@ -92,7 +98,7 @@ export interface Piece {
 const BACKGROUND = "#14181f";
 const FOREGROUND = "#d8dee9";
 
-/** One of xterm's colours from 16 on: a cube of 6x6x6, and then 24 greys. */
+/** The hex code of an xterm colour numbered 16 or above: a 6x6x6 colour cube, followed by 24 greys. */
 function hexOf(colour: number): string {
   const levels = [36, 6, 1].map((stride) => {
     if (colour >= 232) return 8 + 10 * (colour - 232);

@@ -21,7 +21,10 @@ import { footerLine, statusLine } from "../widgets/footer.ts";
 import { headerLine } from "../widgets/header.ts";
 import { sceneState, sceneSummary } from "../widgets/scene-header.ts";
 
-/** From this height the second line is always there, so that a fault does not shift the page. */
+/**
+ * On screens at least this tall, the summary line below the header is always reserved, so that the
+ * page does not shift when a fault appears.
+ */
 const SUMMARY_MIN_ROWS = 30;
 
 /** How lines are drawn on this terminal. */
@@ -142,13 +145,17 @@ function header(model: ScreenModel, size: ScreenSize, paint: Paint): string {
   return headerLine(model.view, facts, size.columns, paint);
 }
 
-/** Why the cluster is not healthy, or else a few figures of the leader. */
+/**
+ * The summary line: why the cluster is not healthy, or else the quorum size, commit index and key
+ * count.
+ */
 function summaryLines(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
   const { view, hint, ui } = model;
   const isTall = size.rows >= SUMMARY_MIN_ROWS;
   const isFirstPage = ui.page === "nodes" && !["help", "partition", "slow"].includes(ui.mode);
   if (!isTall && (!isFirstPage || hasLivePage(model))) return [];
-  // The statuses of one moment would contradict most steps of a replay.
+  // Leave the line empty during a slow-motion replay: it describes a single moment, and would
+  // contradict most of the replay's steps.
   if (ui.mode === "slow") return [""];
   const scene = shownScene(model);
   if (scene !== null) return [sceneSummary(scene, size.columns, paint)];
@@ -171,7 +178,7 @@ function votesText(votes: number): string {
   return `${votes} ${votes === 1 ? "vote" : "votes"}`;
 }
 
-/** A commit's event arrives before the status that includes it. */
+/** The highest commit index in the event feed, which can be ahead of the leader's last status. */
 function lastCommitEvent({ view }: ScreenModel): number {
   return view.feed.findLast(({ committed }) => committed !== null)?.committed?.to ?? 0;
 }

@@ -6,7 +6,7 @@ import type { Paint, Tone } from "../text/paint.ts";
 import type { ScreenSize } from "./model.ts";
 import { wrapWords } from "../text/sentences.ts";
 
-/** Keys or symbols, their tone, and what they mean. */
+/** One help entry: the keys or symbols, their colour, and what they mean. */
 type Item = readonly [sign: string, tone: Tone, meaning: string];
 
 interface Section {
@@ -65,7 +65,10 @@ const SYMBOLS: readonly Section[] = [
   },
 ];
 
-/** A section with a longer sign gives all of its signs more. */
+/**
+ * The minimum width of the column of keys or symbols. Each section widens it to fit its longest
+ * entry.
+ */
 const SIGN_COLUMNS = 8;
 
 /** From this width, the symbols are beside the keys. */

@@ -1,5 +1,5 @@
 import { filterFeed, indexInFeed } from "../../dash-state/event-feed.ts";
-import { formatTime } from "../../input/typed-time.ts";
+import { formatTime } from "../../input/parse-time.ts";
 import { printable } from "../text/format.ts";
 import { KEYS_MAX, rowOfChange, rowOfKey, previewBytes as shownText } from "../controls/lookups.ts";
 import { eventLines } from "../widgets/event-lines.ts";

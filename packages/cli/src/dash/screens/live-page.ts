@@ -14,14 +14,17 @@ export function shownScene({ ui, moment }: ScreenModel): Scene | null {
   return moment?.scene ?? null;
 }
 
-/** The first page of a slow cluster: Raft as it happens, above one sentence. */
+/**
+ * The first page for a cluster in slow mode (`up --slow`): an animation of Raft's messages and
+ * logs, with one sentence of narration below it.
+ */
 export function livePage(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
   const { moment = null, caption = null } = model;
   const { columns } = size;
   const top = caption === null ? [] : captionLines(caption, columns, paint);
   if (moment === null) return [...top, "", paint.tone("dim", " The nodes are starting…")];
-  // A caption appears when the user takes over a story's cluster. It refers to the logs, so they
-  // must be drawn.
+  // A caption appears when a lab scenario hands its cluster over to the user. The caption refers to
+  // the logs, so they must be drawn.
   const shown = caption === null ? moment : { ...moment, needsLogs: true };
   return [...top, ...sceneLines(shown, { columns, rows: size.rows - top.length }, paint)];
 }

@@ -9,7 +9,10 @@ import { type NodeRow, selectView } from "../../dash-state/select.ts";
 import { isBookkeeping } from "../../dash-state/recent-entries.ts";
 import { eventLines } from "../widgets/event-lines.ts";
 
-/** Rows for the entries and for the frame, ruler and legend of the logs. Nodes get the rest. */
+/**
+ * Rows reserved for the entries panel, and for the log panel's frame, index heading and legend. The
+ * remaining rows show one node's log each.
+ */
 const RESERVED_ROWS = 9;
 
 const LOADING = "loading …";

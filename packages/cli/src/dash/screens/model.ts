@@ -7,9 +7,12 @@ import type { KeyContext } from "../controls/cluster-actions.ts";
 /** Everything that is needed to draw a frame. */
 export interface ScreenModel extends KeyContext {
   readonly lookups: Lookups;
-  /** Only for a slow cluster that is shown live. */
+  /** The current frame of the live animation. Present only for a cluster in slow mode (`up --slow`). */
   readonly moment?: LiveFrame | null;
-  /** Only above a cluster that the tour or a story has handed over. */
+  /**
+   * A text shown above the cluster, after the tour or a lab scenario has handed that cluster over
+   * to the user.
+   */
   readonly caption?: Caption | null;
   /** Position of the displayed moment among the past ones, such as "12/40". */
   readonly position: string;

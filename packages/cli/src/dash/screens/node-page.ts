@@ -36,7 +36,7 @@ export function nodePage(
     .map((line) => paint.tone("dim", line.slice(0, LABEL_COLUMNS)) + line.slice(LABEL_COLUMNS));
   const peers = grid(peerRows(status), columns - 2, paint);
   const spare = rows - FRAME_ROWS - details.length - peers.length - ENTRIES_MIN_ROWS;
-  // If the page does not fit, scrolling the entries hides the facts.
+  // If the page does not fit, hide the node's details while the user scrolls the entries.
   const lines = [
     ...(spare < 0 && model.ui.anchor !== null ? [] : details),
     ...(spare > 2 ? [""] : []),

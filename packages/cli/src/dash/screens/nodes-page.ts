@@ -21,7 +21,7 @@ import {
 } from "../widgets/traffic-graphs.ts";
 import { type ScreenModel, type ScreenSize, visibleRows } from "./model.ts";
 
-/** Routine events of one kind form a burst if they follow its first within this time. */
+/** Routine events of one kind are merged into a burst if they occur within this time of the first. */
 const BURST_MS = 2000;
 
 /** The frame and the headings of a table. */
@@ -74,7 +74,7 @@ function largeLayout(model: ScreenModel, size: ScreenSize, paint: Paint): readon
   return [...sideBySide(diagram, column), ...logs];
 }
 
-/** The diagram above the table and the traffic. Null if the screen is too low. */
+/** The diagram above the table and the traffic. Null if the screen has too few rows. */
 function tallLayout(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] | null {
   if (size.rows < TALL.rows || !model.hasKeys) return null;
   const rows = Math.min(TALL.diagramRowsMax, Math.round(size.rows * 0.46));
@@ -84,8 +84,8 @@ function tallLayout(model: ScreenModel, size: ScreenSize, paint: Paint): readonl
 }
 
 /**
- * A small diagram beside the table and the traffic. Null if it does not fit, or if a
- * frame that is printed as text needs the whole table.
+ * A small diagram beside the table and the traffic. Null if it does not fit, or if the output is
+ * not interactive and so needs the full-width table.
  */
 function compactLayout(
   model: ScreenModel,
@@ -165,7 +165,7 @@ function activityPanels(model: ScreenModel, size: ScreenSize, paint: Paint): rea
   const { view, hasKeys, ui } = model;
   if (size.rows < GRAPH_MIN_ROWS) return [];
   if (hasLoad(view.traffic)) return trafficPanels(model, size, paint);
-  // A frame for a bug report must not contain values.
+  // Non-interactive output (`--once`) may go into a bug report, so it must not show stored values.
   if (!hasKeys || view.scale.entries.size === 0) return [];
   const canLoad = !ui.isLoadRunning && checkLoadAllowed(model) === null;
   const heading = {
@@ -241,7 +241,7 @@ function condenseFeed(feed: readonly FeedLine[]): readonly FeedLine[] {
     }
     const first = { line, more: 0 };
     shown.push(first);
-    // A connection that is lost after others were regained is news, and so is the reverse.
+    // A disconnect after reconnects starts a new burst, and so does a reconnect after disconnects.
     if (line.kind === "peerConnected") bursts.delete("peerDisconnected");
     if (line.kind === "peerDisconnected") bursts.delete("peerConnected");
     if (routine !== null) bursts.set(routine, first);

@@ -12,11 +12,17 @@ interface NarratedScene {
   readonly sentence: string;
   /** Why a part of the scene is missing. */
   readonly problem?: string | null;
-  /** If false, the logs give way to the ring where both do not fit. */
+  /**
+   * If false, the logs are left out when there is no room for both them and the ring diagram of
+   * nodes.
+   */
   readonly needsLogs?: boolean;
 }
 
-/** A sentence gets the rows for this many characters whatever its length, so that nothing moves. */
+/**
+ * Rows are always reserved for a sentence of this many characters, so that the picture does not
+ * shift when the sentence changes.
+ */
 const SENTENCE_LENGTH = 230;
 
 /** Nodes, messages and logs above one sentence, in exactly `size.rows` lines. */
@@ -43,8 +49,8 @@ export function sceneLines(
 }
 
 /**
- * The ring above the logs, or else the ring alone, or else lanes beside the logs. It leaves
- * `extraTextRows` free for a long sentence.
+ * Draws the first layout that fits: the ring diagram above the logs, the ring alone, or the logs
+ * with messages on horizontal lanes beside them. Leaves `extraTextRows` free for a long sentence.
  */
 function picture(
   { scene, needsLogs }: { readonly scene: Scene; readonly needsLogs: boolean },
@@ -78,7 +84,10 @@ function picture(
   return sceneLogsPanel(scene, { columns, rows: height, pitch, hasLanes: true }, paint);
 }
 
-/** In fewer rows, messages cannot be seen to travel between the boxes. */
+/**
+ * The ring diagram's minimum height. In fewer rows, messages cannot be seen to travel between the
+ * nodes.
+ */
 function ringMinRows({ nodes, sides }: Scene, isTight: boolean): number {
   if (nodes.length > 3) return nodes.length <= 5 ? 13 : 20;
   return isTight && sides.length === 0 ? 8 : 10;

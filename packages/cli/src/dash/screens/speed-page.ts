@@ -26,10 +26,13 @@ const HEADINGS = [
   "DISK",
 ];
 
-/** Shown on a screen of at least this width. */
+/** Extra table columns, shown if the screen is at least `columns` wide. */
 const EXTRA_COLUMNS = { columns: 114, headings: ["LAG", "READS", "FAILED", "KEYS"] } as const;
 
-/** Room for the text of all cells under load. The rest of the width goes into the gaps. */
+/**
+ * The total width that the table's text needs under load. The remaining width is spread over the
+ * gaps between columns.
+ */
 const TEXT_COLUMNS = 88;
 
 const GRAPH_MIN_ROWS = FRAME_ROWS + 2;
@@ -77,7 +80,8 @@ function cellsOf(
   const tripAt = (part: number): number | null => trips[Math.ceil(part * trips.length) - 1] ?? null;
   return [
     id,
-    // A former leader still reports the latencies of its term.
+    // Show commit latency only for a leader: a former leader still reports stale values from its
+    // term.
     status.role === "leader" ? formatPercentiles(status.commitP50Ms, status.commitP99Ms) : "-",
     formatPercentiles(status.persistP50Ms, status.persistP99Ms),
     formatPercentiles(tripAt(0.5), tripAt(0.99)),
@@ -93,7 +97,10 @@ function cellsOf(
   ];
 }
 
-/** What the current leader has measured, in ascending order. None if it cannot reach the node. */
+/**
+ * The round-trip times from the current leader to a node, in ascending order. Empty if the leader
+ * cannot reach it.
+ */
 function roundTripsTo(id: string, { traffic, timeline, report }: ClusterView): number[] {
   const { leader, samples } = traffic;
   const ends = new Set([id, leader?.nodeId]);

@@ -7,12 +7,15 @@ import {
 } from "../../playback/episode.ts";
 import type { Scene, SceneLink, SceneNode } from "../diagram/scene.ts";
 
-/** Whether a client takes part in the episode. */
+/** Whether a client takes part in the episode (a replayed election or write). */
 export function hasClient({ steps }: Episode): boolean {
   return steps.some(({ message }) => message?.from === null || message?.to === null);
 }
 
-/** The scene of step number `step`, with its messages `progress` (0 to 1) of the way. */
+/**
+ * The diagram's scene for step number `step`. `progress`, from 0 to 1, is how far the step's
+ * messages have travelled.
+ */
 export function episodeScene(episode: Episode, step: number, progress: number): Scene {
   const current = episode.steps[step];
   const messages = current === undefined ? [] : messagesOf(current);
@@ -51,7 +54,10 @@ function plainLink(from: NodeId, to: NodeId): SceneLink {
 
 type NodeAppearance = Omit<SceneNode, "id" | "electionTimer" | "isFocus">;
 
-/** @param isDown - whether another node has seen its process exit */
+/**
+ * How to draw a node that is down, or for which there is no trace.
+ * @param isDown - whether another node has seen its process exit
+ */
 function absentNode(absence: Unavailability | undefined, isDown: boolean): NodeAppearance {
   const { term = null, lastIndex = null, commitIndex = null, condition } = absence ?? {};
   const figures = { term, lastIndex, commitIndex, isLogFirst: term !== null };

@@ -15,11 +15,14 @@ import { ClusterTraces } from "../../playback/cluster-traces.ts";
 
 /** Time for a new leader's first entry to be committed and acknowledged by every follower. */
 const SETTLING_MS = 200;
-/** Captures are at least this far apart, and take at most a tenth of the time. */
+/**
+ * The minimum pause between two captures (readings of the nodes' traces). After a slow capture, the
+ * pause is ten times its duration.
+ */
 const PAUSE_MIN_MS = 1000;
-/** More pages than a node retains. */
-const WHOLE: Extent = { start: null, pagesMax: 48 };
-const LATEST: Extent = { start: FROM_LATEST, pagesMax: 12 };
+/** Reads a node's entire trace: the limit is more pages than a node retains. */
+const WHOLE_TRACE: TraceRange = { start: null, pagesMax: 48 };
+const LATEST_PAGES: TraceRange = { start: FROM_LATEST, pagesMax: 12 };
 
 export interface LiveEpisodesOptions extends TraceAccess {
   readonly cluster: () => ClusterState;
@@ -31,14 +34,15 @@ export interface LiveEpisodesOptions extends TraceAccess {
 interface Capture {
   readonly leaderPeriod: LeaderPeriod | undefined;
   readonly atMs: number;
-  /** The addresses that were connected when it started. */
+  /** The addresses of the nodes that were connected when the capture started. */
   readonly reached: readonly string[];
   readonly traces: Promise<Traces>;
 }
 
 /**
- * The episodes of a running cluster. It reads traces only after an election and on request, because
- * following them under load would cost more than the rest of the dashboard.
+ * Finds episodes (an election or a write, as steps to replay) in the traces of a running cluster.
+ * It reads traces only after an election and on request, because following them under load would
+ * cost more than the rest of the dashboard.
  */
 export class LiveEpisodes implements EpisodeSource {
   readonly #options: LiveEpisodesOptions;
@@ -52,8 +56,9 @@ export class LiveEpisodes implements EpisodeSource {
   }
 
   /**
-   * Call whenever the cluster's state changes. It captures each new election at once, while all who
-   * took part are still running and a busy node of an older release still has its trace.
+   * Call whenever the cluster's state changes. Captures each new election at once, while the nodes
+   * that took part are still running, and before a busy node of an older release discards that part
+   * of its trace.
    */
   observe(): void {
     this.#forgetOldCluster();
@@ -63,7 +68,7 @@ export class LiveEpisodes implements EpisodeSource {
     if (leaderPeriods.length < 2 || leaderPeriod === undefined || leaderPeriod.id === null) return;
     const isDue =
       this.#options.nowMs() >= Math.max(leaderPeriod.atMs + SETTLING_MS, this.#nextCaptureMs);
-    // A failure is reported if the user asks for this election.
+    // An error is ignored here. It is reported if the user asks to replay this election.
     if (isDue && !this.#isCaptured(leaderPeriod)) {
       this.#captureElection(leaderPeriod).catch(() => undefined);
     }
@@ -71,7 +76,8 @@ export class LiveEpisodes implements EpisodeSource {
 
   async find(kind: Episode["kind"], atMs: number): Promise<Episode | string> {
     const { refreshLocal, cluster, nowMs } = this.#options;
-    // An episode does not change once it is shown, so it cannot wait for the next poll.
+    // Refresh the process states now rather than at the next poll, because an episode is not
+    // updated once it is shown.
     if (refreshLocal !== undefined) await refreshLocal();
     this.#forgetOldCluster();
     this.#store.outages.note(cluster(), nowMs());
@@ -98,14 +104,14 @@ export class LiveEpisodes implements EpisodeSource {
     const leaderPeriod = leaderPeriods.at(-1);
     const term = leaderPeriods.findLast((one) => one.atMs <= atMs)?.term ?? 0;
     const wanted = (): Episode | null => this.#store.electionAt(atMs, term);
-    const isKept = this.#isCaptured(leaderPeriod) && wanted() !== null;
-    const kept = isKept ? await this.#capture?.traces : undefined;
+    const isCached = this.#isCaptured(leaderPeriod) && wanted() !== null;
+    const cached = isCached ? await this.#capture?.traces : undefined;
     const traces =
-      kept === undefined || endsBeforeCommit(kept, leaderPeriod)
+      cached === undefined || endsBeforeCommit(cached, leaderPeriod)
         ? await this.#captureElection(leaderPeriod)
-        : kept;
+        : cached;
     const what = term === 0 ? "an election" : `the election of term ${term}`;
-    return wanted() ?? this.#whyNone(traces, what);
+    return wanted() ?? this.#explainMissing(traces, what);
   }
 
   /**
@@ -133,7 +139,7 @@ export class LiveEpisodes implements EpisodeSource {
     const isReached = (record: NodeRecord): boolean => hasSeenResult(record, term);
     this.#nextCaptureMs = Infinity;
     const store = this.#store;
-    const traces = this.#fetch({ ...WHOLE, start: FROM_ELECTION, isReached })
+    const traces = this.#fetch({ ...WHOLE_TRACE, start: FROM_ELECTION, isReached })
       .then((read) => {
         store.addElections(read, cluster().timeline.leaderPeriods, atMs);
         return read;
@@ -153,22 +159,22 @@ export class LiveEpisodes implements EpisodeSource {
       const episode = { ...writeEpisode(traces, write), atMs: Math.min(write.atMs, atMs) };
       return this.#store.outages.annotate(episode);
     };
-    const latest = await this.#fetch(LATEST);
+    const latest = await this.#fetch(LATEST_PAGES);
     const recent = episodeIn(latest);
     const isWhole = recent?.gaps.every(({ nodeId }) => latest.problems.has(nodeId)) === true;
     if (isWhole && hasClient(recent)) return recent;
-    const whole = await this.#fetch(WHOLE);
+    const whole = await this.#fetch(WHOLE_TRACE);
     const older = episodeIn(whole);
     const isBetter = incompleteness(older) < incompleteness(recent);
     const what = isPast ? "a write from before this moment" : "a write";
-    return (isBetter ? older : recent) ?? this.#whyNone(whole, what);
+    return (isBetter ? older : recent) ?? this.#explainMissing(whole, what);
   }
 
-  #fetch(extent: Extent): Promise<Traces> {
+  #fetch(extent: TraceRange): Promise<Traces> {
     return fetchTraces(this.#options, this.#options.cluster().links.values(), extent);
   }
 
-  #whyNone({ records, problems }: Traces, what: string): string {
+  #explainMissing({ records, problems }: Traces, what: string): string {
     if (records.length > 0) {
       return `The nodes' traces do not show ${what}: they hold only the recent past.`;
     }
@@ -187,11 +193,16 @@ function incompleteness(write: Episode | null): number {
   return write.gaps.length + (hasClient(write) ? 0 : write.nodes.length);
 }
 
-/** On slow disks or links, a new leader needs longer than {@link SETTLING_MS} for its first commit. */
+/**
+ * Whether the traces show the leader's win but not yet its first commit. On slow disks or links,
+ * that commit takes longer than {@link SETTLING_MS}.
+ */
 function endsBeforeCommit({ records }: Traces, leaderPeriod: LeaderPeriod | undefined): boolean {
   const leaderEvents = records.find(({ nodeId }) => nodeId === leaderPeriod?.id)?.elections ?? [];
-  const has = (turn: "won" | "committed"): boolean =>
-    leaderEvents.some((event) => event.term === leaderPeriod?.term && isTransition(event, turn));
+  const has = (transition: "won" | "committed"): boolean =>
+    leaderEvents.some(
+      (event) => event.term === leaderPeriod?.term && isTransition(event, transition),
+    );
   return has("won") && !has("committed");
 }
 
@@ -206,7 +217,10 @@ function hasSeenResult({ elections }: NodeRecord, term: number): boolean {
 
 type Cursor = Pick<TracePage, "bootId" | "position">;
 
-/** On a busy machine, a page also waits while this process parses the other nodes' pages. */
+/**
+ * The timeout for one page of a trace. It is long because, on a busy machine, a reply also waits
+ * while this process parses the other nodes' pages.
+ */
 const PAGE_TIMEOUT_MS = 10_000;
 
 interface TraceAccess {
@@ -215,15 +229,21 @@ interface TraceAccess {
 }
 
 /** Which part of each node's trace to read. */
-interface Extent {
+interface TraceRange {
   readonly start: Cursor | null;
-  /** A busy node writes its trace about as fast as it can be read. */
+  /**
+   * Without this limit, reading might never end: a busy node writes its trace about as fast as it
+   * can be read.
+   */
   readonly pagesMax: number;
   /** Whether the part of interest has been read. One more page is then read for its aftermath. */
   readonly isReached?: (record: NodeRecord) => boolean;
 }
 
-/** In the past tense, because an episode is still shown after the node has returned. */
+/**
+ * Why a node's trace is missing. The texts are in the past tense, because they are still shown
+ * after the node has returned.
+ */
 const UNAVAILABLE: Readonly<Record<Exclude<LinkState, "live">, string>> = {
   connecting: "the dashboard had no connection to the node",
   silent: "the node did not respond",
@@ -238,7 +258,7 @@ const INDIRECT = "the node cannot be reached directly from here";
 async function fetchTraces(
   access: TraceAccess,
   links: Iterable<NodeLink>,
-  extent: Extent,
+  extent: TraceRange,
 ): Promise<ClusterTraces> {
   const traces = new ClusterTraces();
   const best = new Map<NodeId, NodeLink>();
@@ -268,7 +288,7 @@ async function fetchTrace(
   traces: ClusterTraces,
   { read, nowMs }: TraceAccess,
   { id, address }: { readonly id: NodeId; readonly address: string },
-  { start, pagesMax, isReached }: Extent,
+  { start, pagesMax, isReached }: TraceRange,
 ): Promise<string | null> {
   let after = start;
   let wasReached = false;

@@ -12,7 +12,8 @@ const OFFER_MS = 30_000;
 export function recentElection({ leaderPeriods }: Timeline, nowMs: number): LeaderPeriod | null {
   const last = leaderPeriods.at(-1);
   if (last === undefined || last.id === null || nowMs - last.atMs > OFFER_MS) return null;
-  // A leader that was only out of sight for a while keeps its term.
+  // Only a higher term means an election. A leader that the dashboard merely lost contact with for
+  // a while keeps its term.
   const earlier = leaderPeriods.slice(0, -1);
   return earlier.length > 0 && earlier.every(({ term }) => term < last.term) ? last : null;
 }
@@ -43,7 +44,10 @@ export function withNotices(
   return status + " ".repeat(available - widthOf(notice)) + paint.tone("accent", notice);
 }
 
-/** The current step as text, for a terminal that is too small for panels. Null if none is shown. */
+/**
+ * The current step of the slow-motion replay as text, for a terminal that is too small for panels.
+ * Null if no replay is shown.
+ */
 export function stepSentences({
   mode,
   page,

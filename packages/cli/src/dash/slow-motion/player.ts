@@ -12,12 +12,18 @@ import {
 
 const READING = { severity: "info", text: "reading the nodes' traces …" } as const;
 
-/** Loads episodes for slow motion and the sequence page, and moves the one that is playing. */
+/**
+ * Loads episodes (an election or a write, as steps to replay) for slow motion and the sequence
+ * page, and advances the one that is playing.
+ */
 export class Player {
   readonly #source: EpisodeSource | undefined;
   readonly #screen: Screen;
   #loading: Promise<void> | null = null;
-  /** The latest request that waits for the one in flight. Reading traces costs the nodes time. */
+  /**
+   * The load request to run after the one in flight. Only the latest is kept, because reading
+   * traces puts load on the nodes.
+   */
   #next: (() => Promise<void>) | null = null;
   #requests = 0;
 
@@ -31,7 +37,10 @@ export class Player {
     return this.#loading ?? Promise.resolve();
   }
 
-  /** The last episode at or before `atMs`, folded, or a sentence that says why there is none. */
+  /**
+   * The last episode at or before `atMs`, with similar steps merged, or a sentence that says why
+   * there is none.
+   */
   async find(kind: Episode["kind"], atMs: number): Promise<Episode | string> {
     try {
       const found = (await this.#source?.find(kind, atMs)) ?? "No traces are available.";
@@ -46,7 +55,8 @@ export class Player {
     const screen = this.#screen;
     this.#load(kind, atMs, (found) => {
       const { mode, page, playback, replayedAtMs } = screen.ui();
-      // Keys that were meant for a prompt or the help must not act on the replay.
+      // If a prompt or the help was opened during the load, do not start the replay: it would
+      // receive the keys meant for them.
       if (mode !== "browse" && mode !== "slow") {
         screen.setUi({ message: null });
       } else if (typeof found === "string") {

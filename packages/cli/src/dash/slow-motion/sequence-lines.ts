@@ -78,7 +78,7 @@ class Row {
 
 interface Layout {
   readonly lanes: readonly Lane[];
-  /** Columns per lane, and of all lanes. */
+  /** The width of one lane, in terminal columns. `columns` is the width of all lanes together. */
   readonly pitch: number;
   readonly columns: number;
   /** Whether each step's sentence is shown to the right of the lanes. */
@@ -89,7 +89,7 @@ function columnOf({ pitch }: Layout, lane: number): number {
   return lane * pitch + Math.floor(pitch / 2);
 }
 
-/** A row with only the lifelines. That of a node without a trace is dotted. */
+/** A row with only the vertical lifelines. The lifeline of a node without a trace is dotted. */
 function lifelines(layout: Layout): Row {
   const row = new Row(layout.columns);
   for (const [at, { isTraced }] of layout.lanes.entries()) {
@@ -142,7 +142,10 @@ function arrowRow(layout: Layout, arrow: Arrow): Row {
   return row;
 }
 
-/** A step's message or a dot on its node, and the role changes in the order of cause and effect. */
+/**
+ * Draws one step: its message arrows, or a dot on its node. The sender's role change goes above the
+ * arrows, and those of other nodes below.
+ */
 function stepRows(layout: Layout, { arrows, changes, lane, step }: SequenceStep): readonly Row[] {
   const badges = (shown: SequenceStep["changes"]): Row[] => {
     const row = lifelines(layout);
@@ -168,7 +171,10 @@ function stepRows(layout: Layout, { arrows, changes, lane, step }: SequenceStep)
   return [row];
 }
 
-/** Drawing every step for every frame would take most of the dashboard's CPU time. */
+/**
+ * Caches the rows of the last diagram. Drawing every step for every frame would take most of the
+ * dashboard's CPU time.
+ */
 let lastDrawn: { episode: Episode; columns: number; rows: readonly (readonly Row[])[] } | undefined;
 
 /** The sequence diagram, scrolled so that step number `current` is visible and marked. */

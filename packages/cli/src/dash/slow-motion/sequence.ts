@@ -1,4 +1,7 @@
-/* What a sequence diagram shows, for the terminal and for the report. Pure. */
+/*
+ * Pure functions that compute the contents of a sequence diagram, for both the terminal and the
+ * report.
+ */
 import type { NodeId } from "@quorate/wire";
 import type { Unavailability, Episode, NodeSnapshot, Step } from "../../playback/episode.ts";
 import { messagesOf } from "../../playback/episode.ts";
@@ -6,13 +9,13 @@ import { printable } from "../text/format.ts";
 import { hasClient } from "./episode-scene.ts";
 
 export interface Lane {
-  /** Null: the client. */
+  /** Null for the client's lane. */
   readonly id: NodeId | null;
   readonly name: string;
   /** The node's state before the first step. Null for the client, and for a node without a trace. */
   readonly first: NodeSnapshot | null;
   readonly isTraced: boolean;
-  /** Shown in place of a role, if it has no trace: "killed T3". */
+  /** Shown in place of a role if the node has no trace, such as "killed T3" (killed in term 3). */
   readonly absence: string;
 }
 
@@ -20,7 +23,7 @@ export interface SequenceStep {
   readonly step: Step;
   /** The lane of the node whose trace shows the step. */
   readonly lane: number;
-  /** The lanes of the step's messages. */
+  /** The step's messages, each with the lane numbers of its sender and receiver. */
   readonly arrows: readonly Arrow[];
   /** The nodes whose role or term the step changes. */
   readonly changes: readonly { readonly lane: number; readonly state: NodeSnapshot }[];
@@ -83,7 +86,10 @@ export function offsetText({ offsetMs }: Step): string {
   return offsetMs < 10_000 ? `+${Math.round(offsetMs)} ms` : `+${Math.round(offsetMs / 1000)} s`;
 }
 
-/** A message's label. A loss is named, so that it is readable without colour or line style. */
+/**
+ * A message's label. A lost message gets "(lost)", so that the loss is visible without colour or
+ * line style.
+ */
 export function arrowText({ label, verdict }: Pick<Message, "label" | "verdict">): string {
   const text = printable(label);
   return verdict === "lost" ? `${text} (lost)` : text;

@@ -29,9 +29,9 @@ export function aboveSentence(
 }
 
 /**
- * The current step's sentence and the missing traces, in at most `size.rows` lines. Its height fits
- * the episode's longest sentence, so that nothing moves between steps. Its lower border shows the
- * progress.
+ * A panel of at most `size.rows` lines with the current step's sentence and the warnings about
+ * missing traces. Its height fits the replay's longest sentence, so that nothing moves between
+ * steps. Its lower border is a progress bar.
  */
 function sentencePanel({ episode, step }: Playback, size: Size, paint: Paint): readonly string[] {
   const columns = size.columns - 4;

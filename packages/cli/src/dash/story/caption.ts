@@ -12,7 +12,10 @@ export interface Caption {
 /** A text of this length fits in three rows of 80 columns. */
 export const CAPTION_MAX_LENGTH = 216;
 
-/** A short text gets as many rows as the longest, so that the diagram stays in place. */
+/**
+ * Draws a caption. A short one is padded to the height of the longest, so that the diagram below
+ * stays in place.
+ */
 export function captionLines({ title, texts }: Caption, width: number, paint: Paint): string[] {
   const columns = Math.max(1, width - 2);
   const rows = Math.ceil(CAPTION_MAX_LENGTH / columns);

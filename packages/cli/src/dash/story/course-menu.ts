@@ -15,7 +15,10 @@ export interface Chapter<Story> {
   readonly stories: readonly Story[];
 }
 
-/** Lists the stories by chapter, and ends with the one that the user picks. */
+/**
+ * A menu of the course's stories (Raft lessons), by chapter. Its result is the story that the user
+ * picks.
+ */
 export class CourseMenu<Story extends Lesson> extends Page<Story> {
   readonly #chapters: readonly Chapter<Story>[];
   readonly #stories: readonly Story[];

@@ -1,7 +1,10 @@
 import type { LiveFrame } from "../live/live-frame.ts";
 import type { Caption } from "./caption.ts";
 
-/** A recorded story. Its steps grow while the nodes act, and never change afterwards. */
+/**
+ * The recording of a story (a scripted Raft lesson), for playback. Steps are appended while the
+ * nodes run, and existing steps never change.
+ */
 export interface Film {
   readonly name: string;
   readonly steps: readonly FilmStep[];
@@ -14,6 +17,6 @@ export interface FilmStep {
   /** The text that is new in this step. Its length sets the step's duration. */
   readonly sentence: string;
   readonly isSimulated: boolean;
-  /** What to draw when this part of the step's motion, from 0 to 1, has passed. */
+  /** Returns the frame to draw when the step's animation has reached `progress`, from 0 to 1. */
   readonly momentAt: (progress: number) => LiveFrame;
 }

@@ -27,7 +27,10 @@ interface PlayerOptions {
   readonly endsByItself: boolean;
 }
 
-/** Plays the tour or a story with the keys of slow motion. */
+/**
+ * Plays back the tour or a story (a scripted Raft lesson), with the same key bindings as the
+ * dashboard's slow-motion mode.
+ */
 export class StoryPlayer extends Page<"finished" | "left"> {
   readonly #options: PlayerOptions;
   #playback: Playback<Film>;
@@ -48,7 +51,8 @@ export class StoryPlayer extends Page<"finished" | "left"> {
     if (isStepped && film.steps[next.step]?.caption !== film.steps[step]?.caption) {
       this.#playback = { ...before, elapsed: 1, motion: "paused" };
     } else if (motion === "playing" && hasEnded(next)) {
-      // The viewer may have caught up with the nodes.
+      // Playback may have caught up with a recording that is still growing. In that case, keep
+      // playing.
       if (!film.isComplete) this.#playback = { ...next, motion };
       else if (endsByItself && !isStepped) this.end("finished");
     }

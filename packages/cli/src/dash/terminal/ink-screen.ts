@@ -140,8 +140,8 @@ function Keys({
 /**
  * Restores the terminal before SIGTSTP stops the process. Sets it up again when the process
  * continues, and then calls `onResumed`, which must repaint everything.
- *
- * @returns the action of Ctrl-Z, for which a terminal in raw mode sends no signal.
+ * @returns the handler to call on Ctrl-Z, because a terminal in raw mode sends no signal for that
+ * key.
  */
 function useJobControl(hasMouse: boolean, onResumed: () => void): () => void {
   const { suspendTerminal } = useApp();

@@ -3,7 +3,10 @@ import type { MouseTarget } from "../controls/mouse.ts";
 import type { DrawingStyle } from "../screens/frame.ts";
 import type { ScreenSize } from "../screens/model.ts";
 
-/** Something that fills the terminal and takes its keys: the dashboard, a story or the course. */
+/**
+ * A full-screen view that handles keyboard input: the dashboard, a story's player or the course
+ * menu.
+ */
 export interface Interactive {
   lines(size: ScreenSize, style: DrawingStyle): readonly string[];
   /** Calls `listener` after every change. Returns a function that unsubscribes it. */

@@ -33,7 +33,7 @@ export function widthOf(text: string): number {
   return width;
 }
 
-/** Columns that painted text takes. */
+/** The width of `text` in terminal columns, ignoring its ANSI colour codes. */
 export function paintedWidthOf(text: string): number {
   return widthOf(text.replaceAll(COLOUR_CODE, ""));
 }
@@ -45,8 +45,8 @@ export function fitPainted(text: string, columns: number): string {
 }
 
 /**
- * Replaces control and invisible characters. The text may come from the network. The joiners
- * within emoji and within Persian or Indic words stay.
+ * Replaces control and invisible characters, because the text may come from the network. Zero-width
+ * joiners within emoji and within Persian or Indic words are kept.
  */
 export function printable(text: string): string {
   return text.replaceAll(
@@ -132,7 +132,7 @@ export function milliseconds(ms: number | null): string {
   return ms < 9.95 ? ms.toFixed(1) : String(Math.round(ms));
 }
 
-/** Memory or disk: "70M". */
+/** Formats a size of memory or disk space: "70M". */
 export function bytes(size: number): string {
   return formatBytes(size, "compact");
 }

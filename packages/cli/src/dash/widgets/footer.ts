@@ -33,7 +33,8 @@ interface FooterItem {
 function footerItems(context: KeyContext): FooterItem[] {
   let label = "";
   const hasSlowNode = context.view.rows.some(({ status }) => status !== null && isSlow(status));
-  // While frozen, nothing can be changed, and the rewind keys need the width.
+  // While the display is frozen, hide the keys that change the cluster: they are disabled, and the
+  // rewind keys need the space.
   return KEYMAP[context.ui.mode]
     .filter(({ changes }) => !changes || context.ui.frozen === null)
     .filter(({ action }) => action !== "timeOut" || hasSlowNode)
@@ -57,7 +58,10 @@ function toggleLabel({ action }: Binding, ui: UiState): string | null {
   return action === "inspect" && ui.page === "sequence" ? "animate" : null;
 }
 
-/** `r` and `p` do the opposite for a node that is stopped or paused. */
+/**
+ * A key's label in the current state. For example, `r` reads "start" for a stopped node, and `p`
+ * reads "resume" for a paused one.
+ */
 function actionLabel(
   { action, footer }: Binding,
   { selected, ui, permissions }: KeyContext,
@@ -104,7 +108,8 @@ export function statusLine(ui: UiState, columns: number, paint: Paint): string {
   if (ui.mode === "confirm" && ui.confirmation !== null) {
     const keys = "  y/n";
     const whole = ` ? ${printable(ui.confirmation.question)}`;
-    // On a narrow screen, shorten the action so that its effect stays visible.
+    // On a narrow screen, shorten the question so that the consequence stated after it stays
+    // visible.
     const fitting =
       widthOf(whole + keys) <= columns
         ? whole

@@ -15,9 +15,9 @@ export interface Graph extends PanelHeading {
   /** When the samples were taken. Each describes the interval since the previous one. */
   readonly timesMs: readonly number[];
   readonly spanMs: number;
-  /** Where they share a cell, the earlier one's tone is used. */
+  /** Where two series share a cell, the cell gets the colour of the earlier series. */
   readonly series: readonly Series[];
-  /** The scale reaches at least this value, so that small values stay small. */
+  /** The minimum for the top of the y axis, so that small values look small. */
   readonly least: number;
   /** Shown if nothing is above zero. */
   readonly idleText: string;
@@ -79,7 +79,10 @@ function roundUp(value: number): number {
   return unit * ([1, 2, 4, 6, 8].find((step) => step * unit >= value) ?? 10);
 }
 
-/** The middle is labelled only if a row lies exactly there. */
+/**
+ * One row of the y axis. The top and bottom are labelled, and the middle only if a row lies exactly
+ * there.
+ */
 function axisCell(top: number, row: number, rows: number, paint: Paint): string {
   const isLabelled = row === 0 || row === rows - 1 || (rows >= 5 && 2 * row === rows - 1);
   if (!isLabelled) return " ".repeat(LABEL_COLUMNS) + paint.tone("frame", "│");

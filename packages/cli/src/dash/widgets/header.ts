@@ -12,7 +12,10 @@ export interface HeaderInfo {
   readonly position: string;
   readonly isReplay: boolean;
   readonly readOnly: boolean;
-  /** Replaces the state from the nodes' statuses, on a page that is drawn from traces. */
+  /**
+   * If set, shown instead of the cluster state that the nodes' statuses report. For pages that are
+   * drawn from traces.
+   */
   readonly state?: readonly HeaderPart[] | undefined;
 }
 
@@ -78,7 +81,10 @@ const WARNING_LABELS: Readonly<Record<SecurityWarning["code"], string>> = {
   certificateExpiry: "△ CERT EXPIRES",
 };
 
-/** Nothing for plaintext on loopback. `quorate status` explains the warnings. */
+/**
+ * The header's security label, which is omitted for plaintext on loopback. `quorate status`
+ * explains the warnings.
+ */
 function securityParts({ report, nowMs }: ClusterView): HeaderPart[] {
   const security = reportSecurity(report, nowMs);
   const [warning] = security?.warnings ?? [];

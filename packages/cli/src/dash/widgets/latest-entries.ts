@@ -3,7 +3,10 @@ import type { LogScale } from "../../dash-state/select.ts";
 import type { Paint } from "../text/paint.ts";
 import { noteLine } from "./layout.ts";
 
-/** The contents of the newest entries. Bookkeeping is dimmed, and gets only the rows that are left. */
+/**
+ * The contents of the newest log entries. Internal bookkeeping entries are dimmed, and get only the
+ * rows that the other entries leave free.
+ */
 export function latestEntries(
   { entries }: LogScale,
   { columns, rows }: { readonly columns: number; readonly rows: number },

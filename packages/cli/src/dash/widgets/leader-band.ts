@@ -7,7 +7,10 @@ const NOW = " now";
 const SPAN_COLUMNS = 5;
 const SHOWN_MS = { least: 30_000, most: 600_000 } as const;
 
-/** The leadership timeline, with the present at the right. Even the shortest gap gets a `✗`. */
+/**
+ * The leadership timeline, with the present at the right. Even the shortest period without a leader
+ * gets a `✗`.
+ */
 export function leaderBand(
   { timeline, nowMs }: ClusterView,
   columns: number,

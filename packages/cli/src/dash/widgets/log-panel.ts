@@ -11,7 +11,10 @@ import { panel } from "./layout.ts";
 export interface LogRows {
   readonly rows: readonly NodeRow[];
   readonly selectedId: string | null;
-  /** Off by default, because a frame for a bug report must not contain values. */
+  /**
+   * Whether to show the entries' commands. Off by default, because a screen captured for a bug
+   * report must not contain stored values.
+   */
   readonly hasCommands?: boolean;
 }
 
@@ -24,7 +27,7 @@ const INDEX_FIELDS: Readonly<Record<string, (row: NodeRow) => number | undefined
   NEXT: ({ progress }) => progress?.nextIndex,
 };
 
-/** A narrower panel gives all its width to the logs. */
+/** A narrower panel omits the index columns, and gives all its width to the logs. */
 const INDEXES_MIN_COLUMNS = 78;
 
 /** All logs aligned by index, below a ruler and above their legend. As tall as it needs to be. */
@@ -66,7 +69,10 @@ export function logPanel(
   return panel(heading, { columns, rows: lines.length + 2 }, paint, () => lines);
 }
 
-/** The grid of the logs that the statuses report, and what one of its boxes stands for. */
+/**
+ * Draws the logs that the nodes' statuses report as a grid of boxes, with a caption that says what
+ * one box stands for.
+ */
 export function statusGrid(
   { scale }: ClusterView,
   { rows, hasCommands = false }: Omit<LogRows, "selectedId">,

@@ -36,7 +36,7 @@ const DROP_ORDER = [
   "COMMIT",
 ];
 
-/** The least width of the logs in a table. */
+/** The minimum width of the LOG column. */
 const LOG_MIN_COLUMNS = 9;
 
 /**

@@ -1,4 +1,7 @@
-/* The first two lines above a scene. They come from the scene, so they cannot contradict it. */
+/*
+ * The two header lines above a scene (the cluster state that a diagram shows). They are computed
+ * from the scene itself, so they cannot contradict the diagram.
+ */
 import { isAvailable, leadersIn, networkFault } from "../diagram/scene-facts.ts";
 import type { Scene, SceneNode } from "../diagram/scene.ts";
 import { printable } from "../text/format.ts";
@@ -32,7 +35,7 @@ export function sceneHeader(
   return firstThatFits([[named, right], [state, right], ...shorter], columns, paint);
 }
 
-/** What is wrong, or else the size of a majority. */
+/** A line that lists the cluster's problems or, if it has none, how many nodes form a majority. */
 export function sceneSummary(scene: Scene, columns: number, paint: Paint): string {
   const problems = problemsIn(scene);
   if (problems.length > 0) return paint.tone("warning", noteLine(problems.join("; "), columns));

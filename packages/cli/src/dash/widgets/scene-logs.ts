@@ -17,7 +17,10 @@ interface LogsLayout {
   readonly columns: number;
   readonly rows: number;
   readonly pitch: Pitch;
-  /** Without a ring above it, the panel also shows the roles, timers and messages. */
+  /**
+   * Whether each log has its node's role, timer and a lane for messages beside it. Set when the
+   * ring diagram of the nodes is not shown above the panel.
+   */
   readonly hasLanes: boolean;
 }
 
@@ -29,7 +32,7 @@ const FULL_ROLES_MIN_COLUMNS = 72;
 const SHORT_LOG = 6;
 const LANE = { share: 0.25, maxWidth: 46 } as const;
 
-/** The lanes make way for growing logs in steps of this width, so that they rarely move. */
+/** As the logs grow, the message lanes shift right in steps of this width, so that they rarely move. */
 const GROWTH_STEP = 12;
 
 /** The panel's height: the frame, the grid, and a line for the count of votes or replicas. */
@@ -86,8 +89,8 @@ export function sceneLogsPanel(scene: Scene, layout: LogsLayout, paint: Paint): 
 }
 
 /**
- * One line that replaces the panel: the count of votes or replicas, or else the legend of the timer
- * bars.
+ * One line below the ring diagram, shown instead of the logs panel: the count of votes or replicas,
+ * or else the legend of the timer bars.
  */
 export function ringFooter(scene: Scene, columns: number, paint: Paint): readonly string[] {
   const counts = firstFitting(countingVariants(scene), columns - 2);

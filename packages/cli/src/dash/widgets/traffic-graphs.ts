@@ -6,7 +6,7 @@ import type { Graph, Series } from "./graph.ts";
 type Traffic = ClusterView["traffic"];
 type SampleGetter = (sample: TrafficSample) => number | null;
 
-/** Two seconds. */
+/** Traffic counts as load after this many consecutive samples with requests, which is two seconds. */
 const LOAD_MIN_SAMPLES = 4;
 
 /** Whether the graphs would show a load, and not just a few requests that someone typed. */
@@ -135,7 +135,10 @@ function plot(
   return { timesMs: samples.map(({ atMs }) => atMs), spanMs, series, least };
 }
 
-/** Before two samples have been compared, an empty graph does not mean that nothing happens. */
+/**
+ * The text of an empty graph. A rate needs two samples, so until then an empty graph does not mean
+ * that the cluster is idle.
+ */
 function idleText({ samples }: Traffic, text: string): string {
   return samples.some(({ readsPerSecond }) => readsPerSecond !== null) ? text : "no samples yet";
 }

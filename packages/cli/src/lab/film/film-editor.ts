@@ -19,7 +19,10 @@ export interface CaptionOptions extends ClipOptions {
   readonly onceElected?: string;
 }
 
-/** Builds a story's animation: pairs each clip of the cluster's recording with the current caption. */
+/**
+ * Builds the animation (film) of a scripted Raft lesson (story): pairs each clip, one step of the
+ * cluster's recording, with the current caption.
+ */
 export class FilmEditor implements Film {
   readonly name: string;
   readonly steps: FilmStep[] = [];
@@ -48,7 +51,10 @@ export class FilmEditor implements Film {
     this.#options = {};
   }
 
-  /** Adds a step for reading the text, or several if it is long. It stays above the next steps. */
+  /**
+   * Adds a still step in which the viewer reads the caption, or several if it is long. The caption
+   * stays on screen during the following steps.
+   */
   caption(text: string, options: CaptionOptions = {}): void {
     this.#title = options.title ?? this.#title;
     this.#options = options;
@@ -84,7 +90,8 @@ export class FilmEditor implements Film {
     if (this.#caption === null) return;
     const { isSimulated = false } = this.recording.options;
     const moment = momentAt(1);
-    // Captions and checks refer to the logs, so once shown they stay until the next election.
+    // Captions and checks refer to the logs, so once the logs panel is shown, it stays until the
+    // next election.
     const needsLogs = moment.needsLogs || (this.#needsLogs && leadersIn(moment.scene).length > 0);
     this.#needsLogs = needsLogs;
     this.steps.push({

@@ -7,16 +7,22 @@ import { formatFurtherReading, type Simulation, StoryRunner, type Story } from "
 import type { CaptionOptions, FilmEditor } from "./film-editor.ts";
 import { addSimulation } from "./simulated-film.ts";
 
-/** Longer than a disk write, so that followers answer in step and no one of them falls a round behind. */
+/**
+ * The delay added to every message. It is longer than a disk write, so that the followers reply
+ * together and none falls a round behind.
+ */
 const DELAY_MS = 60;
 
 /** The nodes count as idle when no notable event has arrived for a few message delays. */
 const IDLE = { quietMs: 150, roundsMax: 40 } as const;
 
-/** Runs a story at the nodes' own speed, and records it for the player. It prints nothing. */
+/**
+ * Runs a story (a scripted Raft lesson) at the nodes' own speed, and records it as an animation
+ * (film) for playback. It prints nothing.
+ */
 export class RecordingStoryRunner extends StoryRunner {
   readonly #film: FilmEditor;
-  /** Checks that have passed, on events that are not in the film yet. */
+  /** Checks that have passed. They are added to the animation after the events that they refer to. */
   readonly #passedChecks: string[] = [];
 
   constructor(daemons: Daemons, film: FilmEditor, signal: AbortSignal) {
@@ -66,7 +72,7 @@ export class RecordingStoryRunner extends StoryRunner {
     this.#passedChecks.push(claim);
   }
 
-  /** A trace ends with its process, so it is read first. */
+  /** Reads the node's trace before the kill, because the trace is lost with the process. */
   override async kill(id: NodeId): Promise<void> {
     await this.#flush();
     await super.kill(id);
@@ -94,10 +100,13 @@ export class RecordingStoryRunner extends StoryRunner {
     };
   }
 
-  /** A node that has missed a term first campaigns for that one, and needs another attempt. */
+  /**
+   * A node that has missed a term first campaigns in that stale term, so its timer is expired until
+   * it reaches a new one.
+   */
   override async campaign(id: NodeId): Promise<void> {
     if (!this.isPlain) return await super.campaign(id);
-    // A node that has restarted has forgotten its delays.
+    // Set the message delays again, because a node loses them when it restarts.
     await this.delayMessages();
     await this.refresh();
     const term = Math.max(...this.nodes.map(({ currentTerm }) => currentTerm));
@@ -148,8 +157,8 @@ export class RecordingStoryRunner extends StoryRunner {
     const film = this.#film;
     const { ids, isSimulated = false } = film.recording.options;
     if (ids.length > 0 && !isSimulated) {
-      // Slow nodes are refreshed to sample their timers. Other stories check the statuses that they
-      // last waited for, so those must not be refreshed.
+      // In slow mode, refresh the statuses to sample the election timers. Otherwise leave them
+      // alone: the story's next check must see the statuses that it last waited for.
       if (this.isSlow) await this.refresh();
       await (this.isSlow ? this.#readTraces() : this.#readUntilIdle());
       film.cut();

@@ -4,7 +4,10 @@ import type { NodeLogView } from "../log-picture.ts";
 import type { Simulation } from "../story-runner.ts";
 import type { FilmEditor } from "./film-editor.ts";
 
-/** Runs the simulation, and adds it to the film. Returns its scenes, for the story to check. */
+/**
+ * Runs the simulation, and adds it to the animation `film`. Returns the nodes' states at two points
+ * of the run, for the caller to check.
+ */
 export async function addSimulation(
   film: FilmEditor,
   { name, rule, captions }: Simulation,
@@ -19,7 +22,7 @@ export async function addSimulation(
     lacksCommitRule: name === "figure-8" && rule === "without-rule",
   });
   for (const [at, cues] of parts.entries()) {
-    // The first part sets the cluster up.
+    // The first part only sets the cluster up, so it has no caption.
     const text = captions[at - 1];
     if (text !== undefined) film.caption(text);
     await addCues(film, cues);

@@ -7,10 +7,18 @@ import { TraceTailer } from "../../dash/live/trace-tailer.ts";
 import { formatList } from "../../output/format-list.ts";
 import { causalOrder, type OrderedEvent } from "../../playback/causal-order.ts";
 import type { TraceEvent } from "../../playback/trace-event.ts";
-import { isPreVote, isRejectionOrNewTerm, selectNotable, dropOverlapping } from "./notable.ts";
+import {
+  isPreVote,
+  isRejectionOrNewTerm,
+  selectNotable,
+  dropOverlapping,
+} from "./notable-events.ts";
 import { isTimeout, toWaves } from "./waves.ts";
 
-/** The time from one wave of messages to the next, on the recording's virtual clock. */
+/**
+ * The time from one wave (the messages that are drawn in flight together) to the next, on the
+ * recording's virtual clock.
+ */
 const FLIGHT_MS = 1000;
 
 /** The gap after each batch of events: long enough that the narration no longer mentions that batch. */
@@ -44,13 +52,13 @@ export interface RecordingOptions {
 export interface ClipOptions {
   /** Also shows the heartbeats that change nothing. */
   readonly showsHeartbeats?: boolean;
-  /** Most reads only serve a story's checks, and are left out. */
+  /** Also shows reads. They are omitted by default, because most are made only to check a result. */
   readonly showsReads?: boolean;
 }
 
 /**
- * The events of one cluster, on a virtual clock on which every message takes the same, visible
- * time.
+ * Records one cluster's trace events for animation. They are placed on a virtual clock on which
+ * every message takes the same time, long enough to be seen.
  */
 export class StoryRecording {
   readonly options: RecordingOptions;
@@ -264,14 +272,17 @@ function hasVisibleChange(scene: Scene, before: Scene): boolean {
   );
 }
 
-/** Equal for two scenes that differ only in bookkeeping. */
+/**
+ * Equal for two scenes whose nodes differ only in details that do not deserve an animation step,
+ * such as internal log entries.
+ */
 function sceneFingerprint({ nodes }: Scene): string {
   return JSON.stringify(
     nodes.map(({ role, member, term, votes, workings }) => [
       [role, member, term, votes, workings?.snapshot],
       workings?.log.filter(({ name, kind }) => name !== null || kind === "joint" || kind === "new"),
-      // Only their terms count, because the narration does not mention a follower learning that
-      // these are committed.
+      // For entries that are drawn as a bare term, compare only the terms: the narration does not
+      // mention a follower learning that they are committed.
       workings?.log.filter(({ kind }) => kind === "bare").map((entry) => entry.term),
     ]),
   );

@@ -3,8 +3,9 @@ import type { OrderedEvent } from "../../playback/causal-order.ts";
 import { isTransition, type TraceEvent } from "../../playback/trace-event.ts";
 
 /**
- * Groups events as if every message took the same time: a wave holds the arrivals of the previous
- * wave's messages, their effects, and the next sends. Each node's events keep their order.
+ * Groups trace events into waves (animation steps), as if every message took the same time. A wave
+ * holds the arrivals of the previous wave's messages, their effects, and the next sends. Each
+ * node's events keep their order.
  */
 export function toWaves(order: readonly OrderedEvent[]): OrderedEvent[][] {
   const waves: OrderedEvent[][] = [];

@@ -10,7 +10,7 @@ import {
   readX,
   winElection,
   writeWithoutCommit,
-} from "./scenes.ts";
+} from "./shared-steps.ts";
 
 export const splitVote: Story = {
   name: "split-vote",

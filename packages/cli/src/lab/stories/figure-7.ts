@@ -1,5 +1,5 @@
 import type { Story } from "../story-runner.ts";
-import { checkSameState, UP_TO_DATE, termAt, winElection } from "./scenes.ts";
+import { checkSameState, UP_TO_DATE, termAt, winElection } from "./shared-steps.ts";
 
 const parseTerms = (digits: string): number[] => Array.from(digits, Number);
 

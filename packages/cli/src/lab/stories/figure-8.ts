@@ -1,8 +1,11 @@
 import { asTerms } from "../log-picture.ts";
 import type { StoryRunner, Story } from "../story-runner.ts";
-import { leadersIn, termAt, UP_TO_DATE } from "./scenes.ts";
+import { leadersIn, termAt, UP_TO_DATE } from "./shared-steps.ts";
 
-/** The figure ends at this index. A leader appends more entries once its first one commits. */
+/**
+ * Figure 8 of the Raft paper ends at this index. Later entries, which a real leader appends once
+ * its first one commits, are not shown.
+ */
 const LAST_INDEX = 3;
 
 function showLogs(lab: StoryRunner): Promise<void> {
@@ -17,7 +20,8 @@ function nodesWithEntry2(lab: StoryRunner, term: number): string {
 }
 
 function reachA(lab: StoryRunner): Promise<void> {
-  // A gate drops whole messages, so in (c) entry 2 has to travel without entry 3.
+  // Step (c) must deliver entry 2 but not entry 3. A message filter drops only whole messages, so
+  // entry 2 is made large enough to travel alone.
   const logs = [[1, 2], [1, 2], [1], [1], [1]];
   return lab.begin({ voters: 5, prepared: { currentTerm: 2, logs, largeIndex: 2 } });
 }

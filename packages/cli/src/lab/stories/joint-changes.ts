@@ -15,7 +15,7 @@ import {
   untilVoters,
   votersAt,
   winElection,
-} from "./scenes.ts";
+} from "./shared-steps.ts";
 
 const OLD = "n1 n2 n3";
 const NEW = "n1 n2 n4";
@@ -162,7 +162,7 @@ const CRASHES: readonly Crash[] = [
       await lab.caption(
         "Every node has C_old,new. We now let the replies reach n1, which crashes just before it can announce the commit. Its row shows its state before those replies.",
       );
-      // n1 may crash before it confirms that the gate is open.
+      // Ignore errors: n1 may crash before it confirms that the message filter was removed.
       await outcomeOf(open());
       await untilCrashed(lab, "n1");
     },
@@ -187,7 +187,7 @@ const CRASHES: readonly Crash[] = [
   },
 ];
 
-/** The live view names configurations as the paper does. */
+/** Rewrites a text for the animated view, which names configurations as the Raft paper does. */
 function inPaperTerms(text: string): string {
   return text.replaceAll("old+new", "C_old,new").replaceAll("the new configuration", "C_new");
 }

@@ -13,7 +13,7 @@ import {
   untilCrashed,
   untilStored,
   winElection,
-} from "./scenes.ts";
+} from "./shared-steps.ts";
 
 /** A point in the processing of the write x=2 at which the leader crashes. */
 interface Crash extends Omit<Story, "name" | "play"> {
@@ -22,7 +22,7 @@ interface Crash extends Omit<Story, "name" | "play"> {
   readonly voters: number;
   /** Whether the crashed leader's entry survives. */
   readonly isKept: boolean;
-  /** Sets the gates, sends the write, and crashes n1. */
+  /** Installs the message filters (gates), sends the write, and crashes n1. */
   crashLeader(lab: StoryRunner, index: LogIndex, write: () => void): Promise<void>;
 }
 

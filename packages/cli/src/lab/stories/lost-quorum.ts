@@ -18,7 +18,7 @@ import {
   untilVoters,
   votersAt,
   writeWithoutCommit,
-} from "./scenes.ts";
+} from "./shared-steps.ts";
 
 const RECOVERY_TIMEOUT_MS = 30_000;
 
@@ -174,7 +174,10 @@ async function tryPlanRecovery(lab: StoryRunner): Promise<Assessment | RecoveryE
   }
 }
 
-/** There is no plan until n1 has noticed that its connections are dead. */
+/**
+ * Retries until a recovery plan can be made, which is only after n1 has noticed that its peer
+ * connections are dead.
+ */
 async function untilPlanned(lab: StoryRunner): Promise<Assessment> {
   await lab.poll(
     "there is a plan",

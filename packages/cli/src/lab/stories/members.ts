@@ -12,7 +12,7 @@ import {
   untilStored,
   untilVoters,
   votersAt,
-} from "./scenes.ts";
+} from "./shared-steps.ts";
 
 export const naiveChange: Story = {
   name: "naive-change",
@@ -58,7 +58,8 @@ export const naiveChange: Story = {
       "Now the same steps WITH joint consensus. The entry lists both the old and the new voters, so n1 also needs 2 of the 3 old. (n1 has not heard from a leader since it restarted, so it does not know what is committed.)",
     );
     await lab.show(guarded, "simulated");
-    // The animated version has no clients, so the player skips this check.
+    // The animated version of the simulation has no clients, so the next check is left out of the
+    // animation.
     await lab.skip();
     lab.check(
       "n2 is the only leader: n1 is not elected, so it never accepts its client's x=1",
@@ -149,7 +150,7 @@ export const removeLeader: Story = {
       "We remove n1. It commits C_old,new, and appends C_new {n2 n3}, which we keep from n3. n1 still leads, but no longer counts its own copy.",
     );
     const open = await lab.gate("n1", { message: "AppendEntries", peer: "n3", index });
-    // It resolves only once that entry is committed.
+    // Not awaited: the request resolves only once the new configuration is committed.
     void outcomeOf(client.changeMembers({ kind: "remove", id: "n1" }, LONG_TIMEOUT));
     await untilStored(lab, index, "n1", "n2");
     lab.check(

@@ -10,7 +10,7 @@ import {
   readX,
   winElection,
   writeWithoutCommit,
-} from "./scenes.ts";
+} from "./shared-steps.ts";
 
 const LONG_TIMEOUT_NOTE =
   "(A leader that loses contact with a majority normally steps down quickly. We gave n1 a ten-minute timeout so that you can watch.)";

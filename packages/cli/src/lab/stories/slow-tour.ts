@@ -2,9 +2,12 @@ import { type NodeId, SLOW } from "@quorate/wire";
 import type { ObservedNode } from "../lab-cluster.ts";
 import type { StoryRunner, Story } from "../story-runner.ts";
 import { tour } from "./partitions.ts";
-import { logHasPut, leadersIn, outcomeOf } from "./scenes.ts";
+import { logHasPut, leadersIn, outcomeOf } from "./shared-steps.ts";
 
-/** The tour for a terminal. Its nodes are slow, and nobody scripts their elections. */
+/**
+ * The animated version of the tour, for a terminal. Its nodes run in slow mode, and their elections
+ * follow real random timeouts.
+ */
 export const slowTour: Story = {
   ...tour,
   async play(lab) {
@@ -120,7 +123,7 @@ async function untilStableLeader(lab: StoryRunner, ids: readonly NodeId[]): Prom
   return leadersIn(nodes());
 }
 
-/** Without a session, a write is one entry. */
+/** Writes x without a client session, so that the write adds exactly one log entry. */
 async function write(lab: StoryRunner, ids: readonly NodeId[], value: string): Promise<void> {
   const leader = await untilStableLeader(lab, ids);
   await Promise.all([

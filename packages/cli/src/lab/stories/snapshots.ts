@@ -1,7 +1,7 @@
 import type { QuorateClient } from "@quorate/client/lib";
 
 import type { StoryRunner, Story } from "../story-runner.ts";
-import { checkSameState, startIdleCluster, readX, votersAt } from "./scenes.ts";
+import { checkSameState, startIdleCluster, readX, votersAt } from "./shared-steps.ts";
 
 const SHORT_LOG = ["--snapshot-log-bytes", "32768", "--trailing-entries", "2"];
 const FILLER_VALUE = "abcdefghij".repeat(400);
@@ -37,7 +37,8 @@ export const compaction: Story = {
     await lab.caption(
       "These nodes take a snapshot after 32 KiB of log, and a client now writes that much. Each node then saves its keys and values by itself: no message is needed.",
     );
-    // In the player, one large write leads to the first snapshot, so that it can be watched.
+    // In the animated version, a single large write triggers the first snapshot, so that the viewer
+    // can watch it.
     if (lab.isPlain) {
       await client.put("big", FILLER_VALUE.repeat(9));
       await lab.until("all nodes have a snapshot", () =>

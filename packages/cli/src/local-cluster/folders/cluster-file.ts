@@ -34,7 +34,10 @@ export function readClusterFile(stateRoot: string, name: string): ClusterFile | 
   return findCluster(stateRoot, name)?.file ?? null;
 }
 
-/** Writes `cluster.json` durably, recording this folder as the cluster's home. */
+/**
+ * Writes `cluster.json` durably. It records this folder's path and fingerprint as `home`, so that a
+ * later move or copy can be detected.
+ */
 export function writeClusterFile(stateRoot: string, cluster: ClusterFile): void {
   const folder = join(stateRoot, cluster.name);
   makePrivateDirectory(folder);

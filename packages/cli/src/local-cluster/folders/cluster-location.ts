@@ -41,7 +41,7 @@ export const NEW_LOCATION: ClusterLocation = {
 interface Candidate {
   readonly folder: string;
   readonly stored: StoredCluster;
-  /** Where the cluster was when its file was written. */
+  /** The path of the cluster's folder when its `cluster.json` was written. */
   readonly home: string;
 }
 
@@ -88,8 +88,8 @@ function existsAsCluster(folder: string, clusterId: ClusterId): boolean {
 }
 
 /**
- * Infers whether the data was inside the cluster's folder, for a file written by 0.1, which does
- * not record that folder.
+ * Infers whether the nodes' data was inside the cluster's folder. Needed for a `cluster.json` of
+ * release 0.1, which does not record the folder's path.
  */
 function wasDataInside(folder: string, stored: StoredCluster): boolean {
   const { directory } = stored;

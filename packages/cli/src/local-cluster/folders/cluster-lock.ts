@@ -65,8 +65,8 @@ function highestGeneration(directory: string, name: string): Generation {
 }
 
 /**
- * The contents are written before the file is linked into place, so a truncated file must predate a
- * power cut.
+ * Returns null for an empty or truncated lock file. The contents are written before the file is
+ * linked into place, so only a power cut truncates it, and its holder is then dead.
  */
 function parseHolder(text: string): ProcessIdentity | null {
   try {
@@ -114,7 +114,10 @@ function tryAcquire(directory: string, name: string, self: ProcessIdentity): Clu
   return { release: () => release(path), [Symbol.dispose]: () => release(path) };
 }
 
-/** Does not recreate the file: the next holder may have removed it, or the folder may be gone. */
+/**
+ * Releases the lock by emptying its file. A missing file is not recreated: the next holder may have
+ * removed it, or the folder may be gone.
+ */
 function release(path: string): void {
   withFileErrorsOrNull(path, "released", () => truncateSync(path));
 }

@@ -36,7 +36,10 @@ const KEPT_FILES: OwnFiles = {
   folders: new Map([["snapshots", SNAPSHOT_FILES]]),
 };
 
-/** Each recovery keeps the old data in a folder that is named after its plan. */
+/**
+ * Each recovery from a lost quorum keeps the old data in a folder that is named after the recovery
+ * plan's id.
+ */
 const RECOVERY_FILES: OwnFiles = {
   names: /^(?:sealing|sealed|unsealing|recovered)\.json.*$/u,
   folders: { get: (name) => (/^[\da-f]{12}$/u.test(name) ? KEPT_FILES : undefined) },
@@ -79,12 +82,18 @@ function removeOwn(path: string, own: OwnFiles, followsLinks: boolean): string[]
   return [];
 }
 
-/** Whether symlinks may be followed. Those of a copy point to the original's data. */
+/**
+ * Whether symlinks may be followed. In a copied cluster folder, they point to the original
+ * cluster's data.
+ */
 function ownsLinks({ kind, isVerified }: ClusterLocation): boolean {
   return kind === "own" && isVerified;
 }
 
-/** Whether the data is this folder's. Data outside a copy's folder belongs to the original. */
+/**
+ * Whether the nodes' data belongs to this cluster folder. If the folder is a copy, data outside it
+ * belongs to the original.
+ */
 export function ownsData(location: ClusterLocation): boolean {
   return location.hasDataInside || ownsLinks(location);
 }

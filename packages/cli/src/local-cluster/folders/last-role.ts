@@ -35,7 +35,8 @@ function lastRoleIn(lines: readonly string[]): LoggedRole | null {
   let last: LoggedRole | null = null;
   let isStopping = false;
   for (const { event, term, role } of lines.map(parseLogLine)) {
-    // A leader hands over while it stops, so later events do not count.
+    // A leader transfers leadership while it shuts down, so role changes after "stopping" are
+    // ignored until the next start.
     isStopping = event === "stopping" || (isStopping && event !== "started");
     const stoppedAs = role === "leader" ? role : "follower";
     const newRole =

@@ -20,8 +20,8 @@ export function rejectExistingKey(cluster: ClusterFile): void {
 }
 
 /**
- * Creates the key of a secure cluster that has never run. `cluster.json` is written first, so that
- * an `up` that is killed in between leaves no key that belongs to nobody.
+ * Creates the key of a secure cluster that has never run. Call after writing `cluster.json`, so
+ * that a `quorate up` that is killed in between leaves no orphaned key.
  */
 export async function createKeyIfNew(cluster: ClusterFile): Promise<void> {
   const path = keyPathOf(cluster);

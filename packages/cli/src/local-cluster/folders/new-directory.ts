@@ -36,7 +36,10 @@ function isWithin(path: string, folder: string): boolean {
   return relativePath === "" || !(relativePath === ".." || relativePath.startsWith("../"));
 }
 
-/** Rejects a folder that belongs to another cluster or to a node, or is in the state root. */
+/**
+ * Rejects a folder that belongs to another cluster or to a node, or is inside `stateRoot`, the
+ * directory of all local clusters.
+ */
 function rejectUsedFolder(stateRoot: string, clusterFolder: string, directory: string): void {
   const real = realAncestorOf(directory);
   const nodes = join(directory, "nodes");

@@ -40,8 +40,8 @@ function hasData(cluster: ClusterFile, node: LocalNode): boolean {
 
 /**
  * Refuses to start a node whose data was deleted after it had run: it would have forgotten its
- * votes and the entries that it acknowledged (Raft §5.2, §5.4). Also refuses one whose lineage was
- * replaced.
+ * votes and the entries that it acknowledged (Raft §5.2, §5.4). Also refuses a node whose data
+ * predates a restore or recovery of the cluster.
  */
 export function requireNodeData(
   cluster: ClusterFile,
@@ -66,12 +66,12 @@ export function requireNodeData(
   });
 }
 
-/** Whether the node has recorded that a restore or recovery replaced its lineage. */
+/** Whether the node has recorded that a restored or recovered cluster has superseded its own. */
 export function isDataReplaced(dataDirectory: string): boolean {
   return existsSync(join(dataDirectory, REPLACED_FILE));
 }
 
-/** The error for starting a node whose lineage was replaced. */
+/** The error for starting a node whose data predates a restore or recovery of the cluster. */
 export function replacedError(id: NodeId, dataDirectory: string): CommandError {
   return new CommandError("failed", `the data of ${id} is from before a restore or recovery`, {
     why: [`it cannot rejoin, and ${dataDirectory} may have writes that the cluster now lacks`],

@@ -26,7 +26,8 @@ const CHUNK_BYTES = 256 * 1024;
 const HEAD_BYTES = 256;
 
 /**
- * Marks the copy of the first line that a running node writes at the top of a file after rotation.
+ * After a rotation, a running node repeats its first log line at the top of the new file, with this
+ * prefix. Readers skip that line.
  */
 const REPEATED_LINE_PREFIX = '{"again":';
 

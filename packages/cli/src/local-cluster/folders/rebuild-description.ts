@@ -147,7 +147,7 @@ export function readDescription(folder: string, name: string): StoredCluster | n
   }
 }
 
-/** The error for a description that cannot be rebuilt. The data itself is untouched. */
+/** The error for a damaged `cluster.json` that cannot be rebuilt. The nodes' data is untouched. */
 function lostError(folder: string, name: string, damage: DamagedFileError): DamagedFileError {
   const hasNodes = listFolder(join(folder, "nodes")).length > 0;
   const description = join(folder, "cluster.json");

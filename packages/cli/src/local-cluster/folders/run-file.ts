@@ -13,7 +13,7 @@ export interface LastExit {
 
 /** The contents of `run.json`: the node's most recently started process. */
 export interface RunFile extends ProcessIdentity {
-  /** From the node's hello; null until the first handshake. */
+  /** The process's unique id, from its handshake. Null until the first handshake. */
   readonly bootId: string | null;
   readonly address: string;
   readonly softwareVersion: string | null;

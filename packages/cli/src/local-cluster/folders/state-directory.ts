@@ -80,7 +80,10 @@ function mayHoldCluster(folder: string): boolean {
   }
 }
 
-/** A local cluster may be on a file system that cannot sync a folder. */
+/**
+ * Options for syncing a folder that ignore EINVAL, because a local cluster may be on a file system
+ * that cannot sync folders.
+ */
 export const IF_SUPPORTED = { ignore: ["EINVAL"] } as const;
 
 /**

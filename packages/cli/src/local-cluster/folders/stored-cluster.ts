@@ -7,10 +7,16 @@ import { type JsonFields, readJsonFields } from "./json-file.ts";
 
 export const FORMAT_VERSION = 2;
 
-/** Earlier releases refuse this format. They would start the nodes without their key. */
+/**
+ * The `cluster.json` format of a secure cluster. Earlier releases must reject it, because they
+ * would start the nodes without the cluster key.
+ */
 export const SECURE_FORMAT = 3;
 
-/** Only while a restore is unfinished. Earlier releases would bootstrap an empty cluster. */
+/**
+ * The format while a restore is unfinished. Earlier releases must reject it, because they would
+ * bootstrap an empty cluster.
+ */
 export const RESTORING_FORMAT = 4;
 
 /** The path of a local cluster's key. Null for a plaintext cluster. */
@@ -18,7 +24,10 @@ export function keyPathOf({ secure, directory }: ClusterFile): string | null {
   return secure === true ? join(directory, "cluster.key") : null;
 }
 
-/** Where a key's CAs are kept for etcd's clients, which refuse a CA file that has a private key. */
+/**
+ * The file with only the CA certificates of a cluster key. etcd's clients need it, because they
+ * refuse a CA file that contains a private key.
+ */
 export function caPathOf(keyPath: string): string {
   return `${keyPath.replace(/\.key$/u, "")}.ca.pem`;
 }
@@ -66,7 +75,10 @@ export interface LocalNode {
   readonly id: NodeId;
   readonly host: string;
   readonly port: number;
-  /** It will join the running cluster and has not run yet, so it has no data folder. */
+  /**
+   * Whether the node has yet to run for the first time and join the cluster. Until then, it has no
+   * data folder.
+   */
   readonly joining: boolean;
 }
 
@@ -94,7 +106,10 @@ export interface ClusterFile extends PortOffsets {
   readonly slow?: boolean;
   /** The nodes' setting `app`: the absolute path of a module. */
   readonly app?: string;
-  /** The backup of an unfinished `up --from`. Until that finishes, blank nodes wait for it. */
+  /**
+   * The backup that an unfinished `up --from` is restoring. While this is set, nodes without data
+   * wait for the restore instead of bootstrapping.
+   */
   readonly restoreFrom?: string | undefined;
   /** The `--to` or `--to-rev` flag of that command, if it selected an earlier state of an archive. */
   readonly restorePoint?: string | undefined;

@@ -12,7 +12,10 @@ import { daemonEnvironment } from "./node-process.ts";
 import type { LocalNodeReport } from "./node-report.ts";
 
 const TIMEOUT_MS = 60_000;
-/** A module may name its files after the daemon's flags, so it gets those of a node that does not exist. */
+/**
+ * The application module may derive file names from the daemon's flags, so the check passes the
+ * flags of a node that does not exist.
+ */
 const NODE_ARGUMENTS = ["--name", "n0", "--data-dir", "data", "--cluster-id", "check"];
 
 /** `link` checks the syntax and the imports. `run` also creates the application, as a starting node does. */
@@ -24,8 +27,9 @@ interface ModuleFault {
 }
 
 /**
- * How far a module can be checked beside these nodes. Several local nodes already run it side by side,
- * so one more instance is harmless. A lone node's module may reset a file that the node is using.
+ * The most thorough check of an application module that is safe while these nodes exist. Several
+ * local nodes already run the module side by side, so one more instance is harmless. With a single
+ * running node, a second instance might reset a file that the node is using.
  */
 export function safeDepth(nodes: readonly LocalNodeReport[]): CheckDepth {
   return nodes.length === 1 && nodes[0]?.state !== "down" ? "link" : "run";
@@ -33,8 +37,7 @@ export function safeDepth(nodes: readonly LocalNodeReport[]): CheckDepth {
 
 /**
  * Checks the module of `--app` in a process of its own.
- *
- * @throws CommandError `usage`, with `remedies` after the one for the module.
+ * @throws CommandError `usage`, which suggests how to fix the module, followed by `remedies`.
  */
 export async function checkApp(
   app: string | undefined,

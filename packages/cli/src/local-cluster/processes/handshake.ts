@@ -13,7 +13,10 @@ export interface HandshakeTarget {
   readonly keyPath?: string | null;
 }
 
-/** A paused process keeps its port and accepts connections, but never replies. */
+/**
+ * The timeout of one handshake. It is needed because a paused process accepts connections, but
+ * never replies.
+ */
 const ATTEMPT_MS = 1_000;
 
 /** Back off between attempts: a node that is loading a large state needs the CPU. */

@@ -64,7 +64,10 @@ export function childDaemonProgram(): string[] {
   return [process.execPath, "--import", PARENT_WATCHDOG, ...daemonProgram()];
 }
 
-/** The daemon's environment, without settings that this shell has for some other daemon. */
+/**
+ * The daemon's environment: this process's, without any daemon settings, which the user's shell may
+ * have for a different node.
+ */
 export function daemonEnvironment(): NodeJS.ProcessEnv {
   const variables = Object.entries(process.env);
   const isSetting = (name: string): boolean =>

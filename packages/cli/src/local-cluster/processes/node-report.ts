@@ -34,7 +34,10 @@ export interface LocalNodeReport {
   readonly dataLost: boolean;
   /** Its data is from before a restore or recovery, so it refuses to start. */
   readonly dataReplaced?: boolean;
-  /** Its data directory, if its last process ended by itself before it was ready. */
+  /**
+   * The node's data directory, set only if its last process exited during startup without having
+   * been stopped.
+   */
   readonly failedOn?: string | null;
   /** Why its state is unknown or it cannot run here, or null. */
   readonly trouble: string | null;
@@ -66,7 +69,8 @@ function reportProcess(
   if (state === "gone" || state === "recycled") {
     return { ...NO_PROCESS, run, pidRecycled: state === "recycled" };
   }
-  // In a copied folder `run.json` describes a process of the original.
+  // If the cluster's folder was copied, its `run.json` describes a process that belongs to the
+  // original folder.
   const isHere = wasStartedIn(run.pid, folder) ?? location.kind === "own";
   return isHere ? { state, pid: run.pid, run, pidRecycled: false } : { ...NO_PROCESS, run };
 }

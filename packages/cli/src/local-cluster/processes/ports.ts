@@ -105,7 +105,8 @@ export function findPortOwner(port: number): PortOwner | null {
   );
   if (pid === undefined) return null;
   const program = readLines(`/proc/${pid}/comm`)[0] ?? "";
-  // Node.js names its main thread, which would hide that another cluster has the port.
+  // `comm` holds the name that Node.js gives its main thread, so a Quorate daemon is recognized by
+  // its command line.
   const isDaemon = /\/quorated(?:\.js)?\0/u.test(readLines(`/proc/${pid}/cmdline`)[0] ?? "");
   if (isDaemon) return { pid: Number(pid), program: "quorated" };
   return { pid: Number(pid), program: program === "" ? "a program" : program };

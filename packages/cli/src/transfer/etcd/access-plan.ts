@@ -4,7 +4,7 @@ import type * as etcd from "@quorate/wire/etcd";
 
 import type { EtcdSource } from "./etcd-source.ts";
 
-/** In the order of etcd's numbers. */
+/** The permission types, indexed by etcd's enum values. */
 const TYPES = ["read", "write", "readwrite"] as const;
 
 /** etcd's roles with their permissions, and its users with their roles. */
@@ -14,7 +14,10 @@ export interface EtcdAccess {
 }
 
 export interface AccessPlan {
-  /** One list for each new role or user, so that an interruption leaves none half made. */
+  /**
+   * The changes, as one list for each new role or user, so that an interruption leaves none of them
+   * half created.
+   */
   readonly roles: readonly (readonly AuthChange[])[];
   readonly users: readonly (readonly AuthChange[])[];
   /** What is left out, and why. */
@@ -33,7 +36,7 @@ export async function readEtcdAccess(source: EtcdSource): Promise<EtcdAccess> {
   return { roles, users };
 }
 
-/** Nothing for a permission that covers no key. */
+/** Converts an etcd permission. Returns an empty list if it covers no key. */
 function convertPermission({ permType, key, rangeEnd }: etcd.Permission): KeyPermission[] {
   const type = TYPES[permType];
   const first = key.length === 0 ? Buffer.of(0) : key;
@@ -61,7 +64,7 @@ function fingerprint(permissions: readonly KeyPermission[]): string {
     .join();
 }
 
-/** Why the role's users in etcd must not get Quorate's role of that name. Null if they may. */
+/** Why this etcd role cannot be imported or granted to its users. Null if it can. */
 function checkRole(role: string, source: EtcdAccess, destination: AccessInfo): string | null {
   if (role === "root") return null;
   if (!isAccessName(role)) return "its name is not valid here";
@@ -72,7 +75,10 @@ function checkRole(role: string, source: EtcdAccess, destination: AccessInfo): s
   return isOther ? "it exists here with other permissions" : null;
 }
 
-/** Nobody gains a permission that etcd does not give them, and nothing that exists is changed. */
+/**
+ * Plans the import of etcd's users and roles. No user gains a permission that etcd does not give
+ * them, and no existing user or role is changed.
+ */
 export function planAccess(source: EtcdAccess, destination: AccessInfo): AccessPlan {
   const notes: string[] = [];
   const roles: AuthChange[][] = [];

@@ -28,7 +28,7 @@ export class EtcdPages {
     this.keyCount = first.count;
   }
 
-  /** Fixes the revision: the current one. */
+  /** Pins all later reads to etcd's current revision. */
   static async open(source: EtcdSource, prefix: Uint8Array): Promise<EtcdPages> {
     const first = await source.call("Range", { ...rangeOf(prefix), countOnly: true });
     return new EtcdPages(source, prefix, first);

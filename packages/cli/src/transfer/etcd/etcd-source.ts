@@ -22,11 +22,14 @@ const TRANSIENT: ReadonlySet<number> = new Set([etcd.Code.unavailable, etcd.Code
 /** Without this, a member that is cut off would hold each call until it times out. */
 const REQUIRE_LEADER = { hasleader: "true" };
 
-/** The etcd cluster that an import reads. Its calls are repeated, so they must not write. */
+/** The etcd cluster that an import reads. Calls are retried, so they must be read-only. */
 export class EtcdSource {
   readonly #settings: SourceSettings;
   readonly #clients: readonly etcd.EtcdClient[];
-  /** Shared, so that concurrent calls do not each make etcd hash the password. */
+  /**
+   * Each member's login, shared by concurrent calls so that they do not each make etcd hash the
+   * password.
+   */
   readonly #logins = new Map<etcd.EtcdClient, Promise<void>>();
   #current = 0;
   #clusterId: etcd.HexId = null;
@@ -78,7 +81,8 @@ export class EtcdSource {
 
   #callOptions(): etcd.CallOptions {
     const { signal, timeoutMs } = this.#settings;
-    // The first reply is small, so an address that swallows packets is reported soon.
+    // The first reply is small, so it gets the shorter timeout. An address that drops packets is
+    // then reported quickly.
     const limitMs = this.#clusterId === null ? timeoutMs : Math.max(timeoutMs, ATTEMPT_TIMEOUT_MS);
     return { signal, timeoutMs: limitMs, isIdleTimeout: true, metadata: REQUIRE_LEADER };
   }
@@ -97,7 +101,10 @@ export class EtcdSource {
     return done;
   }
 
-  /** A revision of one cluster means nothing in another. */
+  /**
+   * Rejects a response from a different etcd cluster than the first, because revisions of two
+   * clusters are not comparable.
+   */
   #checkClusterId<Response>(client: etcd.EtcdClient, response: Response): Response {
     const clusterId = (response as etcd.HeaderResponse).header?.clusterId ?? null;
     this.#clusterId ??= clusterId;

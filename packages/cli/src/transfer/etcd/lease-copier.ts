@@ -7,13 +7,13 @@ const IN_FLIGHT_MAX = 32;
 
 /** Grants etcd's leases in Quorate, with their ids and the time that they have left. */
 export class LeaseCopier {
-  /** Leases that were granted. One that exists already is left as it is. */
+  /** The number of leases that were granted. A lease that already exists is left as it is. */
   granted = 0;
   readonly #source: EtcdSource;
   readonly #client: QuorateClient | null;
   readonly #isAlive = new Map<LeaseId, boolean>();
 
-  /** Without a client it only finds out which leases have ended. */
+  /** With a null `client`, nothing is granted, and it only finds out which leases have expired. */
   constructor(source: EtcdSource, client: QuorateClient | null) {
     this.#source = source;
     this.#client = client;
@@ -36,7 +36,8 @@ export class LeaseCopier {
     const { ttl, grantedTtl } = await this.#source.call("LeaseTimeToLive", { id });
     this.#isAlive.set(id, ttl >= 0);
     if (ttl < 0 || this.#client === null) return;
-    // etcd rounds down, and a lease must not end before its holder expects that.
+    // Add a second, because etcd rounds the TTL down, and a lease must not expire earlier than its
+    // holder expects.
     const ttlMs = Math.max(1, Math.min(ttl + 1, grantedTtl)) * 1_000;
     try {
       await this.#client.grantLease(ttlMs, { leaseId: id, keepAlive: false });

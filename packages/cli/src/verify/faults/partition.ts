@@ -9,7 +9,10 @@ import { PARTITION_SHAPES, partitionOf } from "./partition-shapes.ts";
 import { Rotation } from "./rotation.ts";
 import { scaleIfSlow } from "../../connection/connection-settings.ts";
 
-/** A partition expires by itself after this, which is longer than any is held. */
+/**
+ * An injected partition expires by itself after this time, which is longer than a run keeps any
+ * partition in place.
+ */
 const TTL_MS = 60_000;
 const EFFECT_WAIT_MS = 3_000;
 const POLL_MS = 20;

@@ -27,7 +27,10 @@ interface Victims {
   readonly text: string;
 }
 
-/** The victims of the next shape. If there are none, the fault is missed and the shape comes up again. */
+/**
+ * Chooses the nodes for the next variant (shape) of the fault. If no nodes match, returns a
+ * `missed` event, and the variant is tried again later.
+ */
 function nextVictims(
   shapes: Rotation<VictimShape>,
   { target, dice }: FaultContext,

@@ -9,7 +9,7 @@ import type { Call, ClientConnection } from "./rpc.ts";
 import { PrincipalChannels } from "./sending/principal-channel.ts";
 import { Sender } from "./sending/sender.ts";
 
-/** Sends native requests through the node's service, on behalf of a call. */
+/** Sends native Quorate requests through the node's service, on behalf of an etcd API call. */
 export class Backend {
   readonly parts: NodeParts;
   readonly callers: Callers;
@@ -17,7 +17,10 @@ export class Backend {
   readonly #memberId: string;
   readonly #channels: PrincipalChannels;
   readonly #senders = new WeakMap<Caller, Sender>();
-  /** A follower replies to a forwarded write before it has applied it. */
+  /**
+   * The newest revision in any reply. It can exceed the store's, because a follower replies to a
+   * forwarded write before applying it.
+   */
   #repliedRevision = 0;
 
   constructor(parts: NodeParts) {
@@ -46,12 +49,18 @@ export class Backend {
     return this.senderOf(call).send(request, call);
   }
 
-  /** For streams. @throws EtcdError if the call's token is not valid. */
+  /**
+   * The request context for a streaming call.
+   * @throws EtcdError if the call's token is not valid.
+   */
   contextOf(call: Call): RequestContext {
     return this.senderOf(call).context;
   }
 
-  /** It stays valid when the call's token expires. @throws EtcdError if that token is not valid now. */
+  /**
+   * The sender for the call's user. It stays usable after the call's token expires.
+   * @throws EtcdError if that token is not valid now.
+   */
   senderOf(call: Call): Sender {
     const caller = this.callers.of(call);
     return this.#senders.get(caller) ?? this.#addSender(caller, call.connection);

@@ -15,14 +15,17 @@ export const INVALID_TOKEN: EtcdError = etcdError(Code.unauthenticated, "invalid
 interface ConnectionCallers {
   /** Identified by the connection's certificate, or anonymous. */
   readonly defaultCaller: Caller;
-  /** By the version of the password, which no two users share. A new token keeps its caller. */
+  /**
+   * Keyed by password version, which is unique across users. A new token for the same password maps
+   * to the same caller.
+   */
   readonly byPassword: Map<number, Caller>;
 }
 
 /** Identifies the sender of each call: by its token, or else by its connection's certificate. */
 export class Callers {
   readonly #parts: NodeParts;
-  /** Null without a certificate. Such a node never has authentication. */
+  /** Null if the node has no TLS certificate. Such a node never has authentication enabled. */
   readonly #tokens: Tokens | null;
   readonly #byConnection = new WeakMap<ClientConnection, ConnectionCallers>();
 

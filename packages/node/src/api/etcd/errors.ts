@@ -18,9 +18,9 @@ export const LOGIN_FAILED: EtcdError = etcdError(
 );
 
 /**
- * - `transient`: it clears by itself, once there is a leader or the load has passed.
- * - `recorded`: only the store returns it, and the session records it, so every retry of the write
- * gets it too.
+ * - `transient`: the error clears by itself, once there is a leader or the load has passed.
+ * - `recorded`: the store returned the error when it applied the write. The write's session records
+ * that result, so every retry gets the same error.
  */
 type RefusalKind = "transient" | "recorded" | "other";
 
@@ -81,7 +81,10 @@ export function toGrpcStatus(
   return [status, text === null ? `quorate: ${message}` : `etcdserver: ${text}`];
 }
 
-/** At `invalid auth token` clients log in again, which helps only those that have a password. */
+/**
+ * Chooses etcd's error for an unauthenticated caller. `invalid auth token` makes clients log in
+ * again, so it is not sent to anonymous or certificate users.
+ */
 function unauthenticated(caller: Caller | undefined): RefusalMapping {
   const principal = caller?.principal;
   if (principal === null) return ANONYMOUS;

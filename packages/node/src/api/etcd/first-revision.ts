@@ -5,7 +5,10 @@ import type { NodeParts } from "./node-parts.ts";
 import type { Call, Handlers } from "./rpc.ts";
 
 const POLL_MS = 10;
-/** Long enough for an election and two entries, and shorter than etcdctl's timeout, so that it shows the reason. */
+/**
+ * Long enough to elect a leader and commit two entries, and shorter than etcdctl's timeout, so that
+ * etcdctl prints our error.
+ */
 const WAIT_MAX_MS = 4000;
 
 const NOT_READY_MESSAGE =

@@ -18,7 +18,10 @@ export class MemoryCharge {
     if (grownBytes !== 0) account.charge(use, grownBytes);
   }
 
-  /** If the budget refuses `bytes`, nothing stays charged. */
+  /**
+   * Replaces the charge if the budget allows `bytes`. Otherwise returns the shortfall, and the
+   * previous charge is released too.
+   */
   trySet(account: Account, use: MemoryUse, bytes: number, isEssential = false): Shortfall | null {
     this.release();
     const shortfall = account.tryCharge(use, bytes, isEssential);

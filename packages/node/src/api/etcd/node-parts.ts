@@ -8,7 +8,10 @@ import type { Log } from "../../reports/log.ts";
 import type { NodeTls } from "../../security/port-security.ts";
 import type { NodeService } from "../../service/node-service.ts";
 
-/** What the etcd front end needs of its node. Every request passes `service`. Only then may a range be read from `store`. */
+/**
+ * The node components that the etcd front end depends on. Every request goes through `service`
+ * first; only after that may a range be read directly from `store`.
+ */
 export interface NodeParts {
   readonly clusterId: ClusterId;
   readonly nodeId: NodeId;
@@ -20,7 +23,7 @@ export interface NodeParts {
   >;
   /** The quota of the store. */
   readonly storeMaxBytes: number;
-  /** The node's `slow` setting. */
+  /** The node's `slow` setting, which lengthens its timeouts. */
   readonly slow?: boolean;
   /** The node's certificate, which signs tokens. Null for a plaintext node. */
   readonly tls: Pick<NodeTls, "current"> | null;

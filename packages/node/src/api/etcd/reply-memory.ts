@@ -7,8 +7,10 @@ import type { Call } from "./rpc.ts";
 export const UNRESERVED_MAX_BYTES = 2048;
 
 /**
- * For a reply whose size is known only once it has been read. `read` reports the size so far to `fits`,
- * and returns null if that fails. It runs again once there is room. @throws EtcdError
+ * Builds a reply whose size is known only after reading it. `read` passes the size so far to
+ * `fits`, and returns null if the memory budget refuses it. `read` then runs again once enough
+ * memory is reserved.
+ * @throws EtcdError
  */
 export async function readWithinBudget<Reply>(
   call: Call,
@@ -27,7 +29,8 @@ export async function readWithinBudget<Reply>(
       await memory.wait(neededBytes);
     }
   } finally {
-    // The transport charges the encoded reply in this event loop iteration.
+    // Safe to release: the transport charges the encoded reply to the budget in this same event
+    // loop iteration.
     memory.release();
   }
 }
@@ -42,7 +45,7 @@ export class ReplyMemory {
     this.#call = call;
   }
 
-  /** Holds at least `bytes` in all, unless it would have to wait. */
+  /** Grows the reservation to `bytes` in total. Returns false if that memory is not available now. */
   tryHold(bytes: number): boolean {
     if (bytes <= this.#heldBytes) return true;
     if (this.#reservation === null) {
@@ -56,9 +59,9 @@ export class ReplyMemory {
   }
 
   /**
-   * Releases the reservation, and waits for `bytes`. After a refusal it waits again if `progress`
-   * has changed, which shows that earlier replies are being read, unless `bytes` would not fit even
-   * without them.
+   * Releases the reservation, and waits for a new one of `bytes`. If the budget refuses, this waits
+   * again as long as the `progress` counter changes (earlier replies are being read, and will free
+   * memory), unless `bytes` would not fit even without those replies.
    * @throws EtcdError
    */
   async wait(bytes: number, progress: () => number = () => 0): Promise<void> {
@@ -76,14 +79,14 @@ export class ReplyMemory {
       if (shortfall === null) break;
       const isTooLarge = shortfall.code === "tooLarge";
       if (bytes <= call.account.attainableBytes && progress() !== before) continue;
-      // Clients retry a `ResourceExhausted`.
+      // Clients retry after `ResourceExhausted`, so a reply that can never fit gets another code.
       const code = isTooLarge ? Code.invalidArgument : Code.resourceExhausted;
       throw new EtcdError(code, `quorate: ${shortfall.message}`);
     }
     this.#heldBytes = bytes;
   }
 
-  /** Changes what it holds to what is really in use. */
+  /** Adjusts the reservation to the bytes actually in use. */
   resize(bytes: number): void {
     this.#heldBytes = bytes;
     this.#reservation?.resize(bytes);

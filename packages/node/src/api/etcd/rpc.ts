@@ -1,4 +1,7 @@
-/* What the services know of a call. The transport implements it, for gRPC and for the JSON gateway. */
+/*
+ * The interface between the etcd services and a call. The transport implements it, for gRPC and for
+ * the JSON gateway.
+ */
 import type { Identity } from "@quorate/wire";
 import type {
   EtcdError,
@@ -27,7 +30,10 @@ export interface ClientConnection {
   noteLogin(caller: Caller): void;
   /** Backpressure: calls `read` once the client can take a reply that may be large, which may be now. */
   whenWritable(read: () => void): void;
-  /** Reports the size of what was just read from the store. Reads of one turn of the loop share a budget. */
+  /**
+   * Reports the size of the data just read from the store. All reads in one event loop iteration
+   * share a byte budget.
+   */
   noteRead(bytes: number): void;
 }
 
@@ -42,15 +48,15 @@ export interface Call {
   readonly token: string | null;
   /** The client would rather fail than wait for an election. */
   readonly requiresLeader: boolean;
-  /** By the node's clock. The transport ends the call then. */
+  /** The time, on the node's clock, at which the transport ends the call. */
   readonly deadlineMs: number | null;
   /** The encoded size of the request of a unary call. */
   readonly requestBytes: number;
   /** Whether it was completed, cancelled or timed out. Nothing more reaches the client then. */
   readonly isEnded: boolean;
   /**
-   * Null unless the client has closed its side of an HTTP/1.1 connection. It may still read, or it may
-   * have given up. This is then the time at which its last request arrived.
+   * If the client has half-closed its HTTP/1.1 connection: the time at which its last request
+   * arrived. Otherwise null. Such a client may still be reading, or may have given up.
    */
   readonly halfClosedAfterMs: number | null;
   /** Calls `listener` once the call has ended, which may be now. Returns a function that removes it. */
@@ -59,8 +65,9 @@ export interface Call {
   noteWaiting(): void;
   readonly encoding: "grpc" | "json";
   /**
-   * Sends the next part of a unary reply that its handler encodes, and charges, itself. The last one
-   * ends the call. `onSent` is called once `bytes` are no longer needed, even if the client has gone.
+   * Sends the next part of a unary reply, for a handler that encodes the reply and accounts for its
+   * memory itself. The last part ends the call. `onSent` is called once `bytes` are no longer
+   * needed, even if the client has gone.
    */
   sendSlice(bytes: Buffer, isLast: boolean, onSent: () => void): void;
 }

@@ -1,6 +1,7 @@
 /**
- * The release of etcd whose API this is. Clients and kubeadm refuse old releases, and Kubernetes relies on
- * progress requests only from certain ones on. It is only numbers and dots, because Patroni parses it.
+ * The etcd version that Quorate reports. Clients and kubeadm refuse old versions, and Kubernetes
+ * uses watch progress requests only with recent ones. It has no suffix, because Patroni parses it
+ * as numbers.
  */
 export const ETCD_VERSION = "3.7.1";
 

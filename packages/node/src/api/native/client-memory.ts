@@ -7,16 +7,31 @@ import { connectionBytes } from "../../budget/socket-sizes.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import type { CallerMemory } from "../../service/request-context.ts";
 
-/** Fewer queued bytes are part of the connection's own charge. They usually leave within the turn. */
+/**
+ * Queued output below this size is covered by the connection's fixed charge. It is usually sent
+ * within the same event loop iteration.
+ */
 export const QUEUED_MIN_BYTES = 4096;
-/** No event reports that the kernel took the last bytes, or that a paused socket has read ahead. */
+/**
+ * Buffer sizes are polled at this interval, because no event reports that the kernel took the last
+ * bytes, or that a paused socket has read ahead.
+ */
 const RECOUNT_MS = 100;
 
-/** A waiting request holds up the later ones, so it waits only briefly if renewals may be among them. */
+/**
+ * How long a lease holder's request may wait for memory. It is short, because lease renewals may be
+ * queued behind that request.
+ */
 const LEASE_HOLDER_WAIT_MS = 250;
-/** For this long after a refusal nothing waits, so that the rest of a backlog is not refused one wait at a time. */
+/**
+ * For this long after a refusal, requests do not wait for memory. Otherwise each request of a
+ * backlog would wait in turn, only to be refused.
+ */
 const REFUSING_MS = 1000;
-/** What a paused socket has read ahead. Connections that wait to be read may hold an eighth of the pool. */
+/**
+ * The input that a paused socket buffers. Paused connections together may hold an eighth of the
+ * users' memory pool.
+ */
 const PAUSED_BYTES: number = 160 * 1024;
 
 export interface ClientMemoryOptions {
@@ -120,14 +135,17 @@ export class ClientMemory implements CallerMemory {
     this.recount();
   };
 
-  /** Null: as long as the budget allows. */
+  /** How long a request may wait for memory. Null: as long as the budget allows. */
   #waitMaxMs(): number | null {
     if (this.#options.clock.nowMs() < this.#refusedMs + REFUSING_MS) return 0;
     return this.holdsLease ? LEASE_HOLDER_WAIT_MS : null;
   }
 }
 
-/** The wait of a connection's next message for memory. Its owner charges the message once it exists. */
+/**
+ * Waits until there is memory for a connection's next message. The caller charges that memory once
+ * the message exists.
+ */
 export class MemoryWait {
   readonly #memory: Pick<Account, "reserve">;
   readonly #use: MemoryUse;

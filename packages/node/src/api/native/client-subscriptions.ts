@@ -45,7 +45,8 @@ export class ClientSubscriptions implements StreamSink {
       refuse(requestId, subscription);
       return;
     }
-    // It may use the reserve: an operator needs to see a node whose budget is full.
+    // A subscription may use the memory budget's reserve, because an operator must be able to
+    // inspect a node whose budget is full.
     const shortfall = this.#options.memory.tryCharge("watches", SUBSCRIPTION_BYTES, true);
     if (shortfall !== null) {
       subscription.end();

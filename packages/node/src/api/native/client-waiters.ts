@@ -8,8 +8,9 @@ export function mayWait(request: ClientRequest): boolean {
 }
 
 /**
- * One connection's waiting queries. Like watches, they are limited only by the memory budget. As
- * pending requests they would pause the connection, and keep out the command that they wait for.
+ * One connection's long-polling queries. Like watches, they are limited only by the memory budget.
+ * If they counted as pending requests, they could pause the connection and block the very command
+ * that they wait for.
  */
 export class ClientWaiters {
   readonly #memory: CallerMemory;

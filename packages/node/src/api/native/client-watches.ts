@@ -11,7 +11,10 @@ import type { ReplySource, ReplyScheduler } from "../shared/reply-scheduler.ts";
 /** The measured memory of a watch, without its keys. */
 const WATCH_BYTES = 2560;
 
-/** What must be free before a message is built: a full batch of events. Its real size is charged later. */
+/**
+ * The memory that must be free before a message is built: a full batch of events. The message's
+ * real size is charged later.
+ */
 const MESSAGE_RESERVE_BYTES: number = 512 * 1024;
 /** Each message is charged at least this many bytes of the scheduler's budget. */
 const MESSAGE_MIN_BYTES = 1024;
@@ -27,7 +30,10 @@ export interface ClientWatchesOptions {
   readonly memory: ClientMemory;
   readonly replies: ReplyQueue;
   readonly scheduler: ReplyScheduler;
-  /** Whether the client understands `alsoFor`. */
+  /**
+   * Whether the client understands `alsoFor`, which addresses one message of events to several
+   * watches.
+   */
   readonly sharesEvents: boolean;
   /** Ends a watch with an ErrorReply. */
   readonly refuse: (requestId: RequestId, refusal: Refusal) => void;
@@ -45,7 +51,7 @@ export class ClientWatches implements WatchSink, ReplySource {
   readonly #ready = new Set<RequestId>();
   /** Reused between calls: a new iterator would scan all deleted entries again. */
   #cursor = this.#ready.values();
-  /** A ready watch that could not share the last message, and so keeps its turn. */
+  /** A ready watch that could not share the last message, and is therefore served next. */
   #first: RequestId | null = null;
 
   constructor(options: ClientWatchesOptions) {
@@ -87,8 +93,8 @@ export class ClientWatches implements WatchSink, ReplySource {
   }
 
   /**
-   * Ends the watches whose caller has lost the right to them, and all if the member is stuck. Events that
-   * are still due are not sent.
+   * Ends the watches whose caller has lost permission, and all watches if this member has stopped
+   * keeping up with the cluster. Undelivered events are not sent.
    */
   recheck(): void {
     const stuck = this.#options.service.progress.refusal();
@@ -158,7 +164,10 @@ export class ClientWatches implements WatchSink, ReplySource {
     return isFinal ? result : this.#memoryWait.ask(bytes);
   }
 
-  /** Adds the watches that are next in turn, for as long as they are due the same message. */
+  /**
+   * Addresses `message` also to the next ready watches, for as long as they would receive the same
+   * events.
+   */
   #withSharers(message: WatchEvents): WatchEvents {
     const alsoFor: RequestId[] = [];
     while (alsoFor.length < SHARERS_MAX) {
@@ -202,7 +211,10 @@ export class ClientWatches implements WatchSink, ReplySource {
   }
 }
 
-/** The watcher and the hub's index each have a copy of the range. */
+/**
+ * The memory of a watch. Its range is counted three times, because the watcher and the index of all
+ * watches each keep a copy.
+ */
 function watchBytes({ key, rangeEnd }: WatchRequest): number {
   return WATCH_BYTES + 3 * (key.length + rangeEnd.length);
 }

@@ -9,7 +9,10 @@ import type { Refusal } from "../../service/refusal.ts";
 import { ClientMemory } from "./client-memory.ts";
 import { ReadScheduler } from "./read-scheduler.ts";
 
-/** What the clients of a node's own port share: its connections, its memory and its time. */
+/**
+ * The resources that all clients of the native port share: connection slots, the memory budget, and
+ * event loop time.
+ */
 export class NativeClients {
   readonly reads: ReadScheduler;
   readonly #budget: MemoryBudget;

@@ -94,7 +94,10 @@ export class NativeConnection implements ConnectionHandlers {
   readonly #supportsAccess: boolean;
   #pendingCount = 0;
   #valueBytes = 0;
-  /** The size of the latest request's frame. No later one is read while a request is held. */
+  /**
+   * The size of the latest request's frame. It stays valid while that request waits for admission,
+   * because no later frame is read meanwhile.
+   */
   #bodyBytes = 0;
 
   constructor(options: NativeConnectionOptions) {
@@ -203,7 +206,7 @@ export class NativeConnection implements ConnectionHandlers {
   onMessage(message: WireMessage, bodyBytes = 0): void {
     if (message.type === "Put" || isClientRequest(message)) {
       this.#bodyBytes = bodyBytes;
-      // The frame's charge passes to its request.
+      // Release the memory charge for the input frame, because the request is charged instead.
       if (bodyBytes > SMALL_BODY_BYTES) this.#memory.recount();
       this.#timer?.received(message);
       this.#gate.receive(message, bodyBytes);
@@ -286,17 +289,21 @@ export class NativeConnection implements ConnectionHandlers {
 
   #acceptWaiter(request: QueryRequest): void {
     const refusal = this.#waiters.admit(request);
-    // It may have an answer by now, and must not starve behind waiters that never get one.
+    // If the query may not wait, run it once anyway: it may have an answer by now, and must not
+    // starve behind queries that never get one.
     if (refusal !== null) return this.#accept({ ...request, waitMs: 0 }, refusal);
     this.#options.service.handle(request, this.#context, (reply) => {
       this.#waiters.end(request);
       this.#sendReply(request.type, reply);
     });
-    // As with a stream, the wait is not latency.
+    // Stop the timer now: as with a stream, the time spent waiting must not count as latency.
     this.#timer?.end(request.requestId, "ok");
   }
 
-  /** A large request was given its memory before it was read. */
+  /**
+   * Charges a request's memory, and handles the request. For a large one, memory was already
+   * granted before its frame was read.
+   */
   #accept(request: UnaryRequest, ifUnanswered?: Refusal): void {
     const { account } = this.#memory;
     const bytes = pendingBytes(request, this.#bodyBytes);
@@ -350,7 +357,8 @@ export class NativeConnection implements ConnectionHandlers {
       this.#replies.whenWritableAlone(request, this.#createRead(request, reply));
     } else {
       service.handle(request, this.#context, reply);
-      // Flush now: the fault may end the process within this event loop iteration.
+      // Flush now: `AimFault` injects a fault, which may end the process within this event loop
+      // iteration.
       if (request.type === "AimFault") connection.flush();
     }
   }
@@ -379,7 +387,10 @@ export class NativeConnection implements ConnectionHandlers {
     else this.#options.leadershipWaits.add(leadWaitMs, enqueue);
   }
 
-  /** On a slow link, the large replies ahead of a keep-alive's can take longer than its lease lasts. */
+  /**
+   * Sends a keep-alive's reply ahead of the backlog. On a slow link, queued large replies could
+   * delay it until the lease has expired.
+   */
   #sendRenewal(reply: ClientReply): void {
     const { connection } = this.#options;
     if (reply.type !== "LeaseReply" || connection.backlogBytes === 0) {
@@ -392,8 +403,8 @@ export class NativeConnection implements ConnectionHandlers {
   }
 
   /**
-   * A lease holder that blocks its event loop cannot finish a new handshake in time, but it can
-   * renew on this connection.
+   * Keeps a silent lease holder's connection open for the lease's TTL. A client that has blocked
+   * its event loop could not reconnect in time, but can still renew on this connection.
    */
   #noteLeaseHolder(reply: { readonly ttlMs: number }): void {
     this.#memory.holdsLease = true;

@@ -17,7 +17,10 @@ const AUDIT_KINDS: ReadonlySet<NodeEventKind> = new Set([
   "loginFailed",
 ]);
 
-/** Every release treats `invalid` as final. The other new codes answer only requests about users. */
+/**
+ * Replaces an access error code with `invalid`, which no released client retries. The other newer
+ * codes need no mapping, because they answer only user management requests.
+ */
 export function withOlderCode(reply: ErrorReply): ErrorReply {
   return ACCESS_CODES.has(reply.code) ? { ...reply, code: "invalid" } : reply;
 }

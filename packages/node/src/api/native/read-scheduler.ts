@@ -41,11 +41,12 @@ export class ReadScheduler {
     if (this.#startMs === null) return;
     this.#spentMs += this.#clock.nowMs() - this.#startMs;
     this.#startMs = null;
-    // A light load starts its next slice before it reaches the end of this one.
+    // Schedule a round, which resets the time budget, once half of it is spent. A light load then
+    // never reaches the limit.
     if (this.#spentMs >= READ_SLICE_MS / 2) this.#schedule();
   }
 
-  /** Resumes `reader` in a later turn. */
+  /** Resumes `reader` in a later round. */
   add(reader: StoppedReader): void {
     this.#stopped.add(reader);
     this.#schedule();
@@ -61,7 +62,8 @@ export class ReadScheduler {
   }
 
   #runRound(): void {
-    // A small share each, so that a modest client does not wait a whole slice for every flood.
+    // Divide the time among the readers, so that a light client does not wait a whole time slice
+    // behind each flooding client.
     const shareMs = READ_SLICE_MS / this.#stopped.size;
     this.#spentMs = 0;
     this.#isInRound = true;

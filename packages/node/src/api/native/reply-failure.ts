@@ -24,7 +24,7 @@ export function overflowRefusal(effect: Effect): Refusal {
   return withEffect(effect, "overloaded", "too many large replies are unread on this connection");
 }
 
-/** The values of a TxnReply apart from its steps. */
+/** The number of encoded values in a TxnReply, excluding its steps. */
 const ENVELOPE_VALUES = 7;
 
 /** Returns null if a client without the capability `large-revisions` can decode `reply`. */
@@ -43,7 +43,7 @@ function valuesIn({ responses }: TransactionAnswer): number {
 
 function valuesInStep(step: OperationAnswer): number {
   if (step.kind === "txn") return valuesIn(step);
-  // The record takes the place of a nil.
+  // Subtract one, because the record replaces the nil value that `STEP_VALUES.put` counts.
   if (step.kind === "put") return STEP_VALUES.put + (step.prevKv === null ? 0 : RECORD_VALUES - 1);
   const records = step.kind === "range" ? step.kvs : step.prevKvs;
   return STEP_VALUES[step.kind] + RECORD_VALUES * records.length;

@@ -15,9 +15,15 @@ const BACKLOG_MAX_BYTES: number = QUEUE_MAX_BYTES - 1024 * 1024;
 /** With more unread bytes than this, the largest reply might not fit. */
 const DEFER_ABOVE_BYTES: number = BACKLOG_MAX_BYTES - FRAME_BODY_MAX_BYTES;
 
-/** A part of a range ends with the first value that takes it over its limit, so no read of keys is larger. */
+/**
+ * An upper bound on a read's reply: a page of a range ends with the first value that takes it over
+ * its size limit.
+ */
 const READ_MAX_BYTES: number = 2 * 1024 * 1024;
-/** A smaller reply takes the place of its request in the budget. */
+/**
+ * A reply up to this size needs no reservation, because it reuses the memory that its request was
+ * charged.
+ */
 const SMALL_BYTES = 2048;
 /** Each reply is charged at least this many bytes of the scheduler's budget. */
 const REPLY_MIN_BYTES = 128;
@@ -61,11 +67,13 @@ export class ReplyQueue implements ReplySource {
   /** Sends a reply that is already built, regardless of backpressure. Returns its size in bytes. */
   send(reply: ClientReply): number {
     const { connection, memory } = this.#options;
-    // An evicted connection closes in the next turn, and must not grow until then.
+    // An evicted connection closes in the next event loop iteration, and must not buffer more until
+    // then.
     if (memory.account.isClosed) return 0;
     const bytes = connection.sendShared(reply);
     this.#sentBytes += bytes;
-    // A large reply usually leaves at once, and is then never charged.
+    // Flush a large reply first: the kernel usually takes it at once, and then it need not be
+    // charged.
     if (bytes > UNREAD_MAX_BYTES) connection.flush();
     if (connection.queuedBytes > QUEUED_MIN_BYTES) memory.recount();
     return bytes;
@@ -85,8 +93,8 @@ export class ReplyQueue implements ReplySource {
   }
 
   /**
-   * For a reply that cannot be built again: calls `send` once any reply {@link fits}. Until then, it
-   * is charged to the memory budget, which holds back further requests.
+   * For a reply that cannot be built again: calls `send` once even the largest reply {@link fits}.
+   * Until then the reply is charged to the memory budget, which holds back further requests.
    */
   whenFitting(sizeBytes: number, send: () => void): void {
     const { connection, memory } = this.#options;
@@ -131,8 +139,8 @@ export class ReplyQueue implements ReplySource {
   }
 
   /**
-   * Like {@link whenWritable}, for a reply that is slow to build however small it is. It is charged a
-   * whole budget.
+   * Like {@link whenWritable}, for a reply that is slow to build however small it is. It uses up
+   * the scheduler's whole budget for the round.
    */
   whenWritableAlone(request: ClientRequest, build: () => void): void {
     this.whenWritable(request, () => {

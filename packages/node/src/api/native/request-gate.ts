@@ -8,10 +8,16 @@ import type { Refusal } from "../../service/refusal.ts";
 import type { Caller } from "../../service/request-context.ts";
 import { PermissionCheck } from "../../service/access/permission-check.ts";
 
-/** A connection without valid credentials is closed after this long. A full queue of logins takes 4 s. */
+/**
+ * A connection without valid credentials is closed after this long. That allows for a full queue of
+ * password checks, which takes 4 s.
+ */
 export const LOGIN_DEADLINE_MS: number = LIMITS.loginMs.value;
 
-/** Stands for a large frame that was not decoded. A caller without a valid user is refused whatever it asks. */
+/**
+ * A placeholder for checking the permission for a large frame before decoding it. Its content is
+ * irrelevant, because an unauthenticated caller is refused whatever it asks.
+ */
 const UNDECODED: ClientRequest = {
   type: "Put",
   requestId: CONNECTION_REQUEST_ID,
@@ -45,16 +51,16 @@ export interface RequestGateOptions {
 }
 
 /**
- * Knows who is on one connection, and admits its requests in order. While one of them waits, for a
- * password check or for the node to catch up, the later ones wait behind it. The owner stops reading
- * frames meanwhile.
+ * Tracks the identity of one connection's caller, and admits its requests in order. While one
+ * request waits, for a password check or for the node to catch up, the later ones are held behind
+ * it. The connection stops reading frames meanwhile.
  */
 export class RequestGate {
   caller: Caller;
   readonly #options: RequestGateOptions;
-  /** The held requests share one wait. */
+  /** The permission check for requests. All held requests share one wait for the node to catch up. */
   readonly #check: PermissionCheck;
-  /** For the large frame that is next. */
+  /** The permission check for the next large frame, before it is decoded. */
   readonly #largeCheck: PermissionCheck;
   #held: ClientRequest[] = [];
   #heldBytes = 0;
@@ -187,7 +193,8 @@ export class RequestGate {
     this.caller = { ...this.caller, principal, address, node: null, via: node ?? via };
     const refusal = this.#options.checkCaller(this.caller);
     if (refusal !== null) {
-      // Never released: the member reports the requests behind this one as not applied.
+      // Never released, so that no later request runs: the forwarding member reports those requests
+      // as not applied.
       this.hold();
       this.#options.refuse(requestId, refusal);
       this.#options.connection.close();

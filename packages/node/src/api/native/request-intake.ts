@@ -5,9 +5,12 @@ import type { Refusal } from "../../service/refusal.ts";
 import { type ClientMemory, MemoryWait } from "./client-memory.ts";
 import type { ReadScheduler, StoppedReader } from "./read-scheduler.ts";
 
-/** The most discarded requests that wait for their refusal. */
+/**
+ * The maximum number of requests that were discarded for lack of memory and have not been refused
+ * yet.
+ */
 const DISCARDED_MAX = 512;
-/** How long their memory is kept for the client's retry. */
+/** How long the memory granted for discarded requests stays reserved for the client's retry. */
 const RETRY_MS = 1000;
 
 const RETRY_NOW: Refusal = {
@@ -22,17 +25,21 @@ export interface RequestIntakeOptions {
   readonly reads: ReadScheduler;
   /** While this is true, no frame is read. The owner calls `update` when it changes. */
   readonly isHolding: () => boolean;
-  /** Whether the caller may send a large frame: null if so, and `wait` if a hold has begun. */
+  /**
+   * Whether the caller may send a large frame: null if so, and `wait` if the permission check is
+   * pending and reading must stop.
+   */
   readonly checkLargeFrame: () => Refusal | "wait" | null;
   /** A large frame is being discarded. `requestId` is null if it is no request. */
   readonly refuse: (requestId: RequestId | null, refusal: Refusal) => void;
 }
 
 /**
- * Decides when a connection's next frame is read: credentials first, then memory, and only then
- * decoding. A frame without memory normally pauses reading. But a paused socket holds memory too, and
- * holds up lease renewals, so the frame may be discarded instead. Its refusal then waits for the
- * memory, and the client does not send megabytes again and again in vain.
+ * Decides when a connection's next frame is read: credentials are checked first, then memory is
+ * reserved, and only then is the frame decoded. Without memory, reading normally pauses. But a
+ * paused socket holds memory too, and delays lease renewals, so the frame may be discarded instead.
+ * Its refusal is then delayed until the memory is available, so that the client does not keep
+ * resending megabytes in vain.
  */
 export class RequestIntake implements FrameAdmission, StoppedReader {
   readonly #options: RequestIntakeOptions;

@@ -125,8 +125,8 @@ class AccessDraft implements AccessRecords {
   }
 
   /**
-   * Only a new certificate displaces expired records, and only those of its own user. A leader whose
-   * clock is far ahead thus cannot lock everybody out.
+   * Expired certificate records are removed only here, and only for this user. A leader whose clock
+   * is far ahead thus cannot lock everybody out.
    */
   #addCertificate(name: string, user: UserRecord, added: UserCertificate): StoreRefusal | null {
     const kept = user.certificates.filter(
@@ -139,7 +139,10 @@ class AccessDraft implements AccessRecords {
     return this.#set(name, { ...user, certificates: [...kept, added] });
   }
 
-  /** A serial that is not recorded is one of the operator's own CA, or from before a restore. */
+  /**
+   * Removes the certificate's record. A certificate without a record (from the operator's own CA,
+   * or issued before a restore) is added to the revocation list instead.
+   */
   #revokeCertificate(name: string, user: UserRecord, serial: string): null {
     const certificates = user.certificates.filter((one) => one.serial !== serial);
     if (certificates.length === user.certificates.length) {

@@ -93,7 +93,7 @@ function readList<Item>(reader: RecordReader, read: (from: RecordReader) => Item
   return Array.from({ length: reader.u16() }, () => read(reader));
 }
 
-/** Each method reserves first, because that may replace the block's view. */
+/** Each method calls `reserve` before it reads `view`, because `reserve` may reallocate the buffer. */
 class FieldWriter {
   readonly #block = new BlockBuilder(64);
 

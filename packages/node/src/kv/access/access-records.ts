@@ -25,8 +25,9 @@ export interface AccessRecords {
   /** Each role's permissions, sorted by range. The built-in roles are not listed. */
   readonly roles: ReadonlyMap<string, readonly KeyPermission[]>;
   /**
-   * The revoked serials of the operator's own CA, by user name. They outlive the user, or adding the
-   * name again would revive those certificates.
+   * The serials of revoked certificates from the operator's own CA, by user name. They are kept
+   * after the user is deleted, because adding that name again would otherwise make those
+   * certificates valid.
    */
   readonly revoked: ReadonlyMap<string, readonly string[]>;
 }

@@ -28,7 +28,7 @@ export class AccessState {
   /** Private, so that neither JSON nor `inspect` shows a password hash. */
   readonly #records: AccessRecords;
   readonly #rights = new Map<string, Rights>();
-  /** By list of roles. */
+  /** A cache, keyed by the JSON of a list of roles. */
   readonly #keyRights = new Map<string, KeyRights>();
   #digest: readonly number[] | null = null;
 
@@ -70,7 +70,10 @@ export class AccessState {
     return this.#records.users.get(name)?.password ?? null;
   }
 
-  /** What `viewer` may see: root everything, and any other user itself and its roles. */
+  /**
+   * The users and roles that `viewer` may see. Root sees all; any other user sees only itself and
+   * its roles.
+   */
   infoFor(viewer: Rights): AccessInfo {
     const { revision: accessRevision, isTlsRequired, isAuthEnabled } = this;
     const users = [...this.#records.users]
@@ -91,12 +94,18 @@ export class AccessState {
     return records.revision === this.revision ? this : new AccessState(records);
   }
 
-  /** The state in which each user may also use the certificates that were issued in `period`. */
+  /**
+   * The state after a restore: each user may also use certificates that were issued in `period`, of
+   * which the backup has no record.
+   */
   restored(period: IssuePeriod): AccessState {
     return new AccessState(withIssuePeriod(this.#records, period));
   }
 
-  /** Whether the certificate may remain valid when its record is removed. */
+  /**
+   * Whether the certificate may stay valid without its record, because it may have been issued in a
+   * period that {@link restored} allows.
+   */
   mayNeedNoRecord(name: string, serial: string): boolean {
     const { certificates = [] } = this.#records.users.get(name) ?? {};
     return serial !== UNRECORDED_SERIAL && isInPeriod(certificates, issueTimeOf(serial));
@@ -107,7 +116,7 @@ export class AccessState {
     return encodeRecords(this.#records);
   }
 
-  /** Its part of the state hash. */
+  /** The access state's contribution to the store's state hash. */
   digest(): readonly number[] {
     if (this.#digest !== null) return this.#digest;
     const sum = hash("sha256", this.encode(), "buffer");

@@ -7,7 +7,10 @@ import { endOf, isOneKey } from "../mvcc/key-range.ts";
 const SERIAL = /^(?:0|[1-9a-f][\da-f]{0,63})$/u;
 const ISSUER = /^[!-~]{1,64}$/u;
 
-/** Validates a list of changes independently of the state, and of its passwords. */
+/**
+ * Validates the parts of a list of changes that do not depend on the current state. Passwords are
+ * not checked.
+ */
 export function checkChanges(changes: readonly AccessChange[]): StoreRefusal | null {
   if (changes.length > LIMITS.accessChanges.value) {
     const message = `one request can make at most ${LIMITS.accessChanges.value} changes: split the request`;

@@ -1,15 +1,19 @@
 /** A lease with at most this many keys is checked anew each time. */
 const FEW_KEYS = 16;
-/** A lease remembers its progress for this many tests, the most recently begun. */
+/** Progress is remembered for this many permission tests per lease. The oldest is dropped first. */
 const TESTS_MAX = 4;
 
 /**
- * Remembers which keys of a lease have passed a test, so that attaching n keys one by one costs n
- * checks instead of n². It changes no result, so it is not part of the replicated state.
+ * Remembers which keys of a lease have passed a permission test, so that attaching n keys one by
+ * one costs n checks instead of n². It changes no result, so it is not part of the replicated
+ * state.
  */
 export class KeyChecks {
   readonly #keys: ReadonlySet<number>;
-  /** By test, the slots that have not passed it yet. Some may have been detached since. */
+  /**
+   * For each test, the slots (internal ids) of the keys that have not passed it yet. Some may have
+   * been detached from the lease since.
+   */
   readonly #unchecked = new Map<object, number[]>();
 
   /** @param keys The live set of the lease's key slots. */
@@ -17,14 +21,14 @@ export class KeyChecks {
     this.#keys = keys;
   }
 
-  /** Whether remembering is worth its memory. */
+  /** Whether the lease has enough keys to justify the memory of this cache. */
   static isWorthwhile(keys: ReadonlySet<number>): boolean {
     return keys.size > FEW_KEYS;
   }
 
   attached(slot: number): void {
     for (const [test, slots] of this.#unchecked) {
-      // Starting over is cheaper than catching up on a test that nobody repeats.
+      // Drop a test whose backlog has outgrown the lease: checking all keys again is then cheaper.
       if (slots.push(slot) > this.#keys.size + FEW_KEYS) this.#unchecked.delete(test);
     }
   }

@@ -4,8 +4,10 @@ import { ACCESS_LIMITS } from "./access-limits.ts";
 import type { AccessRecords, UserRecord } from "./access-records.ts";
 
 /**
- * A certificate from the cluster key that has no record. The node that has the connection and the leader
- * check `issuedAtMs`. It never enters the log, so every release applies a command in the same way.
+ * A certificate that was signed with the cluster key but has no record, because it was issued after
+ * the backup that the cluster was restored from. The client's node and the leader check
+ * `issuedAtMs`. That field never enters the log, so every release applies a command in the same
+ * way.
  */
 export interface UnrecordedCredential {
   readonly kind: "externalCertificate";
@@ -28,8 +30,9 @@ export function withIssueTime(principal: Principal | null, issuedAtMs?: number):
 }
 
 /**
- * Lets each user log in with certificates that were issued in `period`. A user gets no record beyond
- * the limits, since a state that exceeds one refuses every later change.
+ * Adds a record to each user that accepts the certificates issued in `period`. A user is skipped if
+ * that would exceed a limit on certificates, because a state over a limit refuses every later
+ * change.
  */
 export function withIssuePeriod(records: AccessRecords, period: IssuePeriod): AccessRecords {
   if (period.untilMs <= period.fromMs) return records;

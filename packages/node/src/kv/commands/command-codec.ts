@@ -86,7 +86,10 @@ function encodeWithPrincipals(
   return withPrincipals(anonymous, isList ? command.changes : [envelope], allocate);
 }
 
-/** Like {@link encodeCommand}, but without any principal or time, as a store below level 5 needs it. */
+/**
+ * Like {@link encodeCommand}, but without any principal (sender) or wall-clock time, as required
+ * below store level 5. The store level is the cluster's data format version.
+ */
 export function encodeAnonymous(
   command: KvCommand,
   envelope: EnvelopeToEncode,
@@ -133,13 +136,16 @@ export function isClientWrite(data: Uint8Array): boolean {
   return kind === "put" || kind === "delete" || kind === "txn" || kind === "application";
 }
 
-/** Whether a command is a leader's `maintain`. It runs for every entry, so it decodes nothing. */
+/** Whether a command is a leader's `maintain`. Called for every entry, so it reads only the header. */
 export function isMaintenance(data: Uint8Array): boolean {
   const at = commandOffset(data);
   return data[at] === 3 && STORE_KINDS[(data[at + 1] ?? 0) - 1] === "maintain";
 }
 
-/** The level that an `upgrade` enables, or 0. It runs for every entry, so it decodes no other command. */
+/**
+ * The store level that an `upgrade` command enables, or 0 for any other command. Called for every
+ * entry, so it decodes only upgrades.
+ */
 export function upgradeLevelOf(data: Uint8Array): number {
   const at = commandOffset(data);
   if (data[at] !== 3 || STORE_KINDS[(data[at + 1] ?? 0) - 1] !== "upgrade") return 0;
@@ -147,14 +153,20 @@ export function upgradeLevelOf(data: Uint8Array): number {
   return command.kind === "upgrade" ? command.level : 0;
 }
 
-/** Whether a command is one transaction or revocation. It runs for every entry, so it decodes nothing. */
+/**
+ * Whether a command is a single transaction or a lease revocation, either of which may write many
+ * keys. Called for every entry, so it reads only the header.
+ */
 export function mayWriteMany(data: Uint8Array): boolean {
   const at = commandOffset(data);
   const kind = data[at] === 3 ? STORE_KINDS[(data[at + 1] ?? 0) - 1] : null;
   return kind === "txn" || kind === "leaseRevoke";
 }
 
-/** How many transactions of a command are encoded as guarded writes. It reads only their headers. */
+/**
+ * How many transactions of a command are encoded as guarded writes, the compact form of a
+ * compare-and-swap on one key. Reads only their headers.
+ */
 export function countGuardedWrites(data: Uint8Array): number {
   const countAt = (at: number): number =>
     data[at] === 3 && ((data[at + 2] ?? 0) & FLAG_GUARDED) !== 0 ? 1 : 0;

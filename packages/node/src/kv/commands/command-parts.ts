@@ -10,10 +10,13 @@ export const HEADER_BYTES = 11;
 export const SESSION_BYTES = 24;
 export const FLAG_CONDITION = 1;
 export const FLAG_SESSION = 2;
-/** The body of a txn is a guarded write. */
+/**
+ * Set if the body of a txn is a guarded write: the compact encoding of a compare-and-swap on one
+ * key.
+ */
 export const FLAG_GUARDED = 4;
 
-/** Provides the bytes of an encoded command. They need not be zero. */
+/** Allocates the buffer for an encoded command. The buffer need not be zero-filled. */
 export type Allocate = (sizeBytes: number) => Uint8Array;
 
 /** The fields at the start of a command. */

@@ -3,9 +3,11 @@ import { readUint64, setSafeInteger, readUint32 } from "../encoding/integers.ts"
 import { leaseIdOf, leaseWords } from "../primitives/lease-id.ts";
 
 /*
- * From level 10 on, the body of a txn whose header has FLAG_GUARDED:
+ * A guarded write is the compact encoding of a compare-and-swap on one key, used from store level
+ * (data format version) 10 on. It is the body of a txn whose header has FLAG_GUARDED:
  *
- *   u16 flags (docs/reference/protocol.md) | u16 key length | u64 operand | lease id or 0 | key | value
+ * u16 flags (docs/reference/protocol.md) | u16 key length | u64 operand | lease id or 0 | key |
+ * value
  */
 const FIXED_BYTES = 20;
 

@@ -32,7 +32,10 @@ export interface TransactionChange {
   readonly transaction: Transaction;
 }
 
-/** A change that can share an entry with others. A transaction can do so from level 4 on. */
+/**
+ * A change that can share a log entry with others. A transaction can do so from store level (data
+ * format version) 4 on.
+ */
 export type ListedChange = (KeyChange | TransactionChange) & CommandEnvelope;
 
 /** Several changes in one entry, applied in order. Each has its own session and revision. */
@@ -42,8 +45,9 @@ export interface ChangeList {
 }
 
 /**
- * A list with at least one transaction. It is encoded like a {@link ChangeList}, and has its own kind
- * because programs written for 0.1 expect only puts and deletes in that one.
+ * A list with at least one transaction. It is encoded like a {@link ChangeList}, but has its own
+ * kind, because programs written for release 0.1 expect a `ChangeList` to hold only puts and
+ * deletes.
  */
 export interface MixedChangeList {
   readonly kind: "mixedChanges";
@@ -60,8 +64,9 @@ export function changeListOf(changes: readonly ListedChange[]): ChangeList | Mix
 /** A command that manages a client's session (Diss. §6.3). */
 export type SessionCommand =
   /**
-   * Opens a session. From level 3 on, the leader picks a random `sessionId`, so that no other
-   * lineage has used it. Without one, the id is the index of the entry.
+   * Opens a session. From store level 3 on, the leader picks a random `sessionId`, so that a
+   * cluster restored from a backup does not reuse ids. Without `sessionId`, the id is the index of
+   * the entry.
    */
   | { readonly kind: "openSession"; readonly ttlMs: number; readonly sessionId?: number }
   /** Renews the session, as any change in the session also does. */
@@ -85,11 +90,11 @@ export interface ApplicationCommand {
 /** Level 5: changes users, roles and security settings, all or nothing. */
 export interface AccessCommand {
   readonly kind: "changeAccess";
-  /** Their passwords are hashes. */
+  /** Any passwords in these changes are already hashed. */
   readonly changes: readonly AccessChange[];
   /**
-   * The proposer's time, in whole ms since 1970. A user who gets a new certificate loses the records
-   * of those that had expired by then. Default: 0.
+   * The proposer's time, in whole ms since 1970. When a user gets a new certificate, the records of
+   * that user's certificates that had expired by this time are removed. Default: 0.
    */
   readonly wallClockMs?: number;
 }
@@ -131,7 +136,10 @@ export type HousekeepingCommand =
     }
   /** Records that every member supports this `StoreLevel`, so its commands may now be proposed. */
   | { readonly kind: "upgrade"; readonly level: number }
-  /** Level 3: the leader's random marker in the lineage (see `Epoch`). */
+  /**
+   * Level 3: a new leader's random id, which lets nodes and clients detect diverged histories (see
+   * `Epoch`).
+   */
   | { readonly kind: "beginEpoch"; readonly id: number }
   /**
    * Level 6: records whether a member serves etcd's API. If one does, a store at revision 0 moves to
@@ -166,7 +174,10 @@ export interface CommandEnvelope {
 
 /** An envelope, with the encodings that the store's level permits. */
 export interface EnvelopeToEncode extends CommandEnvelope {
-  /** From level 10 on. It applies to all changes of a list. */
+  /**
+   * Whether a compare-and-swap on one key may use its compact encoding (store level 10 and above).
+   * Applies to all changes of a list.
+   */
   readonly allowsGuardedWrites?: boolean;
 }
 

@@ -50,7 +50,10 @@ export type ChangeResult = {
   | { readonly kind: "compacted"; readonly revision: number }
   | { readonly kind: "leaseGranted"; readonly revision: number; readonly ttlMs: number }
   | { readonly kind: "leaseRevoked"; readonly revision: number }
-  /** The application got the command. A duplicate has this result if the reply is not remembered. */
+  /**
+   * The application applied the command. A duplicate gets this result if the application's reply is
+   * no longer cached.
+   */
   | { readonly kind: "commandApplied"; readonly revision: number }
   | {
       /** The store rejected the change. Nothing changed. */

@@ -14,7 +14,10 @@ import { TIME_BYTES, TIMED_VERSION } from "./time-codec.ts";
 export const PRINCIPALS_VERSION = 5;
 const HEAD_BYTES = 6;
 
-/** A connection keeps its principal, so the map key of each is computed once. */
+/**
+ * A connection reuses one principal object for its requests, so each principal's serialized map key
+ * is cached.
+ */
 const PRINCIPAL_KEYS = new WeakMap<Principal, string>();
 
 /** Prefixes `command` with its senders. If there are none, returns it unchanged. */
@@ -56,7 +59,10 @@ function principalKey(principal: Principal): string {
   return text;
 }
 
-/** Changes with the same principal share one object. `decodeInner` must return a new command. */
+/**
+ * Decodes a command and attaches its principals. Changes with the same principal share one object.
+ * `decodeInner` must return a new object, because this function modifies it.
+ */
 export function decodeWithPrincipals(
   data: Uint8Array,
   decodeInner: (data: Uint8Array) => DecodedCommand,

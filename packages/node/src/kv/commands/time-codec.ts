@@ -13,8 +13,9 @@ export const TIMED_VERSION = 6;
 export const TIME_BYTES = 8;
 
 /**
- * Encodes a command after its time, without copying it. `encode` must return the last bytes that it
- * allocates. A command that fills an entry gets no time, because earlier releases accept it.
+ * Encodes a command with its time as a prefix, without copying the command. `encode` must return
+ * the last buffer that it allocates. If the prefix would exceed the maximum entry size, it is
+ * omitted: earlier releases accept a command of that size, so this release must too.
  */
 export function withTime(timeMs: number, encode: (allocate: Allocate) => Uint8Array): Uint8Array {
   let data!: Uint8Array;
@@ -25,7 +26,7 @@ export function withTime(timeMs: number, encode: (allocate: Allocate) => Uint8Ar
   if (data.length > ENTRY_DATA_MAX_BYTES) return command;
   data[0] = TIMED_VERSION;
   data[1] = 1;
-  // A wrong clock must not make a write invalid.
+  // Clamp the time to the valid range, so that a wrong clock cannot make a write invalid.
   let rest = Math.min(Math.max(1, Math.floor(timeMs)), STAMP_TIME_MAX_MS);
   for (let at = TIME_BYTES - 1; at >= 2; at--) {
     data[at] = rest % 256;
@@ -41,7 +42,10 @@ export function wallClockOf(data: Uint8Array): number | null {
   return timeMs >= 1 && timeMs <= STAMP_TIME_MAX_MS ? timeMs : null;
 }
 
-/** `decodeInner` must return a new command. */
+/**
+ * Decodes a command that has a time prefix. `decodeInner` must return a new object, because this
+ * function adds the time to it.
+ */
 export function decodeTimed(
   data: Uint8Array,
   decodeInner: (data: Uint8Array) => DecodedCommand,

@@ -57,7 +57,7 @@ export const RESPONSE_BYTES = 41;
 export const TAG_VERSIONS = 8;
 export const VERSIONS_RECORD_BYTES = 9;
 export const VERSION_ROW_BYTES = 44;
-/** From format 9 on, a row ends with its stamp: see primitives/stamp.ts. */
+/** From format 9 on, a row ends with its stamp (write time and author): see primitives/stamp.ts. */
 export const STAMP_AT = 44;
 export const STAMPED_ROW_BYTES = 52;
 /** Lease, in format 3, before all versions: u64 id, ttl in ms, end in cluster time in ms. */
@@ -69,7 +69,10 @@ export const LEASE_RECORD_BYTES = 25;
  */
 export const TAG_APPLICATION = 7;
 export const APPLICATION_RECORD_BYTES = 5;
-/** Epoch, in format 4, the oldest first: u64 number, id, revision. */
+/**
+ * Epoch (a leader's random marker, for detecting diverged histories), in format 4, the oldest
+ * first: u64 number, id, revision.
+ */
 export const TAG_EPOCH = 9;
 export const EPOCH_RECORD_BYTES = 25;
 /** Users, roles and security settings, once from format 6 on: see access/access-codec.ts. */
@@ -77,9 +80,10 @@ export const TAG_ACCESS = 10;
 /** From format 7 on, without fields: a member serves etcd's API. */
 export const TAG_ETCD_API = 11;
 /**
- * From format 8 on, if the last compaction was automatic: u64 revision of the last other one plus one, u32
- * number of spans. Each span: u64 revision, u32 position plus one (0: none), u8 length of its first
- * and of its last key, and both keys (see `CompactedDeletes`).
+ * Summary of compacted deletes, from format 8 on, if the last compaction was automatic: u64
+ * revision of the last non-automatic compaction plus one, u32 number of key spans. Each span: u64
+ * revision, u32 position plus one (0: none), u8 length of its first and of its last key, and both
+ * keys (see `CompactedDeletes`).
  */
 export const TAG_COMPACTED_DELETES = 12;
 /**

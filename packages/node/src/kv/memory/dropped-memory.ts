@@ -35,9 +35,10 @@ export function allocateSlab(bytes: number): ArrayBufferLike {
 }
 
 /**
- * Reports memory that will be unreferenced by the end of this turn. Shared memory does not count as
- * heap growth, which spares a growing store many collections. But dropped memory then triggers none
- * either, so this function requests one from time to time.
+ * Reports memory that will be unreferenced by the end of this event loop iteration. V8 does not
+ * count SharedArrayBuffers as heap growth, which spares a growing store many collections. But
+ * unreferenced buffers then trigger no collection either, so this function requests one from time
+ * to time.
  */
 export function noteDropped(bytes: number): void {
   if (!mayCollect) return;
@@ -51,7 +52,10 @@ export function noteDropped(bytes: number): void {
   });
 }
 
-/** Frees dropped memory before a whole store is loaded. It pauses the process, so not for a member. */
+/**
+ * Forces a garbage collection, to free unreferenced memory before a whole store is loaded. This
+ * pauses the process, so avoid it in a member that is serving requests.
+ */
 export function collectDropped(): void {
   if (!mayCollect) return;
   collectNow ??= findCollector();

@@ -5,7 +5,7 @@ import { allocateSlab, noteDropped } from "./dropped-memory.ts";
 
 /** Size of a slab. A location is the slab's number times this, plus an offset. */
 export const SLAB_BYTES: number = 1024 * 1024;
-/** A pair larger than this, including its header, gets its own slab of exactly its size. */
+/** A key-value pair larger than this, including its header, gets its own slab of exactly its size. */
 const SHARED_MAX_BYTES = 64 * 1024;
 /** The first slab is small, because a small store needs no more. */
 const FIRST_SLAB_BYTES = SHARED_MAX_BYTES;
@@ -16,7 +16,8 @@ export const PAIR_HEADER_BYTES = 12;
 /** Number of empty slabs that are kept for reuse. */
 const SPARES_MAX = 4;
 /**
- * A large store keeps this fraction of its memory instead, because it frees many slabs at a time.
+ * A large store keeps spare slabs up to this fraction of its memory instead, because it frees many
+ * slabs at a time.
  */
 const SPARES_SHARE = 1 / 8;
 /**
@@ -73,8 +74,8 @@ export class ValueSlabs {
   readonly #freeNumbers: number[] = [];
   readonly #spares: ArrayBufferLike[] = [];
   /**
-   * Mostly dead slabs, in the order of compaction. One that has died completely since is just
-   * released.
+   * Slabs that are mostly garbage, in the order of compaction. A slab that has no live pairs left
+   * when its turn comes is simply released.
    */
   readonly #sparse: Slab[] = [];
   #scanOffset = 0;
@@ -95,15 +96,15 @@ export class ValueSlabs {
 
   /**
    * Size of the live pairs that share memory with log entries and were stored since
-   * {@link resetBorrowed}.
+   * {@link forgetLenders}.
    */
   get borrowedBytes(): number {
     return this.#borrowedBytes;
   }
 
   /**
-   * Call when all entries so far are about to leave the log. The store then is the only owner of
-   * their memory.
+   * Resets {@link borrowedBytes}. Call when all entries so far are about to leave the log, which
+   * makes the store the only owner of their memory.
    */
   forgetLenders(): void {
     this.#borrowers = new Set();

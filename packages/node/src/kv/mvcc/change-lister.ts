@@ -5,19 +5,23 @@ import { isInRange, isOneKey, visitUntil } from "./key-range.ts";
 import type { RevisionPoint, VersionStore } from "./version-store.ts";
 import { NONE } from "./version-table.ts";
 
-/** Limits on one part. It may exceed the bytes by one change. */
+/** Limits on one part (page) of the list. A part may exceed the byte limit by one change. */
 const PART_CHANGES_MAX = 1024;
 const PART_BYTES_MAX: number = 256 * 1024;
 const PART_WORK = TURN_WORK / 4;
-/** The work of comparing a change's key with the range, apart from its bytes. */
+/**
+ * The CPU cost, in work units (ports/work.ts), of comparing a change's key with the range,
+ * excluding the cost per byte.
+ */
 const SCAN_WORK = 4;
 
 export type ChangeSelection = Omit<HistoryRequest, "type" | "requestId">;
 
 /**
- * Selects one part of a range's changes. The list has two sections: the changes from the compacted
- * revision on, in the order of the log, and before them the older values that were still current at
- * that revision. Those are in key order, because sorting them would be unbounded work.
+ * Selects one part of the list of a key range's changes. The list has two sections. First come the
+ * older values that were still current at the compacted revision, in key order, because sorting
+ * them by revision would be unbounded work. Then come the changes from the compacted revision on,
+ * in log order.
  */
 export class ChangeLister {
   /** The versions of the part. */
@@ -39,7 +43,10 @@ export class ChangeLister {
     this.#endWork = store.work + PART_WORK;
   }
 
-  /** Returns the rest of the list, or null. A compaction between two parts only shortens the list. */
+  /**
+   * Fills {@link found}. Returns a cursor for the rest of the list, or null at its end. A
+   * compaction between two parts only shortens the list.
+   */
   listNewestFirst(): HistoryCursor | null {
     const end = { revision: this.#last + 1, sub: 0, key: null };
     const { cursor } = this.#selection;
@@ -52,7 +59,10 @@ export class ChangeLister {
     return this.#listOlder(isBefore(start, listedFrom) ? start : listedFrom, this.#selection.key);
   }
 
-  /** Returns the rest of the list, or null. The cursor must not be compacted. */
+  /**
+   * Fills {@link found}. Returns a cursor for the rest of the list, or null at its end. The
+   * selection's cursor must not be at a compacted revision.
+   */
   listOldestFirst(): HistoryCursor | null {
     const first = { revision: this.#first, sub: 0, key: this.#selection.key };
     const start = this.#selection.cursor ?? first;
@@ -71,12 +81,16 @@ export class ChangeLister {
     this.#bytes += this.#store.bytesOf(version);
   }
 
-  /** Takes those in the range. `offset` is 1 if the list runs backwards, and so continues before a cursor. */
+  /**
+   * Adds the versions whose keys are in the range, and returns a cursor if it stops early. `offset`
+   * is 1 if the list runs backwards, because such a list resumes before its cursor.
+   */
   #take(versions: Iterable<number>, offset: 0 | 1): HistoryCursor | null {
     const store = this.#store;
     let hasAdvanced = false;
     for (const version of versions) {
-      // Finding a key's first version may take all the work, and the next part could start over.
+      // Always advance by one version. Finding a key's first version may use the whole work budget,
+      // and the next part would then repeat that search without progress.
       if (this.#isFull || (hasAdvanced && store.work >= this.#endWork)) {
         const { modRevision, sub } = store.fieldsOf(version);
         return { revision: modRevision, sub: sub + offset, key: null };
@@ -136,7 +150,8 @@ export class ChangeLister {
     const store = this.#store;
     const { fromRevision, rangeEnd, key: firstKey } = this.#selection;
     if (Math.max(fromRevision, 1) >= store.compactRevision) return null;
-    // The permission was checked for the range, not for the cursor.
+    // Read permission was checked for the range only, so ignore a cursor key that lies before the
+    // range.
     const isInside = !isOneKey(this.#selection) && compareBytes(key, firstKey) > 0;
     const range = { key: isInside ? key : firstKey, rangeEnd };
     const moment = { revision: store.compactRevision, sub: Infinity };

@@ -1,12 +1,16 @@
 import { StateHash } from "../primitives/state-hash.ts";
 
-/** Counters are allocated in chunks as they are needed, because the header may be damaged. */
+/**
+ * Counters are allocated in chunks on demand, because a damaged snapshot header may claim a huge
+ * range of revisions.
+ */
 const CHUNK_REVISIONS = 256;
 
 /**
- * Checks that the changes of each revision are numbered 0, 1, 2, … without gaps or repeats, although
- * they arrive in key order. It keeps one counter per revision: the nth change to arrive adds its
- * own number to a hash and removes n, which leaves the hash empty if the two sets are equal.
+ * Checks that a snapshot's changes within each revision are numbered 0, 1, 2, … without gaps or
+ * repeats, although they arrive in key order. It keeps one counter per revision. The nth change to
+ * arrive adds its own number to a set hash and removes n, so the hash ends up empty if the numbers
+ * are a permutation of 0, 1, 2, …
  */
 export class ChangeNumberCheck {
   readonly #first: number;

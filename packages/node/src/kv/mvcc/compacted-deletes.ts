@@ -1,17 +1,20 @@
 import { countWhile } from "../primitives/binary-search.ts";
 import { keyText } from "../primitives/compare-bytes.ts";
 
-/** Together they bound the summary to about 1 MiB. */
+/** These two limits bound the summary of compacted deletes to about 1 MiB. */
 export const SPANS_MAX = 4096;
 export const SPAN_KEY_BYTES = 128;
-/** The work of recording one delete, with its share of the merges. */
+/**
+ * The CPU cost, in work units (ports/work.ts), of recording one delete, including the amortized
+ * cost of merging spans.
+ */
 export const SPAN_WORK = 30;
 
 /** Keys from `first` to `last`, as {@link keyText} of their first {@link SPAN_KEY_BYTES}. */
 export interface DeletedSpan {
   readonly first: string;
   readonly last: string;
-  /** No compacted delete of these keys is newer. */
+  /** An upper bound on the revision of any compacted delete of these keys. */
   readonly revision: number;
   /** If the span stands for exactly one delete in that revision, its position there. */
   readonly sub: number | null;
@@ -33,7 +36,10 @@ export class CompactedDeletes {
     this.#spans = [...spans];
   }
 
-  /** It covers the deletes from this revision on: that of the last compaction that was not automatic. */
+  /**
+   * The summary covers the deletes from this revision on. It is the revision of the last
+   * non-automatic compaction.
+   */
   get since(): number {
     return this.#since;
   }
@@ -80,15 +86,16 @@ export class CompactedDeletes {
 }
 
 interface Gap {
-  /** The index of the span after it. */
+  /** The index of the span after the gap. */
   readonly next: number;
   /** The length of the prefix that the keys on its two sides share. */
   readonly shared: number;
 }
 
 /**
- * Removes `count` of these consecutive gaps from `closed`: first those at which the keys branch, and
- * then an equal share in each branch. A small branch keeps all of its gaps, so the churn under one
+ * Chooses `count` of these consecutive gaps that will not be merged away, and removes them from
+ * `closed`. Viewing the keys as a prefix tree, it first takes the gaps between subtrees, and then
+ * an equal share within each subtree. A small subtree keeps all of its gaps, so the churn under one
  * prefix costs other prefixes no precision, whichever separator the keys use.
  */
 function keepOpen(gaps: readonly Gap[], count: number, closed: Set<number>): void {

@@ -3,23 +3,25 @@ import { endOf, isInRange, isOneKey, keyAfter } from "./key-range.ts";
 import type { VersionStore } from "./version-store.ts";
 import { NONE } from "./version-table.ts";
 
-/** The work of one step of the scan. */
+/** The budget of one step of the scan, in work units (ports/work.ts). */
 const STEP_WORK = 20_000;
 /** The work of comparing one change with the range, apart from the bytes of its key. */
 const CHANGE_WORK = 4;
-/** Limits of the events that are rebuilt, which make one message. */
+/** Limits on the rebuilt events, which must fit in one message. */
 const EVENTS_MAX = 1000;
 const EVENT_BYTES_MAX: number = 2 * 1024 * 1024;
 
 export type WatchedRange = Pick<WatchRequest, "key" | "rangeEnd" | "noPut">;
 
 /**
- * Finds, in steps, the newest compacted change of a range. That proves to any watch with a later
- * start revision that it has missed nothing (decision 44). The start revision itself may have events,
- * which are rebuilt: etcd's clients resume a watch that never had an event from the last write before it began.
+ * Finds, in steps, the newest compacted change of a key range. This proves that a watch with a
+ * later start revision has missed nothing (decision 44). Events at the start revision itself are
+ * rebuilt, because an etcd client whose watch never received an event resumes from the last write
+ * before the watch began.
  *
- * It reads the keys as of the compaction at which it began. Between steps it follows the later changes
- * up to the first one in the range, so further compactions do not outdate it.
+ * The scan reads the keys at the revision that was the compaction point when the scan began.
+ * Between steps it follows the later changes up to the first one in the range, so further
+ * compactions do not invalidate the result.
  */
 export class IdleRange {
   readonly #versions: VersionStore;
@@ -32,9 +34,12 @@ export class IdleRange {
   /** Null once all keys are read. */
   #nextKey: Uint8Array | null = null;
   #newest = 0;
-  /** The versions that {@link #newest} put. */
+  /** The versions that were put in revision {@link #newest}. */
   #puts: number[] = [];
-  /** For one key: later start revisions do not need the summary of deletes, which is less exact. */
+  /**
+   * For a single-key range: a watch that starts after this revision need not consult the summary of
+   * compacted deletes, which can report false positives.
+   */
   #mayBeDeletedUntil = Infinity;
 
   constructor(versions: VersionStore, range: WatchedRange) {
@@ -53,7 +58,7 @@ export class IdleRange {
     return this.#position < changes.end ? changes.revisionAt(this.#position) : null;
   }
 
-  /** Whether it can serve a watch from this compacted revision. */
+  /** Whether this scan's result applies to a watch that starts at the compacted revision `start`. */
   covers(start: number): boolean {
     return start < this.#revision;
   }
@@ -104,13 +109,18 @@ export class IdleRange {
       if (!request.noDelete) changes.push({ sub, event: deleteEvent(first, revision) });
     }
     const events = changes.toSorted((one, other) => one.sub - other.sub).map(({ event }) => event);
-    // Previous values are gone. Only a put that may be the client's own, from before its watch, does without.
+    // Previous values were compacted, so a watch with `prevKv` can be served only puts that created
+    // their key, or puts at its requested start revision, which may be the client's own write from
+    // before the watch.
     const isWhole = ({ type, kv }: WatchEvent): boolean =>
       type === "put" && (kv.version === 1 || start === request.startRevision);
     return !request.prevKv || events.every(isWhole) ? events : null;
   }
 
-  /** A change that was swept before it was followed may have freed versions in the range. */
+  /**
+   * Whether the scan must restart: compaction freed a change before the scan examined it, and so
+   * may have freed versions in the range.
+   */
   get #isOutdated(): boolean {
     return this.#position < this.#versions.changes.start;
   }

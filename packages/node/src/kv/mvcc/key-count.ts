@@ -12,9 +12,10 @@ export interface CountedPart {
 }
 
 /**
- * Counts the keys that a range had at the end of `revision`. A leaf of the key order remembers its
- * count until one of its keys is created or deleted, so most leaves are not scanned. Stops at the
- * end of the leaf in which it has examined `examinedMax` keys and remembered counts.
+ * Counts the keys that a range had at the end of `revision`. Each leaf of the sorted key index
+ * caches its count until one of its keys is created or deleted, so most leaves are not scanned.
+ * Stops at the end of a leaf once `examinedMax` items were examined, where a scanned key or a
+ * cached count is one item.
  */
 export function countPart(
   store: VersionStore,
@@ -22,7 +23,7 @@ export function countPart(
   revision: number,
   examinedMax: number,
 ): CountedPart {
-  const moment = { revision, sub: Infinity };
+  const point = { revision, sub: Infinity };
   let count = 0;
   let examined = 0;
   let rest: KeyRange | null = null;
@@ -38,15 +39,15 @@ export function countPart(
     const tally = leaf?.tally ?? null;
     const isKnown = tally !== null && tally.since <= revision;
     store.work += 1;
-    count += isKnown ? tally.existing : countAt(store, slots, moment);
+    count += isKnown ? tally.existing : countAt(store, slots, point);
     examined += isKnown ? 1 : slots.length;
     return true;
   });
   return { count, rest };
 }
 
-function countAt(store: VersionStore, slots: Uint32Array, moment: RevisionPoint): number {
+function countAt(store: VersionStore, slots: Uint32Array, point: RevisionPoint): number {
   let count = 0;
-  for (const slot of slots) if (store.versionAt(slot, moment) !== NONE) count += 1;
+  for (const slot of slots) if (store.versionAt(slot, point) !== NONE) count += 1;
   return count;
 }

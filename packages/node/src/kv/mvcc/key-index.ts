@@ -65,7 +65,10 @@ export class KeyIndex {
     insert(shard, slot + 1, hash);
   }
 
-  /** Like {@link add}, for bulk loading. The key may not be found until {@link flush} is called. */
+  /**
+   * Like {@link add}, but batched, for bulk loading. The key may not be found until {@link settle}
+   * is called.
+   */
   addSoon(slot: number, hash: number): void {
     const batches = (this.#batches ??= new Int32Array(SHARDS * BATCH_MAX * 2));
     const shard = hash & (SHARDS - 1);

@@ -4,23 +4,29 @@ import { compareBytes } from "../primitives/compare-bytes.ts";
 /** A leaf is split when it reaches this size. */
 export const LEAF_MAX = 512;
 
-/** {@link KeyOrder.extentOf} looks at this many leaves, and takes the others to be full. */
+/**
+ * {@link KeyOrder.extentOf} examines at most this many leaves, and assumes that the others are
+ * full.
+ */
 const MEASURED_LEAVES_MAX = 256;
 
 /** Upper bounds on the size of a range. */
 export interface Extent {
   readonly leaves: number;
-  /** Including those of deleted keys. */
+  /** The number of key slots, including those of deleted keys. */
   readonly slots: number;
   readonly existing: number;
 }
 
-/** How many of a leaf's keys exist. */
+/** A cached count of a leaf's live (not deleted) keys. */
 export interface Tally {
   readonly existing: number;
-  /** The last revision that created or deleted one of them. */
+  /** The last revision that created or deleted a key of the leaf. */
   readonly since: number;
-  /** Their slots, in key order, if they are fewer than half of the leaf's. Otherwise null. */
+  /**
+   * The slots of the live keys, in key order, if fewer than half of the leaf's keys are live.
+   * Otherwise null.
+   */
   readonly few: Uint32Array | null;
 }
 
@@ -49,7 +55,10 @@ export interface SlotKeys {
 /** Called for each key until it returns false. */
 export type KeyVisitor = (slot: number) => boolean;
 
-/** Called with consecutive slots until it returns false. `leaf` is null unless they fill one. */
+/**
+ * Called with consecutive slots until it returns false. `leaf` is null unless the slots are a whole
+ * leaf.
+ */
 export type RunVisitor = (slots: Uint32Array, leaf: TallyHolder | null) => boolean;
 
 /**
@@ -100,7 +109,7 @@ export class KeyOrder {
     this.#leafAt(this.#leafOf(key)).tally = null;
   }
 
-  /** Removes the slot of a key that was deleted, so the leaf's tally stays valid. */
+  /** Removes the slot of a deleted key. The leaf's tally counts only live keys, so it stays valid. */
   remove(slot: number, key: Uint8Array): void {
     const at = this.#leafOf(key);
     const leaf = this.#leafAt(at);

@@ -5,7 +5,7 @@ import { tallyLeaf } from "./leaf-tally.ts";
 import type { RevisionPoint, VersionStore } from "./version-store.ts";
 import { NONE } from "./version-table.ts";
 
-/** The work of entering a leaf of the key order. */
+/** The CPU cost, in work units (ports/work.ts), of entering a leaf of the sorted key index. */
 export const LEAF_WORK = 3;
 
 /** Called for each version until it returns false. */
@@ -50,9 +50,9 @@ export function visitRange(
 }
 
 /**
- * Like {@link visitRange}, but it stops once the store's work has reached `endWork`, and then
- * returns the rest of the range. Deleted keys count against no limit, so a leaf with mostly deleted
- * keys caches its live slots for the next scan.
+ * Like {@link visitRange}, but it stops once the store's work counter has reached `endWork`, and
+ * then returns the rest of the range. No request limit bounds the scanning of deleted keys, so a
+ * leaf with mostly deleted keys caches its live slots for the next scan.
  */
 export function visitUntil(
   store: VersionStore,

@@ -1,7 +1,10 @@
 import type { Tally } from "./key-order.ts";
 import type { VersionStore } from "./version-store.ts";
 
-/** Examines the slots of a whole leaf of the key order. */
+/**
+ * Counts the live (not deleted) keys in one leaf of the sorted key index. `slots` must be the whole
+ * leaf.
+ */
 export function tallyLeaf(store: VersionStore, slots: Uint32Array): Tally {
   const existing: number[] = [];
   let since = 0;

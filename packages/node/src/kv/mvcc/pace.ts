@@ -4,8 +4,9 @@ import { type VersionVisitor, visitUntil } from "./key-range.ts";
 import type { RevisionPoint, VersionStore } from "./version-store.ts";
 
 /**
- * Tells a computation on the store when to yield. While it is suspended, compacted history may be
- * freed and values may move. It may keep readable versions across a yield, but no slot and no view.
+ * Tells a computation on the store when to yield to the event loop. While the computation is
+ * suspended, compacted history may be freed and values may move. Across a yield it may therefore
+ * keep the numbers of uncompacted versions, but no key slot and no view of stored bytes.
  */
 export class Pacer {
   readonly #store: VersionStore;
@@ -19,7 +20,10 @@ export class Pacer {
     return this.#store.work >= this.#endWork;
   }
 
-  /** Resumes `steps` for about this much work. With Infinity, they run to their end. */
+  /**
+   * Resumes the generator `steps` for about `work` work units (ports/work.ts). With Infinity, it
+   * runs to completion.
+   */
   run<Result>(steps: Steps<Result>, work: number): IteratorResult<void, Result> {
     this.#endWork = this.#store.work + work;
     return steps.next();

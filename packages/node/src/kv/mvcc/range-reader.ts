@@ -19,9 +19,9 @@ import { NONE } from "./version-table.ts";
 /** Limits on what is scanned in one event loop iteration. */
 const PART_KEYS_MAX = 4096;
 const PART_BYTES_MAX: number = 256 * 1024;
-/** No reply has room for this many records, at any store level, so their order does not matter. */
+/** A result with more records than this is too large for any reply, so it is not sorted. */
 const SORTED_MAX = 2 * LIMITS.returnedRecords.value;
-/** The work of sorting, for each record. */
+/** The CPU cost of sorting, per record, in work units (ports/work.ts). */
 export const SORT_WORK = 8;
 
 /** The records selected from a whole range. */

@@ -70,7 +70,10 @@ export function* scanCompare(
   return part.isEmpty ? satisfies(compare, store, NONE) : part.holds;
 }
 
-/** Selects the records of a whole range with etcd's semantics, as four bytes each and in steps. */
+/**
+ * Selects the records of a whole range with etcd's semantics, yielding between steps. Each selected
+ * record is kept as a four-byte version number.
+ */
 export class RangeScan {
   readonly selection: RangeSelection;
   /** Number of keys in the range, before the limit and filters are applied. */

@@ -10,9 +10,15 @@ import type { VersionStore } from "./version-store.ts";
 /** Freeing a version may move others, so it counts as this many scanned keys. */
 const FREE_WORK = 8;
 const UNPIN_WORK = 1 / 8;
-/** The fraction of the free quota, after keys and values, that a view's history may take. */
+/**
+ * The fraction of the free quota (the quota minus current keys and values) that old versions
+ * retained for a view may take.
+ */
 const HISTORY_MAX_SHARE = 3 / 4;
-/** More than the largest write, which a full store would refuse without ever exceeding its quota. */
+/**
+ * Quota that a waiting view leaves free. It exceeds the largest write, because the store refuses a
+ * write that does not fit, and so can block writes without ever exceeding its quota.
+ */
 const WRITE_HEADROOM_BYTES = 8 * 1024 * 1024;
 
 /** Reads the versions that a view has selected. */
@@ -21,7 +27,7 @@ export type ViewRecords = Pick<
   "recordOf" | "fieldsOf" | "keyOf" | "viewOf" | "keyBytesOf" | "bytesOf"
 >;
 
-/** Called while an entry is applied, so it must not use the store. */
+/** These callbacks run while an entry is being applied, so they must not use the store. */
 export interface ViewListener {
   /** The size of the compacted versions that the store keeps for this view has changed. */
   onRetained(bytes: number): void;
@@ -30,8 +36,9 @@ export interface ViewListener {
 }
 
 /**
- * Ranges of one state of the store, which can be read while newer entries are applied. Run `add`, `count`,
- * `select` and `pin` in this order, and `close` in any case. No step may run once it is lost.
+ * A consistent view of key ranges, which can be read while newer entries are applied. Run `add`,
+ * `count`, `select` and `pin` in this order, and `close` in any case. No step may run once the view
+ * is invalidated (see {@link loss}).
  */
 export class RangeView implements PinHolder {
   /** The store's revision when the view was opened. */
@@ -42,7 +49,10 @@ export class RangeView implements PinHolder {
   pinnedBytes = 0;
   storeMaxBytes = 0;
   isWaiting = false;
-  /** A compaction has overtaken it before it was pinned, or a snapshot has replaced the store. */
+  /**
+   * Why the view was invalidated, or null: its revision was compacted before its versions were
+   * pinned, or a snapshot replaced the store.
+   */
   loss: "compacted" | "replaced" | null = null;
   readonly #store: VersionStore;
   readonly #listener: ViewListener;
@@ -64,19 +74,25 @@ export class RangeView implements PinHolder {
     return this.#store;
   }
 
-  /** Lets the scan delay the sweep for as long as that leaves room for writes within the store's quota. */
+  /**
+   * Lets the scan delay the sweep (the freeing of compacted versions) for as long as writes still
+   * fit in the store's quota.
+   */
   holdWithin(quotaBytes: number): void {
     const { payloadBytes } = this.#store;
     this.storeMaxBytes = payloadBytes + HISTORY_MAX_SHARE * (quotaBytes - payloadBytes);
   }
 
-  /** From now on it delays the sweep only while any write still fits in the quota. */
+  /**
+   * From now on the view delays the sweep only while even the largest write still fits in the
+   * quota.
+   */
   yieldToWrites(quotaBytes: number): void {
     this.isWaiting = true;
     this.storeMaxBytes = Math.min(this.storeMaxBytes, quotaBytes - WRITE_HEADROOM_BYTES);
   }
 
-  /** In the store as it is now. */
+  /** The number of keys in the store now, not at the view's revision. */
   get keyCount(): number {
     return this.#store.keyCount;
   }
@@ -87,8 +103,9 @@ export class RangeView implements PinHolder {
   }
 
   /**
-   * Sets the ranges, once. Returns a refusal if the revision of one cannot be read. A compacted one can
-   * be, if `earlier` has delayed the sweep since before it. That view must still be open, and not pinned.
+   * Sets the ranges, once. Returns a refusal if a range's revision cannot be read. A compacted
+   * revision is still readable if the view `earlier` has kept its versions from being freed.
+   * `earlier` must still be open, and not yet pinned.
    */
   add(selections: readonly RangeSelection[], earlier?: RangeView): StoreRefusal | null {
     const state = { revision: this.revision, versions: this.#store };
@@ -106,7 +123,10 @@ export class RangeView implements PinHolder {
     return null;
   }
 
-  /** Instead of the other steps: reads the first part of `rest`, at the oldest revision of the ranges. */
+  /**
+   * An alternative to `count`, `select` and `pin`: reads the first part of `rest`, at the oldest
+   * revision of the ranges.
+   */
   readPart(rest: RangeSelection): SelectedPart {
     return selectPart(this.#store, rest, this.oldestRevision);
   }
@@ -152,7 +172,7 @@ export class RangeView implements PinHolder {
     this.effort.total += this.#store.pins.unpin(version) ? FREE_WORK : UNPIN_WORK;
   }
 
-  /** Its client has read a part of the reply. */
+  /** Call when the client has read a part of the reply. */
   noteProgress(): void {
     this.#store.pins.noteProgress(this);
   }

@@ -7,8 +7,8 @@ import type { VersionStore } from "./version-store.ts";
 export type RecordRevisions = Pick<KeyRecord, "createRevision" | "modRevision" | "version">;
 
 /**
- * The record accessors needed for filtering and sorting. The store and a transaction's draft
- * provide them.
+ * The record accessors needed for filtering and sorting. Implemented by the store, and by
+ * `TransactionDraft`, which adds a transaction's uncommitted writes.
  */
 export interface RangeSource {
   keyOf(version: number): Uint8Array;
@@ -21,7 +21,7 @@ export type SizedSource = RangeSource & { bytesOf(version: number): number };
 
 type Order = Pick<RangeSelection, "sortTarget" | "sortOrder" | "limit">;
 
-/** Values of up to this total size are sorted without a pause. */
+/** Values of up to this total size are sorted without yielding to the event loop. */
 const RUN_MAX_BYTES: number = 1024 * 1024;
 
 /** Up to this many keys are sorted in one step, however long they are. */
@@ -79,7 +79,10 @@ export function* firstSortedInSteps(
   return merged;
 }
 
-/** Sorts versions by key, as if their keys were their values. A run has at most 2,048 of them. */
+/**
+ * Sorts versions by key. It reuses the incremental sort by value, presenting each key as the value.
+ * At most 2,048 versions are sorted in one step.
+ */
 export function sortedByKey(
   store: VersionStore,
   versions: readonly number[],
@@ -100,8 +103,9 @@ export function sortedByKey(
 }
 
 /**
- * Views of the keys in `slots` that are greater than `after`, sorted. Many keys are picked from the
- * store's own order: passing a million other slots costs less than sorting 20,000 keys.
+ * Views of the keys in `slots` that are greater than `after`, sorted. For a large set, it filters
+ * the store's sorted index instead of sorting: skipping a million other slots costs less than
+ * sorting 20,000 keys.
  */
 export function keysInOrder(
   store: VersionStore,

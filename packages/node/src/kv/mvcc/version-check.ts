@@ -15,7 +15,10 @@ export interface VersionRun extends PairRun, Rows {
   readonly rowsAt: number;
 }
 
-/** A key of a level 1 store, which has one version of each. */
+/**
+ * A key in a snapshot of store level (data format version) 1, which keeps only one version of each
+ * key.
+ */
 export interface SingleVersion extends Omit<VersionFields, "keySlot"> {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
@@ -49,14 +52,14 @@ export class VersionCheck {
   readonly #hash: StateHash;
   readonly #compactRevision: number;
   readonly #numberCheck: ChangeNumberCheck;
-  readonly #member = new VersionHashInput();
+  readonly #hashInput = new VersionHashInput();
   readonly #lastKey = new Uint8Array(KEY_MAX_BYTES);
   #lastKeyBytes = 0;
   #lastPairBytes = 0;
   #lastRevision = 0;
   #lastSub = 0;
-  /** The hash member of the last version; null if it is a deletion. */
-  #lastMember: Float64Array | null = null;
+  /** The last version's input to the state hash, or null if that version is a deletion. */
+  #lastHashInput: Float64Array | null = null;
   #startsKey = new Uint8Array(0);
   #versionCount = 0;
   #keyCount = 0;
@@ -93,7 +96,7 @@ export class VersionCheck {
       else if (!this.#isAfterLast(revision, sub)) throw damaged(OUT_OF_ORDER);
       this.#startsKey[number] = startsKey ? 1 : 0;
       const isDeletion = getInteger(view, rowAt + 16) === 0;
-      this.#lastMember = isDeletion ? null : this.#member.ofRow(run, rowAt, keyBytes);
+      this.#lastHashInput = isDeletion ? null : this.#hashInput.ofRow(run, rowAt, keyBytes);
       this.#count(revision, sub, pairBytes);
       pairAt += sizeOf(pairBytes);
     }
@@ -101,11 +104,15 @@ export class VersionCheck {
     return this.#startsKey;
   }
 
-  /** Keys may come in any order. One that appears twice changes the state hash. */
+  /**
+   * Adds a key's only version. Keys may come in any order. A duplicate key is detected later,
+   * because it changes the state hash.
+   */
   addSingle(version: SingleVersion): void {
     const { key, value, modRevision } = version;
     this.#endKey();
-    this.#lastMember = version.version === 0 ? null : this.#member.ofFields(version, key.length);
+    this.#lastHashInput =
+      version.version === 0 ? null : this.#hashInput.ofFields(version, key.length);
     this.#count(modRevision, 0, key.length + value.length);
   }
 
@@ -158,18 +165,18 @@ export class VersionCheck {
     this.#lastSub = sub;
     this.#lastPairBytes = pairBytes;
     this.#totalBytes += pairBytes;
-    if (this.#lastMember === null) this.#deletionBytes += pairBytes;
+    if (this.#lastHashInput === null) this.#deletionBytes += pairBytes;
     else if (revision >= this.#compactRevision) this.#putBytes += pairBytes + VERSION_BYTES;
     this.#versionCount += 1;
   }
 
   /** The state hash includes only the newest version of each key. */
   #endKey(): void {
-    if (this.#lastMember === null) return;
+    if (this.#lastHashInput === null) return;
     this.#keyCount += 1;
     this.#payloadBytes += this.#lastPairBytes;
-    this.#hash.add(this.#lastMember);
-    this.#lastMember = null;
+    this.#hash.add(this.#lastHashInput);
+    this.#lastHashInput = null;
   }
 }
 

@@ -6,11 +6,12 @@ import type { Rows, VersionFields, VersionTable } from "./version-table.ts";
 const KEY_BYTES_SPAN = 2 ** 16;
 
 /**
- * Builds the state hash member for a key's newest version, reusing one array for all keys. Each
- * result is valid until the next call.
+ * Builds the array of numbers that represents a key's newest version in the state hash, reusing one
+ * array for all keys. Each result is valid until the next call.
  *
- * The stamp shares two numbers, with the type tag (0; sessions and leases have others) and the key's
- * length. So it costs a put nothing, and a version without one keeps the hash of earlier releases.
+ * The version's stamp (write time and author) is packed into two existing elements: the type tag (0
+ * for keys; sessions and leases have other tags) and the key's length. Stamps therefore add no
+ * hashing cost to a put, and a version without a stamp hashes as in earlier releases.
  */
 export class VersionHashInput {
   readonly #withLease = new Float64Array(9);
@@ -23,38 +24,38 @@ export class VersionHashInput {
 
   /** For a snapshot's row at offset `at`. */
   ofRow({ view, rowBytes }: Rows, at: number, keyBytes: number): Float64Array {
-    const member = this.#withLease;
+    const input = this.#withLease;
     const isStamped = rowBytes === STAMPED_ROW_BYTES;
-    member[0] = isStamped ? view.getUint32(at + STAMP_AT) : 0;
-    member[2] = isStamped ? view.getUint32(at + STAMP_AT + 4) : 0;
-    member[1] = view.getUint32(at + 28);
-    member[3] = view.getUint32(at + 24);
-    member[4] = getInteger(view, at);
-    member[5] = getInteger(view, at + 8);
-    member[6] = getInteger(view, at + 16);
-    member[7] = view.getUint32(at + 32);
-    member[8] = view.getUint32(at + 36);
+    input[0] = isStamped ? view.getUint32(at + STAMP_AT) : 0;
+    input[2] = isStamped ? view.getUint32(at + STAMP_AT + 4) : 0;
+    input[1] = view.getUint32(at + 28);
+    input[3] = view.getUint32(at + 24);
+    input[4] = getInteger(view, at);
+    input[5] = getInteger(view, at + 8);
+    input[6] = getInteger(view, at + 16);
+    input[7] = view.getUint32(at + 32);
+    input[8] = view.getUint32(at + 36);
     return this.#complete(keyBytes);
   }
 
   ofFields(fields: Omit<VersionFields, "keySlot">, keyBytes: number): Float64Array {
-    const member = this.#withLease;
-    member[0] = fields.stampHigh;
-    member[2] = fields.stampLow;
-    member[1] = fields.keyDigest;
-    member[3] = fields.valueCrc;
-    member[4] = fields.createRevision;
-    member[5] = fields.modRevision;
-    member[6] = fields.version;
-    member[7] = fields.leaseHigh;
-    member[8] = fields.leaseLow;
+    const input = this.#withLease;
+    input[0] = fields.stampHigh;
+    input[2] = fields.stampLow;
+    input[1] = fields.keyDigest;
+    input[3] = fields.valueCrc;
+    input[4] = fields.createRevision;
+    input[5] = fields.modRevision;
+    input[6] = fields.version;
+    input[7] = fields.leaseHigh;
+    input[8] = fields.leaseLow;
     return this.#complete(keyBytes);
   }
 
   #complete(keyBytes: number): Float64Array {
-    const member = this.#withLease;
-    member[2] = (member[2] ?? 0) * KEY_BYTES_SPAN + keyBytes;
+    const input = this.#withLease;
+    input[2] = (input[2] ?? 0) * KEY_BYTES_SPAN + keyBytes;
     // Without a lease, the hash must equal that of 0.1, which has no leases.
-    return member[7] === 0 && member[8] === 0 ? this.#withoutLease : member;
+    return input[7] === 0 && input[8] === 0 ? this.#withoutLease : input;
   }
 }

@@ -1,9 +1,15 @@
 const CHUNK_BITS = 12;
-/** Set in a version's count once the store has dropped it. */
+/**
+ * Flag in a version's pin count, set once compaction has removed the version from the store's
+ * history.
+ */
 const DROPPED = 0x80_00_00_00;
-/** What a version takes besides its key and value. */
+/** The memory overhead of a version, besides its key and value. */
 export const VERSION_BYTES = 88;
-/** Any scan may delay the sweep until the history has grown by this much memory since it began. */
+/**
+ * Any scan may delay the sweep (the freeing of compacted versions) until the history has grown by
+ * this many bytes since the scan began.
+ */
 const SCAN_SUPERSEDED_MAX_BYTES: number = 8 * 1024 * 1024;
 /** Dropped versions are charged to readers in steps of this size. */
 const CHARGE_STEP_BYTES = 64 * 1024;
@@ -14,13 +20,16 @@ export interface PinHolder {
   readonly oldestRevision: number;
   /** Its scan may also delay the sweep while the store, with its history, is within this size. */
   readonly storeMaxBytes: number;
-  /** It waits for a client, so only `storeMaxBytes` lets it delay the sweep. */
+  /**
+   * Whether the reader is waiting for its client. It may then delay the sweep only within
+   * `storeMaxBytes`.
+   */
   readonly isWaiting: boolean;
   /** The size of the versions that it has pinned. */
   readonly pinnedBytes: number;
-  /** This much memory exists only for readers, and counts against this one. */
+  /** Sets this reader's share of the memory that only pins keep allocated. */
   charge(bytes: number): void;
-  /** It can no longer be read. */
+  /** Notifies the reader that its revision can no longer be read. */
   lose(reason: "compacted" | "replaced"): void;
 }
 
@@ -34,20 +43,24 @@ interface PinnedStore {
 }
 
 /**
- * Lets a reply outlast a compaction. While a reader scans, which takes only CPU time, the sweep waits
- * for it. Then it pins the versions that it has selected, and the sweep goes on: a pinned version
- * leaves the history and the quota as usual, but is freed only once it has been sent.
+ * Keeps the versions of a reply in memory if they are compacted while the reply is being sent.
+ * While a reader scans, which takes only CPU time, the sweep waits for it. The reader then pins the
+ * versions that it has selected, and the sweep continues. A compacted, pinned version no longer
+ * counts as history or against the quota, but is freed only once it has been sent.
  */
 export class VersionPins {
   /** The number of versions that only pins keep in memory. */
   droppedCount = 0;
   readonly #store: PinnedStore;
   readonly #free: (version: number) => void;
-  /** By version, in chunks that are allocated at first use. */
+  /** Pin counts by version, in chunks that are allocated at first use. */
   readonly #counts: (Uint32Array | undefined)[] = [];
-  /** The one that has made no progress for longest comes first. */
+  /** The readers, ordered by when they last made progress, least recent first. */
   readonly #holders = new Set<PinHolder>();
-  /** With the store's `supersededBytes` and the end of its changes when each began. */
+  /**
+   * The readers that are still scanning, with the store's `supersededBytes` and `changes.end` when
+   * each scan began.
+   */
   readonly #scans = new Map<PinHolder, { readonly bytes: number; readonly changes: number }>();
   /** The size of the versions that only pins keep in memory. */
   #droppedBytes = 0;
@@ -103,7 +116,7 @@ export class VersionPins {
     return true;
   }
 
-  /** Frees a version that has left the history: now, or with its last pin. */
+  /** Frees a version that has left the history: now, or when its last pin is released. */
   drop(version: number): void {
     const counts = this.#counts[version >>> CHUNK_BITS];
     const at = version % (1 << CHUNK_BITS);
@@ -122,7 +135,8 @@ export class VersionPins {
     const storeBytes = this.#store.payloadBytes + this.#store.oldVersionBytes;
     for (const [scan, began] of this.#scans) {
       if (scan.oldestRevision + 1 >= compactRevision) continue;
-      // The quota leaves this out, but it is most of the memory if keys and values are small.
+      // The quota ignores per-version overhead, but that is most of the memory if keys and values
+      // are small.
       const overheadBytes = VERSION_BYTES * (this.#store.changes.end - began.changes);
       const grownBytes = supersededBytes - began.bytes + overheadBytes;
       const isLong = scan.isWaiting || grownBytes > SCAN_SUPERSEDED_MAX_BYTES;
@@ -132,13 +146,16 @@ export class VersionPins {
     return limit;
   }
 
-  /** Call after versions were dropped or unpinned. */
+  /** Updates the memory charged to readers. Call after versions were dropped or unpinned. */
   settle(): void {
     const changedBytes = Math.abs(this.#droppedBytes - this.#chargedBytes);
     if (changedBytes >= CHARGE_STEP_BYTES) this.#chargeHolders();
   }
 
-  /** Readers share what they pin, so it is charged once: to the slowest that a compaction has overtaken. */
+  /**
+   * Readers share pinned versions, so the memory is charged only once: to the readers whose
+   * revision is compacted, slowest first.
+   */
   #chargeHolders(): void {
     let leftBytes = this.#droppedBytes;
     this.#chargedBytes = leftBytes;

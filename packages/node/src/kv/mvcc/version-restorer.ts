@@ -94,7 +94,10 @@ export class VersionRestorer {
     }
   }
 
-  /** Renumbers the changes at the compaction point, so that every release loads the next snapshot. */
+  /**
+   * Renumbers the changes of the compacted revision without gaps, so that the next snapshot can be
+   * loaded by every release, including those that reject gaps.
+   */
   #closeGaps(changed: Uint32Array): void {
     const { versions } = this.#tables;
     const inOrder = changed

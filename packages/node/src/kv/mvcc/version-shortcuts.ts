@@ -11,9 +11,10 @@ interface Shortcut {
 }
 
 /**
- * Entry points into the histories of keys with many versions, which are linked lists. Reads leave
- * them behind, so that only the first read of an old revision walks the whole way. They change no
- * result. A read follows only a shortcut that is newer than its revision, and so was not freed.
+ * Skip pointers into long version chains (each key's versions form a linked list). Reads create the
+ * shortcuts as they walk, so only the first read of an old revision walks the whole chain.
+ * Shortcuts never affect a result. A read follows only a shortcut to a version newer than the
+ * revision being read, which cannot have been freed.
  */
 export class VersionShortcuts {
   /** Versions that {@link after} has walked past, in total. */
@@ -26,7 +27,10 @@ export class VersionShortcuts {
     this.#versions = versions;
   }
 
-  /** The key's oldest version that is newer than `revision`. `from` is one that is newer. */
+  /**
+   * The key's oldest version that is newer than `revision`. The search starts at version `from`,
+   * which must be newer than `revision`.
+   */
   after(slot: number, from: number, revision: number): number {
     const versions = this.#versions;
     const known = this.#byKey.get(slot) ?? [];

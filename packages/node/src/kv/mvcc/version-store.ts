@@ -39,7 +39,7 @@ export interface Change extends RevisionPoint {
   readonly lease: LeaseId | null;
 }
 
-/** Enough to find out how much a compaction would free. */
+/** The part of the store's interface that is needed to compute how much a compaction would free. */
 export type OldVersions = Pick<
   VersionStore,
   | "changes"
@@ -64,9 +64,15 @@ interface Pair {
   readonly value: Uint8Array;
 }
 
-/** Smaller pairs cost much more memory and startup time in the log than their size suggests. */
+/**
+ * Only key-value pairs of at least this size count towards `grownBytes`. Smaller pairs cost much
+ * more memory and startup time in the log than their size suggests.
+ */
 const LONG_PAIR_BYTES = 1024;
-/** The work of adding or freeing a version, or of building its record, apart from its bytes. */
+/**
+ * The CPU cost, in work units (ports/work.ts), of adding or freeing a version or building its
+ * record, excluding the cost per byte.
+ */
 const VERSION_WORK = 40;
 
 /**
@@ -77,11 +83,11 @@ const VERSION_WORK = 40;
  */
 export class VersionStore {
   readonly pins: VersionPins = new VersionPins(this, (version) => this.#free(version));
-  /** The work done on this store so far (ports/work.ts). Callers add what they do besides. */
+  /** The work units spent on this store so far. Callers add the cost of their own processing. */
   work = 0;
-  /** Lacks the deletes that {@link sweep} has yet to free. */
+  /** A summary of the compacted deletes. A delete is added only when {@link sweep} frees it. */
   compactedDeletes: CompactedDeletes = new CompactedDeletes();
-  /** Recorded in the versions that are added next. */
+  /** The write time and author to record in the versions that are added next. */
   stamp: Stamp = NO_STAMP;
   readonly #versions = new VersionTable();
   readonly #shortcuts = new VersionShortcuts(this.#versions);
@@ -101,7 +107,7 @@ export class VersionStore {
   /** Affects only the layout of the index, so it is not part of the replicated state. */
   readonly #seed: HashSeed = newSeed();
   readonly #hash: StateHash;
-  readonly #member = new VersionHashInput();
+  readonly #hashInput = new VersionHashInput();
   #keyCount = 0;
   #payloadBytes = 0;
   #oldVersionBytes = 0;
@@ -197,7 +203,10 @@ export class VersionStore {
     this.#grownBytes = 0;
   }
 
-  /** The newest version of `key`, even if it is hidden, or {@link NONE} if the key does not exist. */
+  /**
+   * The newest version of `key`, even if {@link hideWrites} hides it, or {@link NONE} if the key
+   * does not exist.
+   */
   find(key: Uint8Array): number {
     const slot = this.slotOf(key);
     if (slot === NONE) return NONE;
@@ -455,7 +464,8 @@ export class VersionStore {
   /**
    * Makes the history before `revision` unreadable. {@link sweep} frees it later.
    *
-   * @param isSummarized Whether idle watches may still start before it: see {@link compactedDeletes}.
+   * @param isSummarized Whether to keep {@link compactedDeletes}, so that a watch on an unchanged
+   * range may still start before `revision`.
    */
   compact(revision: number, isSummarized = false): void {
     if (!isSummarized) this.compactedDeletes.forgetBefore(revision);
@@ -522,7 +532,8 @@ export class VersionStore {
     const revision = this.modRevisionOf(deletion);
     if (revision < summary.since) return;
     const older = this.olderOf(deletion);
-    // A put in the same revision is lost with it.
+    // If the same revision also put the key, that put is discarded too, so the summary cannot
+    // describe the change as exactly one delete.
     const isAlone = older === NONE || this.modRevisionOf(older) < revision;
     summary.add(this.keyOf(deletion), revision, isAlone ? this.#versions.subOf(deletion) : null);
     this.work += SPAN_WORK;
@@ -590,7 +601,7 @@ export class VersionStore {
     } else {
       this.#keyCount += 1;
       this.#payloadBytes += keyBytes + valueBytes;
-      this.#hash.add(this.#memberOf(version, keyBytes));
+      this.#hash.add(this.#hashInputOf(version, keyBytes));
     }
   }
 
@@ -602,11 +613,11 @@ export class VersionStore {
     this.#keyCount -= 1;
     this.#payloadBytes -= bytes;
     this.#oldVersionBytes += bytes;
-    this.#hash.remove(this.#memberOf(version, bytes - this.#values.lengthAt(location)));
+    this.#hash.remove(this.#hashInputOf(version, bytes - this.#values.lengthAt(location)));
   }
 
-  #memberOf(version: number, keyBytes: number): Float64Array {
-    return this.#member.of(this.#versions, version, keyBytes);
+  #hashInputOf(version: number, keyBytes: number): Float64Array {
+    return this.#hashInput.of(this.#versions, version, keyBytes);
   }
 
   #locationOfKey(slot: number): number {

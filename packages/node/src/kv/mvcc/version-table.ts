@@ -7,8 +7,9 @@ import type { Stamp } from "../primitives/stamp.ts";
 const CHUNK_BITS = 12;
 const CHUNK_SLOTS = 1 << CHUNK_BITS;
 /**
- * f64 createRevision, modRevision, version, location; u32 value CRC, key digest, key slot, previous
- * version's slot plus one, lease (high, low), order within the revision, stamp (high, low).
+ * Layout of a slot: f64 createRevision, modRevision, version, location; u32 value CRC, key digest,
+ * key slot, previous version's slot plus one, lease (high, low), order within the revision, stamp
+ * of write time and author (high, low).
  */
 const SLOT_BYTES = 68;
 /** No such slot. */
@@ -30,7 +31,7 @@ export interface VersionFields extends Stamp {
   readonly sub: number;
 }
 
-/** A buffer with rows of a snapshot, whose size depends on its format. */
+/** A buffer with a snapshot's version rows. The size of a row depends on the snapshot's format. */
 export interface Rows {
   readonly view: DataView;
   readonly rowBytes: number;
@@ -177,7 +178,7 @@ export class VersionTable {
     return this.#chunk(slot).getUint32(offsetOf(slot) + 56);
   }
 
-  /** Only while a snapshot is loaded. */
+  /** Sets the version's position within its revision. Call only while a snapshot is being loaded. */
   setSub(slot: number, sub: number): void {
     this.#chunk(slot).setUint32(offsetOf(slot) + 56, sub);
   }

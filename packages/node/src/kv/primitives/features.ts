@@ -1,6 +1,7 @@
 /**
- * The store's level determines which commands it accepts. A log entry raises it once every member
- * supports the new level, unless the upgrade is held. It never decreases.
+ * The store level is the cluster's data format version, and determines which commands the store
+ * accepts. A log entry raises it once every member supports the new level, unless an operator has
+ * put the upgrade on hold. It never decreases.
  */
 export type StoreLevel = 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10;
 
@@ -16,7 +17,7 @@ const FEATURES = {
   randomSessionIds: 3,
   /** Below this level, a transaction's limits are checked against an estimate. */
   exactTransactionLimits: 3,
-  /** Transactions in the entries of `batchedWrites`. */
+  /** Transactions may also be batched into one log entry with other writes. */
   batchedTransactions: 4,
   /** Users and roles, and commands that name their sender. */
   access: 5,
@@ -28,11 +29,14 @@ const FEATURES = {
   largeRevisions: 7,
   /** Snapshots summarize the deletes that were compacted automatically. */
   compactedDeletes: 7,
-  /** Commands carry the leader's wall-clock time, and versions record it and their user. */
+  /**
+   * Commands carry the leader's wall-clock time, and each version of a key records that time and
+   * the user who wrote it.
+   */
   stamps: 8,
   /** Sessions deduplicate an application's commands, and snapshots hold its replies. */
   commandSessions: 9,
-  /** The log has a compact encoding for the usual transaction on one key. */
+  /** The log has a compact encoding for a compare-and-swap transaction on one key. */
   guardedWrites: 10,
 } as const;
 
@@ -42,7 +46,7 @@ export function hasFeature({ level }: { readonly level: number }, feature: Featu
   return level >= FEATURES[feature];
 }
 
-/** Operators know a level by the number of its data format. */
+/** Converts a store level to the data format number that is shown to operators. */
 export function formatOf(level: number): number {
   return level + 1;
 }

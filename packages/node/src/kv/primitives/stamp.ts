@@ -7,7 +7,7 @@ export interface Stamp {
 const AUTHOR_BITS = 22;
 const LOW_TIME_MS = 2 ** (32 - AUTHOR_BITS);
 
-/** In the year 2109. */
+/** The latest time that fits in a stamp, which is in the year 2109. */
 export const STAMP_TIME_MAX_MS: number = 2 ** 42 - 1;
 export const AUTHOR_MAX: number = 2 ** AUTHOR_BITS - 1;
 

@@ -2,7 +2,7 @@ const LOW_SEED = 0x9e3779b9;
 const HIGH_SEED = 0x85ebca6b;
 const TWO_32: number = 2 ** 32;
 
-/** The contribution of some members to a hash. */
+/** The contribution of some members (elements of the hashed set) to a {@link StateHash}. */
 export interface HashSums {
   readonly low: number;
   readonly high: number;

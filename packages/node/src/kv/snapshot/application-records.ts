@@ -21,7 +21,10 @@ export class ApplicationWriter {
     return this.#rest.length > 0 ? null : (this.#chunks.fill?.(clock) ?? null);
   }
 
-  /** Writes what is ready, until the block has `target` bytes. Returns whether that was all. */
+  /**
+   * Writes the chunks that are ready, until the block has `target` bytes. Returns whether the
+   * application's whole state is now written.
+   */
   write(block: BlockBuilder, target: number): boolean {
     while (block.bodyBytes < target) {
       const spaceBytes = target - block.bodyBytes;
@@ -57,7 +60,7 @@ function writeRecord(block: BlockBuilder, bytes: Uint8Array): void {
 export class ApplicationReader {
   /** The complete chunks, each in a buffer of its own. The caller may remove them. */
   readonly chunks: Uint8Array[] = [];
-  /** Of all records so far. */
+  /** The total size of all records so far. */
   sizeBytes = 0;
   readonly #joiner = new ChunkJoiner();
 

@@ -1,4 +1,7 @@
-/* The record of {@link TAG_AUTHORS}. */
+/*
+ * Encodes and decodes the snapshot record {@link TAG_AUTHORS}, which lists the users who have
+ * written keys.
+ */
 import { isAccessName } from "@quorate/wire";
 import { AUTHORS_MAX } from "../state/authors.ts";
 import { setSafeInteger } from "../encoding/integers.ts";

@@ -3,8 +3,9 @@ const SMALL_BYTES = 2 * 1024 * 1024;
 const SEGMENT_BYTES = 4 * 1024 * 1024;
 
 /**
- * Joins parts of unknown total size, without holding them twice. Most wait in resizable buffers, which
- * return their memory as soon as they are copied, instead of at some later garbage collection.
+ * Concatenates byte arrays of unknown total size, without holding all of them in memory twice. Most
+ * parts are kept in resizable buffers, which release their memory as soon as they are copied to the
+ * result, instead of at some later garbage collection.
  */
 export class ChunkJoiner {
   sizeBytes = 0;
@@ -33,7 +34,7 @@ export class ChunkJoiner {
     if (first?.length === sizeBytes && first.buffer.byteLength === sizeBytes) {
       return Buffer.from(first.buffer);
     }
-    // Its pages take memory only once they are written.
+    // The new buffer's pages take physical memory only once they are written.
     const whole = Buffer.alloc(sizeBytes);
     let at = 0;
     for (const part of head) {

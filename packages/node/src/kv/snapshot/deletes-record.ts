@@ -1,4 +1,7 @@
-/* The record of {@link TAG_COMPACTED_DELETES}. */
+/*
+ * Encodes and decodes the snapshot record {@link TAG_COMPACTED_DELETES}, which summarizes the
+ * deletes that automatic compaction has discarded.
+ */
 import { setSafeInteger } from "../encoding/integers.ts";
 import type { DeletedSpan } from "../mvcc/compacted-deletes.ts";
 import { CompactedDeletes, SPAN_KEY_BYTES, SPANS_MAX } from "../mvcc/compacted-deletes.ts";

@@ -50,16 +50,19 @@ type OnLoaded = (state: KvState, hasApplication: boolean) => void;
 
 /** Where an application's state goes. By default it is skipped. */
 interface ApplicationTarget {
-  /** Receives it as it is written, before the snapshot has been verified. */
+  /** Receives the application's state as the chunks arrive, before the snapshot has been verified. */
   readonly reader?: ApplicationReader;
-  /** Receives it in {@link KvRestorer.loadApplication}. */
+  /** Receives the application's state after verification, in {@link KvRestorer.loadApplication}. */
   readonly load?: (chunks: Chunks, clock: Clock) => Promise<void>;
 }
 
 /** Describes a valid snapshot. */
 export interface SnapshotSummary {
   readonly stateHash: string;
-  /** It lacks superseded changes at its compaction point, as 0.2.0 could write it. */
+  /**
+   * Whether the snapshot lacks superseded changes of its compacted revision. Release 0.2.0 could
+   * write such snapshots.
+   */
   readonly hasGapsAtCompaction: boolean;
 }
 
@@ -205,7 +208,7 @@ export class KvRestorer implements StateRestorer {
     this.#state.appliedIndex = reader.safeInteger();
     const { revision } = this.#state;
     const hasMvcc = hasFeature(this.#state, "mvcc");
-    // Store level 1 keeps only the newest value of each key.
+    // Store level (data format version) 1 keeps only the newest value of each key.
     const compactRevision = hasMvcc ? reader.safeInteger() - 1 : revision > 0 ? revision : -1;
     if (compactRevision > revision) {
       throw damaged("it was compacted at a later revision than its own");
@@ -256,7 +259,7 @@ export class KvRestorer implements StateRestorer {
   }
 
   #readAccess(reader: RecordReader): void {
-    // Below level 5 the state hash would not cover it.
+    // Reject this record below store level 5, where the state hash would not cover it.
     if (!hasFeature(this.#state, "access")) throw damaged("its format has no users");
     this.#state.access = new AccessState(readRecords(reader));
   }
@@ -309,8 +312,8 @@ export class KvRestorer implements StateRestorer {
       if (response === null) throw damaged("a session has an invalid response");
       session.responses.set(serial, response);
     }
-    // The next snapshot would mistake it for a session that was active after that snapshot began,
-    // and omit it.
+    // Reject such a session: the next snapshot would assume that it became active after that
+    // snapshot began, and omit it.
     if (session.lastActiveIndex > this.#state.appliedIndex) {
       throw damaged("a session was active after the last applied command");
     }

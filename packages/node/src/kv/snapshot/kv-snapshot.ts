@@ -68,12 +68,15 @@ export class KvSnapshot implements StateSnapshot {
   readonly #isLevel1: boolean;
   readonly #format: number;
   readonly #epochs: readonly Epoch[];
-  /** Null below level 5. */
+  /** Users and roles. Null below store level (data format version) 5. */
   readonly #access: AccessState | null;
   readonly #servesEtcd: boolean;
-  /** A copy, to which the scan adds the deletes that are not freed yet. Null if it is not written. */
+  /**
+   * A copy of the summary of compacted deletes, to which the scan adds the deletes that are not
+   * freed yet. Null if the snapshot omits the summary.
+   */
   readonly #deletes: CompactedDeletes | null;
-  /** Null below level 8. */
+  /** The encoded list of users who have written keys. Null below store level 8. */
   readonly #authors: Uint8Array | null;
   readonly #rowBytes: number;
   readonly #header: readonly number[];
@@ -100,7 +103,10 @@ export class KvSnapshot implements StateSnapshot {
   readonly #application: ApplicationWriter | null;
   #stage: "preamble" | "leases" | "sessions" | "keys" | "application" | "trailer" | "ended" =
     "preamble";
-  /** Reused for every chunk, or a large state would leave its own size in garbage. */
+  /**
+   * Reused for every chunk. Otherwise a snapshot would produce as much garbage as the state is
+   * large.
+   */
   #block: BlockBuilder | null = null;
   readonly #preimages: Uint8Array[] = [];
   #nextPreimage = 0;

@@ -1,10 +1,10 @@
 import type { Clock } from "../../ports/clock.ts";
 
-/** An application's state at one index, as a queue of chunks. None is empty. */
+/** An application's state at one log index, as a queue of non-empty chunks. */
 export interface SavedChunks {
   /** Removes the next chunk, which is valid until `fill`. Null if it is not ready, or at the end. */
   take(): Uint8Array | null;
-  /** Whether all have been taken. */
+  /** Whether all chunks have been taken. */
   readonly isEnded: boolean;
   /** See `StateSnapshot.fill`. */
   fill?(clock: Clock): Promise<void> | null;

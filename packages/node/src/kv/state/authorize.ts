@@ -4,8 +4,8 @@ import { visibleStart } from "@quorate/wire/text";
 import type { StoreRefusal } from "../commands/kv-result.ts";
 import type { KvState } from "./kv-state.ts";
 import { endOf, isOneKey } from "../mvcc/key-range.ts";
-import type { Action, RequiredPermission } from "../access/needs.ts";
-import { requiredPermissions } from "../access/needs.ts";
+import type { Action, RequiredPermission } from "../access/required-permissions.ts";
+import { requiredPermissions } from "../access/required-permissions.ts";
 import type { RangeSet } from "../access/range-set.ts";
 import type { Rights } from "../access/rights.ts";
 import { NO_OWNER } from "../access/rights.ts";
@@ -15,19 +15,25 @@ type Leases = Pick<KvState, "leases" | "versions">;
 const SHOWN_MAX_BYTES = 80;
 const KEY_CHECK_WORK = 8;
 
-/** The keys would be checked without a pause. */
+/** Refused because checking permissions on so many keys would block the event loop. */
 const TOO_MANY_LEASED: StoreRefusal = {
   code: "permissionDenied",
   message: `over ${LIMITS.listedLeaseKeys.value} keys have leases, so listing the leases needs permission to read every key`,
 };
 
-/** What {@link coversAllLeases} found while the store's changes ended at `end`. */
+/**
+ * Cached results of {@link coversAllLeases}, valid while the store's change log still ends at
+ * position `end`.
+ */
 const ALL_LEASES_CACHE = new WeakMap<
   Leases["leases"],
   { readonly end: number; readonly byKeys: WeakMap<RangeSet, boolean> }
 >();
 
-/** Returns null if `rights` allow `action`. A refusal names no key that the action does not name. */
+/**
+ * Returns null if `rights` allow `action`. A refusal's message reveals only keys that appear in the
+ * action itself.
+ */
 export function checkAction(state: Leases, rights: Rights, action: Action): StoreRefusal | null {
   if (rights.isRoot) return null;
   const permissions = requiredPermissions(action);
@@ -56,7 +62,10 @@ export function checkAction(state: Leases, rights: Rights, action: Action): Stor
   return null;
 }
 
-/** Every member checks these keys without a pause. */
+/**
+ * Limits the total number of keys on a request's leases, because every member checks permissions on
+ * those keys without yielding to the event loop.
+ */
 function checkLeaseScan(
   { leases }: Leases,
   permissions: readonly RequiredPermission[],
@@ -91,7 +100,8 @@ function isGranted(state: Leases, rights: Rights, permission: RequiredPermission
     case "readAllLeases":
       return readable.coversAll || coversAllLeases(state, readable);
     case "renewLease":
-      // Otherwise another user's key on the lease would lock its owner out.
+      // The owner may always renew. Otherwise another user could lock the owner out by attaching a
+      // key to the lease.
       if (state.leases.find(permission.leaseId)?.owner === rights.owner) return true;
       return mayWriteLease(state, rights, permission.leaseId);
     case "writeLease":
@@ -116,8 +126,9 @@ function coversLease({ leases, versions }: Leases, keys: RangeSet, id: LeaseId):
 }
 
 /**
- * Cached, because a request is checked twice and may be retried. Leases gain and lose keys only
- * with a change.
+ * Whether `keys` includes every key of every lease. The result is cached, because a request is
+ * checked twice and may be retried. It stays valid until the next write, since only writes attach
+ * or detach keys.
  */
 function coversAllLeases(state: Leases, keys: RangeSet): boolean {
   const { end } = state.versions.changes;

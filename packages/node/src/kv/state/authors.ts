@@ -6,12 +6,16 @@ import { AUTHOR_MAX } from "../primitives/stamp.ts";
 export const NO_AUTHOR = 0;
 const ADMIN_AUTHOR = 1;
 
-/** Several times the limit on users, so a full table always has a deleted one to forget. */
+/**
+ * Several times the limit on users, so a full table always contains a deleted user that can be
+ * evicted.
+ */
 export const AUTHORS_MAX = 4096;
 
 /**
- * Numbers the users who have written, so that a version needs no name. A name outlives its user, until
- * the table is full. A number is never used again, so a version never shows another user's name.
+ * Assigns a number to each user who has written a key, so that a version of a key stores a number
+ * instead of a name. A deleted user's name is kept until the table is full. Numbers are never
+ * reused, so a version is never attributed to the wrong user.
  */
 export class Authors {
   readonly #names = new Map<number, string>();

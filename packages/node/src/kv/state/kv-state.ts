@@ -18,7 +18,10 @@ import type { Change, RevisionPoint } from "../mvcc/version-store.ts";
 import { VersionStore } from "../mvcc/version-store.ts";
 import { NONE } from "../mvcc/version-table.ts";
 
-/** The work of removing a lease, and of finding each of its keys. */
+/**
+ * The CPU cost, in work units (ports/work.ts), of removing a lease, and of finding each of its
+ * keys.
+ */
 const LEASE_WORK = 30;
 
 /** The store was at this revision at this wall-clock time. */
@@ -47,13 +50,16 @@ export class KvState {
   /** Index of the last applied command. */
   appliedIndex = 0;
   /**
-   * The most recent epochs, oldest first. Replaced, never modified, so a snapshot may keep the
-   * array.
+   * The most recent epochs (each leader's random marker, for detecting diverged histories), oldest
+   * first. Replaced, never modified, so a snapshot may keep the array.
    */
   epochs: readonly Epoch[] = [];
   access: AccessState = new AccessState();
   readonly authors: Authors = new Authors();
-  /** Where the times of this lineage begin: at its first command that has one. */
+  /**
+   * The revision and time of the first command that carried a wall-clock time since the cluster was
+   * created or restored.
+   */
   firstTimed: TimedRevision | null = null;
   #staged: {
     readonly writes: Steps;
@@ -64,12 +70,15 @@ export class KvState {
     return this.#staged !== null;
   }
 
-  /** Call before the writes of an entry. They have no user until {@link stampUser}. */
+  /**
+   * Sets the time to record with an entry's writes. Call it before the writes. They have no author
+   * until {@link stampUser} is called.
+   */
   stampTime(timeMs = 0): void {
     if (hasFeature(this, "stamps")) this.versions.stamp = packStamp(timeMs, NO_AUTHOR);
   }
 
-  /** Call before the writes of a client's change. */
+  /** Sets the author to record with a client's writes. Call it before the writes. */
   stampUser(rights: Rights | null): void {
     if (!hasFeature(this, "stamps")) return;
     const { versions } = this;
@@ -80,8 +89,9 @@ export class KvState {
   }
 
   /**
-   * Lets the writes of the next revision be made in parts. Readers do not see them, because they read
-   * at {@link revision}. There is no way back: the next change to the keys must be their {@link write}.
+   * Lets the writes of the next revision be made incrementally. Readers do not see them, because
+   * they read at {@link revision}. Staging cannot be undone: {@link write} must complete these
+   * writes before any other change to the keys.
    */
   stage(writes: Steps): void {
     const digestsBefore = { whole: this.digest(), current: this.digest("current") };
@@ -90,7 +100,7 @@ export class KvState {
     this.leases.shownKeys = new Map();
   }
 
-  /** Does about this much work of the staged writes. Returns whether any are left. */
+  /** Continues the staged writes for about `work` work units. Returns whether any are left. */
   advance(work: number): boolean {
     return this.#staged !== null && this.pace.run(this.#staged.writes, work).done !== true;
   }

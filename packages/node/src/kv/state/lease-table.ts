@@ -7,9 +7,12 @@ import { inOrder } from "../primitives/in-order.ts";
 import { leaseWords } from "../primitives/lease-id.ts";
 import type { StateHash } from "../primitives/state-hash.ts";
 
-const LEASE_MEMBER = 3;
+const LEASE_HASH_TAG = 3;
 
-/** Older nodes that forward a request recognize this refusal by its first words. */
+/**
+ * Do not change the start of this message: older nodes that forward a request recognize the error
+ * by it.
+ */
 export function tooManyLeases(maximum: number): string {
   return `the store already has the maximum of ${maximum} leases`;
 }
@@ -38,14 +41,17 @@ interface LiveLease extends OwnedLease {
  */
 export class LeaseTable {
   readonly #leases = new Map<LeaseId, LiveLease>();
-  /** By the set that {@link keysOf} returns. */
+  /** Cached results of {@link everyKey}, keyed by the set that {@link keysOf} returns. */
   readonly #checks = new WeakMap<ReadonlySet<number>, KeyChecks>();
   readonly #hash: StateHash;
-  readonly #member = new Float64Array(6);
-  readonly #memberWithoutOwner = this.#member.subarray(0, 5);
+  readonly #hashInput = new Float64Array(6);
+  readonly #hashInputWithoutOwner = this.#hashInput.subarray(0, 5);
   /** No lease expires before this time. Once it has passed, all leases are scanned. */
   #noneEndsBeforeMs = Infinity;
-  /** While writes are hidden: the keys that each lease had before they changed it. */
+  /**
+   * While a large write is partly applied and hidden from readers: the keys that each affected
+   * lease had before the write. Otherwise null.
+   */
   shownKeys: Map<LeaseId, ReadonlySet<number>> | null = null;
 
   /** @param hash Updated with every change to the leases. */
@@ -133,7 +139,7 @@ export class LeaseTable {
 
   add(lease: OwnedLease): void {
     this.#leases.set(lease.id, { ...lease, keys: new Set() });
-    this.#hash.add(this.#memberOf(lease));
+    this.#hash.add(this.#hashInputOf(lease));
     this.#noneEndsBeforeMs = Math.min(this.#noneEndsBeforeMs, lease.endsAtMs);
   }
 
@@ -141,9 +147,9 @@ export class LeaseTable {
   extend(id: LeaseId, endsAtMs: number): void {
     const lease = this.#leases.get(id);
     if (lease === undefined) return;
-    this.#hash.remove(this.#memberOf(lease));
+    this.#hash.remove(this.#hashInputOf(lease));
     lease.endsAtMs = endsAtMs;
-    this.#hash.add(this.#memberOf(lease));
+    this.#hash.add(this.#hashInputOf(lease));
   }
 
   remove(id: LeaseId): void {
@@ -151,7 +157,7 @@ export class LeaseTable {
     if (lease === undefined) return;
     this.#leases.delete(id);
     if (this.#leases.size === 0) this.#noneEndsBeforeMs = Infinity;
-    this.#hash.remove(this.#memberOf(lease));
+    this.#hash.remove(this.#hashInputOf(lease));
   }
 
   /** The expired leases, ordered by expiry time. */
@@ -178,11 +184,11 @@ export class LeaseTable {
     this.#leases.get(id)?.keys.delete(slot);
   }
 
-  /** A lease's member of the state hash. The array is reused by the next call. */
-  #memberOf({ id, owner, ttlMs, endsAtMs }: OwnedLease): Float64Array {
+  /** A lease's input to the state hash. The array is reused by the next call. */
+  #hashInputOf({ id, owner, ttlMs, endsAtMs }: OwnedLease): Float64Array {
     const { leaseHigh, leaseLow } = leaseWords(id);
-    this.#member.set([LEASE_MEMBER, leaseHigh, leaseLow, ttlMs, endsAtMs, owner]);
-    return owner === NO_OWNER ? this.#memberWithoutOwner : this.#member;
+    this.#hashInput.set([LEASE_HASH_TAG, leaseHigh, leaseLow, ttlMs, endsAtMs, owner]);
+    return owner === NO_OWNER ? this.#hashInputWithoutOwner : this.#hashInput;
   }
 }
 

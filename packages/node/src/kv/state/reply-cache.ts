@@ -2,22 +2,22 @@ import type { LogIndex } from "@quorate/wire";
 
 export const REPLY_MAX_BYTES: number = 1024 * 1024;
 export const REPLIES_MAX_BYTES: number = 16 * 1024 * 1024;
-/** A reply's array, its buffer and its place in the map. */
+/** The memory overhead of one reply: its typed array, its buffer and its map entry. */
 const OVERHEAD_BYTES = 512;
 
 /**
- * The application's replies that clients have not acknowledged, by the index of their commands.
+ * The application's replies that clients have not acknowledged, by the log index of their commands.
  *
- * Only the session decides whether a command is applied, so dropping a reply is always safe. For the
- * same reason the state hash leaves them out: two versions of an application may reply differently,
- * and offline tools have no application at all.
+ * Deduplication depends only on the session table, so dropping a reply is always safe. The state
+ * hash can therefore omit the replies, and must: two versions of an application may reply
+ * differently, and offline tools have no application at all.
  */
 export class ReplyCache {
   /** Oldest first. */
   readonly #replies = new Map<LogIndex, Uint8Array>();
   #sizeBytes = 0;
 
-  /** With overhead, so it is 0 only without replies. */
+  /** The cache's size, including overhead, so it is 0 only if the cache is empty. */
   get sizeBytes(): number {
     return this.#sizeBytes;
   }
@@ -31,7 +31,10 @@ export class ReplyCache {
     return [...this.#replies];
   }
 
-  /** The oldest replies make room: most belong to idle or dead clients, which will not retry. */
+  /**
+   * Evicts the oldest replies if the cache is full: most belong to idle or dead clients, which will
+   * not retry.
+   */
   add(index: LogIndex, reply: Uint8Array): void {
     if (reply.length > REPLY_MAX_BYTES || this.#replies.has(index)) return;
     this.#replies.set(index, reply);

@@ -27,16 +27,22 @@ const REFUSALS: readonly RequestErrorCode[] = [
   "permissionDenied",
 ];
 
-const SESSION_MEMBER = 1;
-const RESPONSE_MEMBER = 2;
-const OWNER_MEMBER = 4;
+const SESSION_HASH_TAG = 1;
+const RESPONSE_HASH_TAG = 2;
+const OWNER_HASH_TAG = 4;
 
-/** Up to this many sessions keep the 2 KiB that a full window needs, so that busy ones do not reallocate it. */
+/**
+ * While there are at most this many sessions, their response maps (2 KiB when full) are not shrunk,
+ * so that busy sessions do not keep reallocating them.
+ */
 const UNTRIMMED_SESSIONS = 1000;
 
 /** A client's session in the replicated state. */
 export interface Session {
-  /** Random from level 3 on. Below that, the index of the entry that opened the session. */
+  /**
+   * Random from store level (data format version) 3 on. Below that, the index of the entry that
+   * opened the session.
+   */
   readonly id: number;
   readonly owner: OwnerId;
   readonly ttlMs: number;
@@ -81,8 +87,8 @@ export class SessionTable {
    * is rarely read.
    */
   readonly #unhashed = new Set<LiveSession>();
-  readonly #sessionMember = new Float64Array(6);
-  readonly #responseMember = new Float64Array(8);
+  readonly #sessionHashInput = new Float64Array(6);
+  readonly #responseHashInput = new Float64Array(8);
   /** The most recently active session, which usually sends the next command too. */
   #latest: LiveSession | null = null;
   /** No session expires before this time. Once it has passed, all sessions are scanned. */
@@ -108,7 +114,7 @@ export class SessionTable {
   /** Adds the changed sessions to the hash. */
   updateHash(): void {
     for (const session of this.#unhashed) {
-      session.sums = this.#hash.sumsOf(this.#membersOf(session));
+      session.sums = this.#hash.sumsOf(this.#hashInputsOf(session));
       this.#hash.include(session.sums);
     }
     this.#unhashed.clear();
@@ -148,7 +154,10 @@ export class SessionTable {
     return this.#find(sessionId)?.responses.get(serial);
   }
 
-  /** Whether a change that is applied at this time would be carried out. */
+  /**
+   * Whether the session would accept this change at `clusterTimeMs`: the session is alive and not
+   * full, and the change is not a duplicate.
+   */
   admits({ sessionId, serial, ackedBelow }: SessionOperation, clusterTimeMs: number): boolean {
     const session = this.#find(sessionId);
     if (session === undefined || session.lastActiveMs + session.ttlMs < clusterTimeMs) return false;
@@ -288,36 +297,37 @@ export class SessionTable {
   }
 
   /**
-   * A session's members of the state hash: the session itself, then each response. The arrays are
+   * A session's inputs to the state hash: the session itself, then each response. The arrays are
    * reused.
    */
-  *#membersOf(session: Session): Generator<Float64Array> {
-    const member = this.#sessionMember;
-    member[0] = SESSION_MEMBER;
-    member[1] = session.id;
-    member[2] = session.ttlMs;
-    member[3] = session.ackedBelow;
-    member[4] = session.lastActiveIndex;
-    member[5] = session.lastActiveMs;
-    yield member;
-    if (session.owner !== NO_OWNER) yield Float64Array.of(OWNER_MEMBER, session.id, session.owner);
+  *#hashInputsOf(session: Session): Generator<Float64Array> {
+    const input = this.#sessionHashInput;
+    input[0] = SESSION_HASH_TAG;
+    input[1] = session.id;
+    input[2] = session.ttlMs;
+    input[3] = session.ackedBelow;
+    input[4] = session.lastActiveIndex;
+    input[5] = session.lastActiveMs;
+    yield input;
+    if (session.owner !== NO_OWNER)
+      yield Float64Array.of(OWNER_HASH_TAG, session.id, session.owner);
     for (const [serial, response] of session.responses.entries()) {
-      yield this.#responseMemberOf(session.id, serial, response);
+      yield this.#responseHashInputOf(session.id, serial, response);
     }
   }
 
-  #responseMemberOf(id: number, serial: number, response: ChangeResult): Float64Array {
+  #responseHashInputOf(id: number, serial: number, response: ChangeResult): Float64Array {
     const { kind, revision, detail, index, term } = responseFields(response);
-    const member = this.#responseMember;
-    member[0] = RESPONSE_MEMBER;
-    member[1] = id;
-    member[2] = serial;
-    member[3] = kind;
-    member[4] = revision;
-    member[5] = detail;
-    member[6] = index;
-    member[7] = term;
-    return member;
+    const input = this.#responseHashInput;
+    input[0] = RESPONSE_HASH_TAG;
+    input[1] = id;
+    input[2] = serial;
+    input[3] = kind;
+    input[4] = revision;
+    input[5] = detail;
+    input[6] = index;
+    input[7] = term;
+    return input;
   }
 }
 

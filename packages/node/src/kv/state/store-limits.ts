@@ -3,7 +3,10 @@ import type { OldVersions } from "../mvcc/version-store.ts";
 
 /** Limits on the size of the store and of its history. */
 export interface StoreLimits {
-  /** A leader rejects puts once keys and values reach this size. History makes way for them. */
+  /**
+   * The quota: a leader rejects puts once the current keys and values reach this size. Old versions
+   * are compacted to free space for them.
+   */
   readonly maxBytes: number;
   /** The store counts as at least this size times the number of its keys. Default: 0. */
   readonly keyMinBytes?: number;
@@ -13,7 +16,10 @@ export interface StoreLimits {
   readonly historyMs: number;
   /** History above this size is compacted early, overriding the two settings above. */
   readonly historyBytes: number;
-  /** The conditions, or operations of a branch, that this node allows a transaction. Default: 128. */
+  /**
+   * The most conditions, or operations in one branch, that this node allows in a transaction.
+   * Default: 128.
+   */
   readonly maxTxnOps?: number;
 }
 
@@ -22,7 +28,10 @@ interface Keys {
   readonly keyCount: number;
 }
 
-/** The size that counts against `limits.maxBytes`. History does not, because it makes way for writes. */
+/**
+ * The size that counts against `limits.maxBytes`. Old versions do not count, because they are
+ * compacted when writes need the space.
+ */
 export function chargedBytes(
   store: Keys,
   { keyMinBytes = 0 }: Pick<StoreLimits, "keyMinBytes">,
@@ -36,8 +45,8 @@ export function historyMemoryBytes(store: OldVersions): number {
 }
 
 /**
- * How far history may take the store beyond its quota until it is freed. A compaction needs a commit,
- * and a snapshot in progress delays the freeing.
+ * How many bytes old versions may temporarily use beyond the quota. Freeing them takes time: a
+ * compaction must be committed first, and a snapshot in progress delays the freeing.
  */
 export function overdraftBytes({ maxBytes }: Pick<StoreLimits, "maxBytes">): number {
   return Math.max(8 * 1024 * 1024, maxBytes / 4);
@@ -47,8 +56,9 @@ export function overdraftBytes({ maxBytes }: Pick<StoreLimits, "maxBytes">): num
 export const ASSURED_REPLIES = 4;
 
 /**
- * Leases and stored replies do not count towards the quota, but their numbers follow from it. A lease
- * takes 330 bytes of the heap and a reply 130, and the heap grows to four times its live size.
+ * The maximum numbers of leases and of extra stored replies. Neither counts towards the quota, but
+ * both limits are derived from it. A lease takes 330 bytes of the heap and a reply 130, and the
+ * heap grows to four times its live size.
  */
 export function allowancesOf({ maxBytes }: Pick<StoreLimits, "maxBytes">): {
   readonly leases: number;

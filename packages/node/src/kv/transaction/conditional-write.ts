@@ -1,7 +1,8 @@
 /*
- * "If this key is unchanged, put or delete it, else read it" is nearly every transaction of Kubernetes,
- * `update` and locks. It is too small to reach a limit on cost, and no step follows its write, so it needs
- * no plan, draft or pause. The result must be exactly that of a `TransactionRun`, which older members use.
+ * A fast path for "if this key is unchanged, put or delete it, else read it", which is nearly every
+ * transaction of Kubernetes, `update` and locks. Such a transaction is too small to reach a cost
+ * limit, and no step follows its write, so it needs no planning, write buffering or yielding. The
+ * result must be exactly that of the general `TransactionRun`, which older members use.
  */
 import type { Operation, OperationAnswer, PutOperation, Transaction } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
@@ -21,13 +22,19 @@ interface ConditionalWrite extends Transaction {
   readonly failure: readonly Step[];
 }
 
-/** At most one condition, and in each branch at most one step after a count. Each is on one key. */
+/**
+ * Whether the transaction has at most one condition, and in each branch at most one step,
+ * optionally preceded by a count-only read. Each must address a single key.
+ */
 export function isConditionalWrite(transaction: Transaction): transaction is ConditionalWrite {
   const { compare, success, failure } = transaction;
   return compare.length <= 1 && compare.every(isOneKey) && isShort(success) && isShort(failure);
 }
 
-/** The client counts a key before it puts it with a lease, to learn whether it is new. */
+/**
+ * A leading count-only read is allowed, because the client sends one before a put with a lease, to
+ * learn whether the key is new.
+ */
 function isShort(steps: readonly Operation[]): boolean {
   const first = steps[0];
   const hasCount = first?.kind === "range" && first.countOnly;

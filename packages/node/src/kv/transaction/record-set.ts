@@ -1,4 +1,7 @@
-/** A set of record numbers, 32 to an entry: a `Set` of a million takes 40 MB, and stalls when it grows. */
+/**
+ * A sparse bitset of record numbers, with 32 bits per map entry. A plain `Set` of a million numbers
+ * takes 40 MB, and blocks the event loop when it grows.
+ */
 export class RecordSet {
   readonly #words = new Map<number, number>();
 

@@ -12,7 +12,10 @@ import { NONE } from "../mvcc/version-table.ts";
 import { RecordSet } from "./record-set.ts";
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
-/** The work of noting a key to delete or finding its lease, and of indexing a put. */
+/**
+ * CPU costs, in work units (ports/work.ts): of marking a key as deleted or finding its lease, and
+ * of indexing a put.
+ */
 const DRAFTED_WORK = 4;
 const INDEXED_WORK = 30;
 
@@ -67,7 +70,10 @@ export class TransactionDraft implements SizedSource {
     this.#writes.push(put);
   }
 
-  /** Deletes the keys of a range, and shows each to `visitor`. If that stops it, do not commit. */
+  /**
+   * Deletes the keys of a range, and calls `visitor` for each. If `visitor` ends the scan early,
+   * the draft must not be committed.
+   */
   *delete(range: KeyRange, visitor: VersionVisitor): Steps {
     const before = this.#deletedCount;
     yield* this.visit(range, 0, (record) => {
@@ -142,7 +148,8 @@ export class TransactionDraft implements SizedSource {
     for (const write of this.#writes) {
       if (this.#pace.isDue) yield;
       if (!("operation" in write)) {
-        // With the writes so far, the store has the keys that the draft had at this step.
+        // Scan the range again. The earlier writes are in the store by now, so this finds the same
+        // keys as the draft did at this step.
         yield* this.#pace.visit(write, { revision, sub: Infinity }, (version) => {
           this.#state.delete(version, { revision, sub: sub++ });
           return true;
@@ -206,7 +213,10 @@ export class TransactionDraft implements SizedSource {
     return this.#index.slice(from, end);
   }
 
-  /** A delete reads first, so no put is indexed after a delete that follows it. */
+  /**
+   * Adds the new puts to the index. Every delete calls this through {@link visit}, so a put is
+   * always indexed before a later delete runs.
+   */
   *#updateIndex(): Steps {
     for (let at = this.#index.length; at < this.#puts.length; at++) {
       const record = NONE - 1 - at;
@@ -225,7 +235,10 @@ export class TransactionDraft implements SizedSource {
   }
 }
 
-/** Writes a put to the store, with the value or lease that it keeps. */
+/**
+ * Writes a put to the store. With `ignoreValue` or `ignoreLease`, the key keeps its current value
+ * or lease.
+ */
 export function commitPut(
   state: KvState,
   put: PutOperation,

@@ -1,8 +1,8 @@
 /*
- * How store level 2 decides that a transaction is too large. The estimate errs in both directions:
- * it misses the previous values of puts, and sorted and keys-only reads, and it charges every read
- * for everything the transaction writes. It must never change, because level 2 members and the logs
- * they wrote depend on exactly these decisions.
+ * How store level (data format version) 2 decides that a transaction is too large. The estimate can
+ * be too low: it ignores the previous values of puts, and sorted and keys-only reads. It can also
+ * be too high: it charges every read for everything the transaction writes. It must never change,
+ * because level 2 members and the logs they wrote depend on exactly these decisions.
  */
 import type { Operation } from "@quorate/wire";
 import type { Steps } from "../../ports/work.ts";

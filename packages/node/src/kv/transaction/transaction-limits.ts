@@ -4,15 +4,21 @@ import type { StoreRefusal } from "../commands/kv-result.ts";
 import { hasFeature, type StoreLevel } from "../primitives/features.ts";
 import { isLong } from "./transaction-size.ts";
 
-/** What a transaction may cost. That decides its result, so the limits of a store level never change. */
+/**
+ * Limits on the cost of a transaction. They affect its result, which must be equal on all members,
+ * so the limits of a store level (data format version) never change.
+ */
 export interface CostLimits {
-  /** The store's own limit. No member's `max-txn-ops` may decide what an entry does. */
+  /**
+   * The store's fixed limit on operations. A member's `max-txn-ops` setting must not affect how a
+   * log entry is applied.
+   */
   readonly operations: number;
   /** Whether the keys of conditions and deletes count as scanned, like those of reads. */
   readonly countsEveryScan: boolean;
   readonly deleted: number;
   readonly records: number;
-  /** MessagePack values of its reply. */
+  /** The maximum number of MessagePack values in the reply. */
   readonly values: number;
 }
 
@@ -55,7 +61,10 @@ export function limitsOf(
 export interface TransactionCost {
   /** Keys that it scans: see {@link CostLimits.countsEveryScan}. */
   keys: number;
-  /** Keys that its conditions and deletes scan otherwise, less those of {@link FREE_SCANS}. */
+  /**
+   * Keys scanned by conditions and deletes that are not counted in `keys`, minus the allowance of
+   * {@link FREE_SCANS}.
+   */
   rescanned: number;
   deleted: number;
   /** Records in its reply. */

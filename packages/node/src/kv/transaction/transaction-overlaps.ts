@@ -8,7 +8,10 @@ import { countWhile } from "../primitives/binary-search.ts";
 import { keyText } from "../primitives/compare-bytes.ts";
 import { endOf, isOneKey } from "../mvcc/key-range.ts";
 
-/** The keys from `start` up to `end`, and their places among the sorted keys of all puts. */
+/**
+ * The key range from `start` up to `end`. `from` and `to` are its bounds as indexes into the sorted
+ * keys of all puts.
+ */
 interface Write {
   readonly start: string;
   readonly end: string;
@@ -73,12 +76,16 @@ function createWrite(key: Uint8Array, end: Uint8Array | null): Write {
   return { start, end: end === null ? `${start}\0` : keyText(end), from: 0, to: 0 };
 }
 
-/** Unless it finds a conflict, it leaves all of the branch's writes in `earlier`. */
+/**
+ * Whether a put in the branch conflicts with an earlier write. If none does, all of the branch's
+ * writes have been added to `earlier` on return.
+ */
 function conflicts({ deletes, nested, puts }: Branch, earlier: Coverage): boolean {
   for (const write of deletes) earlier.add(write, 1);
   for (const [smaller, larger] of nested) {
     if (conflicts(smaller, earlier)) return true;
-    // The branches must not see each other. Hiding the smaller one hides a write at most log n times.
+    // Opposite branches cannot conflict, so remove one branch's writes while checking the other.
+    // Choosing the smaller branch means that each write is removed at most log n times.
     forEachWrite(smaller, (write) => earlier.add(write, -1));
     if (conflicts(larger, earlier)) return true;
     forEachWrite(smaller, (write) => earlier.add(write, 1));
@@ -96,7 +103,10 @@ function forEachWrite({ deletes, nested, puts }: Branch, visit: (write: Write) =
   for (const pair of nested) for (const branch of pair) forEachWrite(branch, visit);
 }
 
-/** Counts the writes that cover each place: a Fenwick tree of the differences between neighbours. */
+/**
+ * Counts the writes that cover each index of the sorted keys: a Fenwick tree of the differences
+ * between neighbours.
+ */
 class Coverage {
   readonly #sums: Int32Array;
 

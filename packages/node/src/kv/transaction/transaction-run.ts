@@ -40,21 +40,27 @@ interface Plan {
 /** A transaction that was applied. */
 export interface TransactionOutcome {
   readonly hasChanged: boolean;
-  /** Null if it would not fit into a frame. Only store level 2 applies such a transaction. */
+  /**
+   * Null if the reply would not fit into a frame. Only store level (data format version) 2 applies
+   * such a transaction.
+   */
   readonly answer: TransactionAnswer | null;
 }
 
-/** Where a run starts. */
+/** The revision and time at which a transaction is evaluated. */
 export interface RunStart {
   /** The store's revision before the transaction. */
   readonly revision: number;
-  /** The cluster time of its entry. */
+  /** The cluster time of the transaction's log entry. */
   readonly clusterTimeMs: number;
-  /** Whether it was applied before, and only its reply is to be rebuilt. */
+  /** Whether this is a retry of an applied transaction, so that only the reply is rebuilt. */
   readonly isRepeat: boolean;
 }
 
-/** The work of evaluating a condition or an operation, apart from the keys that it visits. */
+/**
+ * The CPU cost, in work units (ports/work.ts), of evaluating a condition or an operation, excluding
+ * the keys that it visits.
+ */
 const STEP_WORK = 20;
 
 export const LEASE_IS_FULL: StoreRefusal = {
@@ -128,7 +134,8 @@ export class TransactionRun {
     const invalid = isRepeat ? null : checkTransaction(transaction, this.#limits.operations);
     if (invalid !== null) return invalid;
     const plan = yield* this.#plan(transaction);
-    // The conditions were cut short, so the plan may have the wrong branches.
+    // If the conditions stopped at the scan limit, the plan may have the wrong branches, so refuse
+    // now.
     const scanRefusal = this.#hasRescannedTooMuch ? checkCost(this.#cost, this.#limits) : null;
     if (scanRefusal !== null) return scanRefusal;
     const steps = flattenPlan(plan);
@@ -284,7 +291,8 @@ export class TransactionRun {
       yield* draft.delete(step, (record) => {
         cost.deleted += 1;
         if (step.prevKv) found.push(record);
-        // Stop once the refusal is certain. Level 2 has made its decision already.
+        // Stop once the refusal is certain. At store level 2 the estimate has already accepted the
+        // transaction, so the delete must finish.
         const isWithin = cost.deleted <= limits.deleted && found.length <= limits.records;
         return isWithin || !this.#hasExactLimits;
       });
@@ -318,8 +326,9 @@ export class TransactionRun {
 }
 
 /**
- * The number of keys at the store's revision. At an earlier one, which only a repeat has, it is an upper
- * bound, so a repeat may scan what the original did. It does not depend on how much history is freed.
+ * The number of keys at `revision`: exact for the current revision, and an upper bound for an
+ * earlier one. Only a retry reads an earlier revision, and the bound lets it scan as much as the
+ * original did. The result does not depend on how much history has been freed.
  */
 function maxKeyCountAt({ versions, revision: newest }: KvState, revision: number): number {
   const { keyCount, changes } = versions;

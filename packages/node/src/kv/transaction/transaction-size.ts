@@ -3,7 +3,10 @@ import { LIMITS } from "@quorate/wire";
 
 const VALUES = { txn: 5, compare: 6, put: 8, range: 14, deleteRange: 5 };
 
-/** The MessagePack values that a transaction takes in the log, and on its way to the leader. */
+/**
+ * The number of MessagePack values in a transaction as it is encoded in the log, or when forwarded
+ * to the leader.
+ */
 export function valuesIn({ compare, success, failure }: Transaction): number {
   let count = VALUES.txn + VALUES.compare * compare.length;
   for (const step of success) count += step.kind === "txn" ? valuesIn(step) : VALUES[step.kind];
@@ -23,7 +26,7 @@ function longestIn(operations: readonly Operation[]): number {
   return length;
 }
 
-/** Whether it needs a raised `max-txn-ops`. */
+/** Whether the transaction exceeds the default `max-txn-ops`. */
 export function isLong(transaction: Transaction): boolean {
   return lengthOf(transaction) > LIMITS.transactionOperations.value;
 }
@@ -32,7 +35,7 @@ export function isLong(transaction: Transaction): boolean {
 export interface PossibleWrites {
   puts: number;
   deletes: number;
-  /** Of the keys and values together. */
+  /** The total size of the puts' keys and values. */
   putBytes: number;
   largestValueBytes: number;
 }

@@ -3,8 +3,9 @@ import { commitByCounting, withoutJoint } from "../../model/stepped/missing-rule
 import { TracedCore } from "../../trace/traced-core.ts";
 
 /**
- * Traced cores that each lack one rule. The lab's simulated scenes are recorded and replayed with
- * the same one, because a correct core would decide differently.
+ * Traced Raft cores that each deliberately omit one safety rule, for teaching. A simulated scenario
+ * must be replayed with the same flawed core that recorded it, because a correct core would decide
+ * differently.
  */
 export const FLAWED_CORES: Readonly<Record<"commit" | "joint", typeof TracedCore>> = {
   commit: class extends TracedCore {

@@ -1,6 +1,9 @@
 import type { DescribedEntry, NodeId } from "@quorate/wire";
 
-/** What happened next in a simulated scene: a fault, or the new rows of each node's trace. */
+/**
+ * One playback event of a simulated scenario: an injected fault, or the new rows of each node's
+ * trace.
+ */
 export type SimulatedCue =
   | { readonly kind: "crash"; readonly id: NodeId }
   | { readonly kind: "partition"; readonly side: readonly NodeId[] }

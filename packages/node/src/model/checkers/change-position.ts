@@ -29,7 +29,10 @@ export function indexAt(position: number): LogIndex {
   return Math.floor(position);
 }
 
-/** Only the batch carries times, and they hold from its first change on: a lease may have expired by then. */
+/**
+ * Copies a batch's timestamps to one of its changes, which has none of its own. They apply even to
+ * the first change, because a lease may have expired by the batch's time.
+ */
 export function withTimesOf(batch: CommandEnvelope, change: ListedChange): ListedChange {
   const { clusterTimeMs, proposedAtMs } = batch;
   return { ...change, clusterTimeMs, ...(proposedAtMs === undefined ? {} : { proposedAtMs }) };

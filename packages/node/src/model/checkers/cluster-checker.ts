@@ -52,7 +52,7 @@ interface ObservedProcess {
   readonly configurations: ConfigurationMirror;
   view: RaftView;
   lastApplied: LogIndex;
-  /** An operator requested a membership change in this turn. */
+  /** An operator requested a membership change in this event loop iteration. */
   isChangeRequested: boolean;
   /** The term in which it last sent TimeoutNow. */
   transferTerm: Term | null;
@@ -61,15 +61,19 @@ interface ObservedProcess {
 }
 
 export interface LineageOptions {
-  /** The entry that the log of a restored lineage begins after. Default: 0. */
+  /**
+   * For a cluster that was restored from a backup: the index after which its log begins. Default:
+   * 0.
+   */
   readonly startIndex?: LogIndex;
   /** False leaves `history` empty, for commands that its model does not know. Default: true. */
   readonly checksStore?: boolean;
 }
 
 /**
- * Observes the memory, disk and messages of every node of one lineage, and checks all invariants
- * after every event. The cost of a check is proportional to what changed.
+ * Observes the memory, disk and messages of every node of one lineage (one line of history; a
+ * restore or a disk rollback starts another), and checks all invariants after every event. The cost
+ * of a check is proportional to what changed.
  */
 export class ClusterChecker {
   readonly history: History = new History(() => this.#coverage.add("clientRetries"));
@@ -111,8 +115,9 @@ export class ClusterChecker {
   }
 
   /**
-   * The checker of a lineage that goes on from `disks`, some of which are older copies. It shares only
-   * the entries that they know to be committed, and takes over the processes that run on them.
+   * Creates the checker for a new lineage that continues from `disks`, some of which were rolled
+   * back to older copies. The new checker inherits only the entries that those disks' nodes know to
+   * be committed, and takes over the processes that run on them.
    */
   fork(disks: ReadonlyMap<NodeId, SimDisk>): ClusterChecker {
     const processes = [...this.#processes.values()].filter(

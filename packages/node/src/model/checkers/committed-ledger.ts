@@ -17,7 +17,7 @@ interface CommittedEntry {
  * equal states. It outlives every process.
  */
 export class CommittedLedger {
-  /** The entry that the log begins after: 0, unless the lineage was restored from a backup. */
+  /** The index after which the log begins: 0, unless the cluster was restored from a backup. */
   readonly startIndex: LogIndex;
   #startStateHash: string | null = null;
   readonly #entries: CommittedEntry[] = [];

@@ -28,21 +28,25 @@ export class ConfigurationMirror {
     return added;
   }
 
-  /** The last one above `beforeFirst`, or null. */
+  /** The last configuration with an index above `beforeFirst`, or null. */
   lastAfter(beforeFirst: LogIndex): IndexedConfiguration | null {
     const last = this.#configurations.at(-1);
     return last === undefined || last.index <= beforeFirst ? null : last;
   }
 
-  /** The last one above `beforeFirst` and below entry `index`, or null: none in this log. */
+  /**
+   * The last configuration with an index above `beforeFirst` and below `index`, or null if this log
+   * has none.
+   */
   between(beforeFirst: LogIndex, index: LogIndex): IndexedConfiguration | null {
     const last = this.#configurations.findLast((indexed) => indexed.index < index) ?? null;
     return last === null || last.index <= beforeFirst ? null : last;
   }
 
   /**
-   * The index at which `id` began to catch up. It must be staging in the last configuration below
-   * `index`. Null if it already was in `base`, the configuration at the start of this log.
+   * The index of the configuration that staged `id` (made it a learner that is promoted once it
+   * catches up). `id` must be staged in the last configuration below `index`. Null if it was
+   * already staged in `base`, the configuration at the start of this log.
    */
   stagedAt(id: NodeId, index: LogIndex, base: IndexedConfiguration): LogIndex | null {
     let first: LogIndex | null = null;

@@ -94,8 +94,8 @@ export function checkNames(index: LogIndex, before: Configuration, after: Config
 }
 
 /**
- * A cluster's origin never changes. A server that lost it could mistake another cluster's data for
- * its own.
+ * A cluster's origin (the unique id of its history) never changes. A server that lost the origin
+ * could mistake another cluster's data for its own.
  */
 export function checkOrigin(index: LogIndex, before: Configuration, after: Configuration): void {
   requireInvariant(

@@ -1,6 +1,6 @@
 /**
- * Events that a simulation counts. A campaign (a run of many seeds) in which one never occurred
- * proves little.
+ * Coverage marks: events that a simulation counts. A campaign (a run of many seeds) should reach
+ * each of them, or it has not tested that case.
  */
 export const COVERAGE_MARKS = [
   "elections",
@@ -136,7 +136,7 @@ export const COVERAGE_MARKS = [
   "locksTaken",
 ] as const;
 
-/** The marks that a campaign with applications must reach instead. */
+/** The marks that a campaign with applications must reach, instead of {@link COVERAGE_MARKS}. */
 export const APPLICATION_MARKS = [
   "applicationRuns",
   "locksLost",
@@ -154,7 +154,7 @@ export const APPLICATION_MARKS = [
   "registrationsLost",
 ] as const;
 
-/** The marks that a campaign with permissions must reach instead. */
+/** The marks that a campaign with permissions must reach, instead of {@link COVERAGE_MARKS}. */
 export const PERMISSION_MARKS = [
   "permissionRuns",
   "accessChanges",
@@ -164,7 +164,10 @@ export const PERMISSION_MARKS = [
   "watchesRevoked",
 ] as const;
 
-/** The marks that a campaign with clients of etcd's API must reach instead. */
+/**
+ * The marks that a campaign with clients of etcd's API must reach, instead of
+ * {@link COVERAGE_MARKS}.
+ */
 export const ETCD_MARKS = [
   "etcdRuns",
   "etcdWritesAcknowledged",

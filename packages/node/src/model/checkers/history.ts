@@ -62,7 +62,10 @@ export class History {
    * first sent (0: none).
    */
   readonly #unique = new Map<string, LogIndex>();
-  /** Changes of which a copy arrived after its session had ended, with the newest such session. */
+  /**
+   * Changes that were committed, as an original or a retry, after their session had ended. Each
+   * maps to the index that opened the newest such session.
+   */
   readonly #late = new Map<string, LogIndex>();
   readonly #onRepeated: () => void;
   #floor: LogIndex = 0;

@@ -3,7 +3,7 @@ import type { RaftView } from "../../raft/index.ts";
 import { hasQuorum } from "../../raft/index.ts";
 import { requireInvariant } from "./invariant-violation.ts";
 
-/** A confirmation round of a leader. */
+/** A leader's round of heartbeats, which confirms its leadership once a quorum has replied. */
 interface Round {
   readonly term: Term;
   readonly round: number;

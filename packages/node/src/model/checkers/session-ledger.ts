@@ -68,7 +68,8 @@ export class SessionLedger {
         return verdict.kind === "first";
       }
       case "application":
-        // It keeps its session alive. The simulated application checks the rest.
+        // An application command renews its session. Its deduplication is checked by the simulated
+        // application, not here.
         if (command.session !== null) this.#classify({ index, term }, command.session);
         return false;
       case "changes":
@@ -110,7 +111,10 @@ export class SessionLedger {
     );
   }
 
-  /** Index of the entry that opened a session. Below store level 3, that is the id itself. */
+  /**
+   * Index of the entry that opened a session. Below store level (data format version) 3, that is
+   * the session id itself.
+   */
   openedAt(sessionId: number): LogIndex {
     return this.#openedAt.get(sessionId) ?? sessionId;
   }
@@ -153,7 +157,10 @@ export class SessionLedger {
   }
 }
 
-/** For a refusal, a session retains only the code. */
+/**
+ * Whether two results are equal. Refusals are compared by code only, because a session retains
+ * nothing else of them.
+ */
 function isSame(one: KvResult, other: KvResult | undefined): boolean {
   if (one.kind === "refusal" && other?.kind === "refusal") {
     return one.refusal.code === other.refusal.code;

@@ -120,7 +120,10 @@ export class StoreChecker {
     this.#sampleHistory(node, machine);
   }
 
-  /** Only at some revisions, because it costs as much as the other checks together. */
+  /**
+   * Checks the history listing at every fourth revision only, because this costs as much as the
+   * other checks together.
+   */
   #sampleHistory(node: NodeId, machine: KvStateMachine): void {
     const { revision } = machine;
     if (revision % 4 > 0) return;
@@ -194,7 +197,10 @@ export class StoreChecker {
     );
   }
 
-  /** A node loads few of its snapshots, so one is tried at every compaction point. */
+  /**
+   * Saves the store to a snapshot, loads it and checks the copy. Nodes rarely load their own
+   * snapshots, so this runs at every compaction point.
+   */
   #checkSnapshot(node: NodeId, index: LogIndex, machine: KvStateMachine): void {
     const copy = new KvStateMachine();
     restoreInto(copy, readAll(machine.storeView(), CHUNK_BYTES), CHUNK_BYTES);

@@ -39,7 +39,8 @@ export class SimDisk {
   #voteFloor: EntryId | null = null;
   #hasLostEntries = false;
   /**
-   * Hashes of entries lost to damage. They still count for elections until the vote floor is met.
+   * Hashes of entries lost to damage. The node still votes as if it had these entries, until its
+   * log reaches its former end (the vote floor) again.
    */
   readonly #damaged = new Map<LogIndex, number>();
 
@@ -172,7 +173,10 @@ export class SimDisk {
     this.#hasLostEntries = true;
   }
 
-  /** Makes a new disk that of a restored node, whose log begins after the snapshot at `end`. */
+  /**
+   * Initializes an empty disk as that of a node restored from a backup: its log begins after a
+   * snapshot at the given index and term.
+   */
   static beginAfter(disk: SimDisk, { index, term }: EntryId): void {
     const point = { lastIncludedIndex: index, lastIncludedTerm: term, configurationIndex: index };
     disk.#snapshot = { ...disk.#snapshot, ...point };

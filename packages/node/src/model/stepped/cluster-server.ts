@@ -109,7 +109,7 @@ export class ClusterServer {
     this.#process = this.#begin();
   }
 
-  /** If the server is down, this is its last core. */
+  /** The server's Raft core. If the server is down, this is the core of its last process. */
   get core(): RaftCore {
     return this.#process.core;
   }

@@ -8,7 +8,10 @@ export const CODEC: ConfigurationCodec = {
   decode: decodeConfiguration,
 };
 
-/** Small numbers: the shortest election timeout is ten ticks, which a random value of 0 selects. */
+/**
+ * Small tick counts for tests. The shortest election timeout is ten ticks, and a random value of 0
+ * selects it.
+ */
 export const TICKS = { heartbeatTicks: 2, electionTicks: 10 } as const;
 
 /** The target of a membership change. Omitted lists are empty. */

@@ -1,5 +1,6 @@
 /*
- * Cores that each lack one safeguard, so that the lab can show its purpose. No daemon loads them.
+ * Raft cores that each deliberately omit one safeguard, so that the teaching scenarios can show why
+ * it is needed. No daemon loads them.
  */
 import type { NodeId, RaftMessage } from "@quorate/wire";
 import { type ConfigurationCodec, type Output, quorumReached, RaftCore } from "../../raft/index.ts";

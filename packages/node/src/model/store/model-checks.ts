@@ -6,7 +6,7 @@ import { isIn, textOf } from "./model-store.ts";
 
 const OPERATIONS_MAX = 128;
 const DEPTH_MAX = 128;
-/** From store level 7 on. */
+/** The limit on operations from store level (data format version) 7 on. */
 export const LONG_OPERATIONS_MAX = 10_000;
 const KEY_MAX_BYTES = 4096;
 
@@ -55,7 +55,10 @@ interface Changes {
   readonly deletes: readonly KeyRange[];
 }
 
-/** Null: a key is put twice, or put and deleted. */
+/**
+ * The keys that `steps` may put and the ranges that they may delete. Null if a key is put twice, or
+ * put and deleted.
+ */
 function changesOf(steps: readonly Operation[]): Changes | null {
   const puts = new Set<ByteText>();
   const deletes: KeyRange[] = steps.filter((step) => step.kind === "deleteRange");

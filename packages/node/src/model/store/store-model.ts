@@ -70,7 +70,10 @@ export class StoreModel {
     return this.#clusterTimeMs;
   }
 
-  /** Stores retain all changes from this revision on. 0.1 does not record deletions. */
+  /**
+   * Real stores have a complete history only from this revision on, the first after the upgrade
+   * from the format of release 0.1, which does not record deletions.
+   */
   get retainedFrom(): number {
     return this.#retainedFrom;
   }
@@ -143,7 +146,8 @@ export class StoreModel {
       command === null || command.kind === "invalid"
         ? null
         : this.#command(entry, command, takesEffect);
-    // At level 1, as in 0.1, the store keeps only the latest values.
+    // At store level (data format version) 1, as in release 0.1, the store keeps only the latest
+    // values.
     if (this.#level === 1 && this.revision > revision) this.#compactRevision = this.revision;
     const { revision: newest } = this.#store;
     this.#points.set(entry.index, {

@@ -35,7 +35,7 @@ export class AccessControl {
   readonly #listeners = new Set<() => void>();
   #lastNotified: AccessState;
   #configuration: Configuration | null = null;
-  /** The catch-ups of this event loop iteration, which share one read index. */
+  /** The callbacks of this event loop iteration's `catchUp` calls, which share one read index. */
   #batch: ((isCaughtUp: boolean) => void)[] = [];
 
   constructor(node: ServiceDependencies) {
@@ -69,7 +69,10 @@ export class AccessControl {
       : { ...direct, principal: principalOf(identity) };
   }
 
-  /** Calls `done` once, asynchronously. It catches up first, so that a new password works at once. */
+  /**
+   * Checks a password, and calls `done` once, asynchronously. The node first catches up with the
+   * leader, so that a new password works at once.
+   */
   logIn(
     request: AuthenticateRequest,
     anonymous: Caller,
@@ -94,7 +97,8 @@ export class AccessControl {
   /** Whether entries that this node has not applied yet could overturn `refusal`. */
   mayBeOutdated({ code }: Refusal, { principal, node }: Caller): boolean {
     if (code === "invalid" || code === "tooLarge") return false;
-    // Only `disableAuth` helps an anonymous caller.
+    // For an anonymous caller, only a `disableAuth` entry could overturn the refusal, and the
+    // setting `secure` rules that out.
     return principal !== null || node !== null || !this.#node.security.isSecure;
   }
 
@@ -119,7 +123,10 @@ export class AccessControl {
     });
   }
 
-  /** Reports a refusal, and returns what to tell the caller. `isUnconfirmed`: catching up has failed. */
+  /**
+   * Audits a refusal, and returns the error for the caller. `isUnconfirmed` means that this node
+   * failed to catch up, so its view of the caller's rights may be stale.
+   */
   deny(
     type: ClientRequest["type"],
     caller: Caller,
@@ -160,7 +167,10 @@ export class AccessControl {
     for (const listener of this.#listeners) listener();
   }
 
-  /** Call after each step of the core. A removed member can no longer vouch for a caller. */
+  /**
+   * Call after each step of the core. A membership change may revoke rights, because a removed
+   * member may no longer forward requests on a caller's behalf.
+   */
   observe(configuration: Configuration): void {
     if (configuration === this.#configuration) return;
     this.#configuration = configuration;

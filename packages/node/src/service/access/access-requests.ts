@@ -67,7 +67,8 @@ export class AccessRequests {
     done: Done,
   ): Refusal | null {
     const { proposer, store, wallMs } = this.#node;
-    // The first revocation removes the record, and the second lists the serial as revoked.
+    // A certificate that may be valid without being registered in the store is revoked twice: the
+    // first revocation removes its registration, and the second lists its serial as revoked.
     const changes = requested.flatMap((one): AccessChange[] =>
       one.kind === "revokeCertificate" && store.access.mayNeedNoRecord(one.user, one.serial)
         ? [one, one]

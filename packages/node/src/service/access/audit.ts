@@ -14,8 +14,8 @@ import { traitsOf } from "../request-traits.ts";
 const ADMINISTRATIVE: ReadonlySet<Permission> = new Set(["operate", "faults", "root", "node"]);
 
 /**
- * Writes audit events (docs/reference/protocol.md, "Audit events"). Each kind has its own rate limit, so a
- * flood of one hides no other. Changes are never left out.
+ * Writes audit events (docs/reference/protocol.md, "Audit events"). Each kind has its own rate
+ * limit, so a flood of one kind hides no other. Events that report changes are never rate-limited.
  */
 export class Audit {
   readonly #telemetry: Telemetry;
@@ -118,7 +118,7 @@ export class Audit {
     });
   }
 
-  /** Emits the counts that are pending. */
+  /** Emits the pending counts of rate-limited events. */
   stop(): void {
     for (const events of Object.values(this.#coalescers)) events.stop();
   }
@@ -133,7 +133,10 @@ function detailsOf({ principal, node, address, via }: Caller): EventDraft["detai
   return { by: node === null ? subjectOf(principal) : `node/${node}`, address, via };
 }
 
-/** Without the port, so that a client that reconnects is still counted as the same. */
+/**
+ * Describes the caller without its port, so that a client that reconnects still counts as the same
+ * caller.
+ */
 function callerText({ principal, node, address, via }: Caller): string {
   const who = node === null ? principalText(principal) : `node ${node}`;
   return `${who} at ${hostOf(address)}${via === null ? "" : ` through ${via}`}`;

@@ -1,6 +1,6 @@
 import type { Clock } from "../../ports/clock.ts";
 
-/** A source may fail this many logins at once, and then one in each interval. */
+/** A source address may fail this many logins in a burst, and then one in each interval. */
 export const FAILURES_BURST = 10;
 export const FAILURE_INTERVAL_MS = 1000;
 /** Beyond this many sources, the one that failed longest ago is forgotten. */

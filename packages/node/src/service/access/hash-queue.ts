@@ -12,9 +12,10 @@ export interface HashJob {
 }
 
 /**
- * Runs one password hash at a time, so that logins use at most one core and leave the other threads
- * of the pool to snapshots and name lookups. Sources take turns, and a full queue drops the newest job of the
- * source that has the most: a flood delays another source by one hash at a time.
+ * Runs one password hash at a time, so that logins use at most one core and leave libuv's other
+ * threads to snapshots and name lookups. Source addresses are served round-robin, and a full queue
+ * drops the newest job of the source with the most jobs. So a flood from one source delays another
+ * by only one hash at a time.
  */
 export class HashQueue {
   readonly #waiting: FairQueue<HashJob>;

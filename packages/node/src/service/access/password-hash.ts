@@ -12,7 +12,10 @@ const COST: Cost = { memoryKiB: 19 * 1024, passes: 2, parallelism: 1 };
 const SALT_BYTES = 16;
 const TAG_BYTES = 32;
 
-/** The PHC string format. The lengths of the numbers bound what a stored hash can cost. */
+/**
+ * The PHC string format. Limiting the digits of each parameter bounds the cost of verifying a
+ * stored hash.
+ */
 const FORMAT = /^\$argon2id\$v=19\$m=(\d{2,6}),t=([1-9]),p=([1-9])\$([\w+/]{22})\$([\w+/]{43})$/u;
 
 /** Checked in place of a missing hash, so that the time taken does not show which users exist. */

@@ -8,7 +8,10 @@ import { HashQueue } from "./hash-queue.ts";
 import { hashPassword, verifyPassword, checkArgon2Support } from "./password-hash.ts";
 import { sourceKey } from "./source-key.ts";
 
-/** The same for an unknown user, so that it does not show which users exist. */
+/**
+ * An unknown user gets the same error as a wrong password, so that the error does not show which
+ * users exist.
+ */
 const BAD_CREDENTIALS: Refusal = {
   code: "unauthenticated",
   message: "the user name or password is wrong",
@@ -52,7 +55,8 @@ export class Passwords {
       return;
     }
     const verify = async (): Promise<Principal | Refusal> => {
-      // Logins that were queued together are all within the budget until the first have failed.
+      // Check the failure limit again: logins that were queued together all passed it before any of
+      // them had failed.
       if (this.#failures.isExhausted(source)) return TOO_MANY_FAILURES;
       const stored = this.#store.access.passwordOf(user);
       const isRight = await verifyPassword(password, stored?.hash ?? null);
@@ -124,7 +128,7 @@ export class Passwords {
   }
 }
 
-/** Without the library's message, which may quote its arguments. */
+/** Omits the crypto library's error message, which may quote the password. */
 const HASH_FAILED: Refusal = {
   code: "overloaded",
   message: "this node could not hash the password, probably for lack of memory; use another node",

@@ -20,7 +20,10 @@ export class PermissionCheck {
     this.#hold = hold;
   }
 
-  /** Returns null to allow the request. After `wait`, ask again once the hold has ended. */
+  /**
+   * Authorizes the request. Returns null to allow it, a refusal, or `wait` while the node catches
+   * up. After `wait`, call again once the wait has ended.
+   */
   judge(request: ClientRequest, caller: Caller): Refusal | "wait" | null {
     const refusal = this.#access.policy.judge(request, caller);
     if (refusal === null || this.#isCaughtUp !== null) return refusal;
@@ -29,7 +32,7 @@ export class PermissionCheck {
     return "wait";
   }
 
-  /** Audits a refusal by {@link authorize}, and returns the error for the caller. */
+  /** Audits a refusal from {@link judge}, and returns the error for the caller. */
   deny(type: ClientRequest["type"], caller: Caller, refusal: Refusal): Refusal {
     return this.#access.deny(type, caller, refusal, this.#isCaughtUp === false);
   }

@@ -30,7 +30,7 @@ function requiresTls(request: ClientRequest): boolean {
   );
 }
 
-/** The roles that have each permission, besides `root`. The first is the one to suggest. */
+/** The roles that have each permission, besides `root`. Error messages suggest the first role. */
 const ROLES: Readonly<Record<RolePermission, readonly BuiltInRole[]>> = {
   monitor: ["monitor", "operator", "faults"],
   operate: ["operator"],
@@ -56,7 +56,7 @@ export const PASSWORD_NEEDS_TLS: Refusal = {
  * are checked again when they are applied, and reads when the store is read.
  */
 export class Policy {
-  /** What the node knew to be committed when it started. */
+  /** The commit index that the node recovered at startup. Entries up to it are replayed. */
   readonly replayedUpTo: LogIndex;
   readonly #node: ServiceDependencies;
   #appliedTerm = 0;
@@ -74,7 +74,7 @@ export class Policy {
     return this.#node.security.isAuthEnabled;
   }
 
-  /** Returns null to allow the request. */
+  /** Authorizes the request. Returns null to allow it, or the refusal. */
   judge(request: ClientRequest, caller: Caller): Refusal | null {
     if (!caller.isEncrypted && carriesPassword(request)) return PASSWORD_NEEDS_TLS;
     if (!caller.isEncrypted && requiresTls(request)) return LOCKS_ITSELF_OUT;
@@ -106,8 +106,9 @@ export class Policy {
   ): Refusal | null {
     const { lastApplied, live } = this.#node.driver;
     if (caller.principal?.kind === "user" && lastApplied < this.replayedUpTo) return REPLAYING;
-    // A new leader may not have applied all that earlier leaders acknowledged. And a certificate's
-    // issue time, which matters after a restore, is not checked again when a command is applied.
+    // A new leader may not have applied all that earlier leaders acknowledged. So it refuses
+    // callers whose rights depend on their certificate's issue time (which matters after a
+    // restore): that time is not checked again when a command is applied.
     const isNewLeader = live.role === "leader" && this.#appliedTerm < live.currentTerm;
     if (isNewLeader && issueTimeIn(caller.principal) !== undefined) return { code: "notReady" };
     const rights = this.rightsOf(caller);

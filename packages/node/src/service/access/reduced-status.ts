@@ -8,7 +8,7 @@ import type { NodeStatus, SecurityStatus } from "@quorate/wire";
 export function reducedStatus(status: NodeStatus): NodeStatus {
   const { clusterId, nodeId, incarnation, bootId, softwareVersion, address, retired } = status;
   const { role, currentTerm, leaderId, members, configurationIndex, storageState } = status;
-  // Every read returns the revision and the applied index too.
+  // These are no secret: every read returns the revision and the applied index too.
   const { revision, lastApplied, electionTimeoutMs, heartbeatIntervalMs, messageDelayMs } = status;
   return {
     ...HIDDEN,
@@ -26,7 +26,7 @@ export function reducedStatus(status: NodeStatus): NodeStatus {
     currentTerm,
     leaderId,
     members,
-    // The hello shows these too.
+    // These are no secret: the connection handshake shows them too.
     origin: status.origin ?? null,
     replaces: status.replaces ?? [],
     configurationIndex,

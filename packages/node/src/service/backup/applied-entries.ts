@@ -22,11 +22,15 @@ import type { RaftView } from "../../raft/index.ts";
 import type { Refusal } from "../refusal.ts";
 
 /**
- * A reply ends with the entry that reaches this size. A reader has one request in flight, and must
- * keep up with a connection's large puts, of which a node accepts as much at a time.
+ * A reply ends with the entry that brings it to this size. A reader has only one request in flight,
+ * so to keep up with large puts it needs as many bytes per reply as a node accepts from one
+ * connection at a time.
  */
 const REPLY_BYTES = 4 * 1024 * 1024;
-/** Counted for each entry besides its data, which also bounds the number of small ones. */
+/**
+ * The overhead counted for each entry besides its data. It also bounds the number of small entries
+ * in a reply.
+ */
 const ENTRY_BYTES = 128;
 
 export interface EntrySource {
@@ -39,8 +43,9 @@ export interface EntrySource {
 }
 
 /**
- * Whether the reply would consist of entries, and leave some for the next. It then claims nothing
- * about the end of the log, and needs no read barrier, which would keep a reader from catching up.
+ * Whether more applied entries follow `after` than fit in one reply. Such a reply claims nothing
+ * about the end of the log, so it can skip the read barrier, whose delay would keep the reader from
+ * catching up.
  */
 export function hasBacklog(source: EntrySource, { after }: ReadEntriesRequest): boolean {
   const { driver } = source;
@@ -49,7 +54,10 @@ export function hasBacklog(source: EntrySource, { after }: ReadEntriesRequest): 
   return last !== undefined && last.index < driver.lastApplied;
 }
 
-/** Serves ReadEntries. Without a backlog it needs a read barrier, or a node that is behind would report a fork. */
+/**
+ * Serves ReadEntries. Unless {@link hasBacklog} is true, call it after a read barrier, or a lagging
+ * node would wrongly report that the reader's log has diverged from its own.
+ */
 export function readAppliedEntries(
   source: EntrySource,
   { requestId, after }: ReadEntriesRequest,
@@ -82,8 +90,9 @@ export function readAppliedEntries(
 }
 
 /**
- * Versions 0.3 and 0.4 replay an archive past an upgrade that they do not know. They would skip guarded
- * writes, and could restore a wrong state without noticing.
+ * Re-encodes guarded (conditional) writes in the form that older releases know. Versions 0.3 and
+ * 0.4 keep replaying an archive after an upgrade entry that they do not know. They would skip
+ * guarded writes, and could restore a wrong state without noticing.
  */
 function forArchive(entry: LogEntry): LogEntry {
   const data = entry.kind === "command" ? withoutGuardedWrites(entry.data) : entry.data;
@@ -102,7 +111,10 @@ function summarize(
   };
 }
 
-/** A restore renews every lease, and drops sessions and old revisions, so it would not miss these. */
+/**
+ * Whether losing the entry would not affect a restore, which renews every lease and drops sessions
+ * and old revisions anyway.
+ */
 function isRoutine({ kind, data }: LogEntry): boolean {
   if (kind !== "command") return false;
   const command = decodeCommand(data).kind;
@@ -138,7 +150,10 @@ function isFork({ driver, store }: EntrySource, after: LineagePosition): boolean
   );
 }
 
-/** Whether the position's epoch is not in this lineage, or went further than it did here. */
+/**
+ * Whether the position's epoch (leadership period) is missing from this store's `epochs`, or
+ * reached a higher revision than it did here.
+ */
 function divergesFromEpochs(position: LineagePosition, epochs: readonly Epoch[]): boolean {
   const { epochNumber, epochId, revision } = position;
   const at = epochNumber - (epochs[0]?.number ?? 1);

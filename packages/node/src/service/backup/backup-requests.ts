@@ -27,10 +27,13 @@ const STREAMING_MAX = 2;
 const IDLE_MS = 60_000;
 /** Backups that have ended are remembered until their client closes them, up to this many. */
 const KNOWN_MAX = 64;
-/** A backup of any size may retain this much, or `history-bytes` if that is set. */
+/**
+ * Even a small backup may keep this many bytes of old values in memory, or `history-bytes` if that
+ * is set.
+ */
 const RETAINED_DEFAULT_BYTES = 64 * 1024 * 1024;
 const RETAINED_MIN_BYTES = 1024 * 1024;
-/** Retained history is charged in steps of this size. */
+/** Retained history is charged to the memory budget in steps of this size. */
 const CHARGE_STEP_BYTES = 64 * 1024;
 
 interface Dependencies extends ServiceDependencies {
@@ -63,7 +66,10 @@ interface Backup {
   failure: Refusal | null;
 }
 
-/** Leaves room in an error's message, whatever the application threw. */
+/**
+ * The application's error text is cut to this many UTF-16 code units, so that it always fits in an
+ * error reply.
+ */
 const REASON_MAX_UNITS = 400;
 
 const SLOW_REMEDY = "save it over a faster link, or when there are fewer writes";
@@ -74,15 +80,19 @@ const NOT_OPEN: Refusal = {
 };
 
 /**
- * Serves backups. The store frees no history while one is read, so the node drops a backup whose
- * reader has stopped, or is so slow that the retained history becomes a burden.
+ * Serves backups. The store frees no history (old values of keys) while a backup is being read. So
+ * the node drops a backup whose reader has stopped, or is so slow that the retained history uses
+ * too much memory.
  */
 export class BackupRequests {
   readonly #node: Dependencies;
   readonly #guard: Guard;
   readonly #backups = new Map<number, Backup>();
   readonly #streaming = new Set<Backup>();
-  /** A read barrier may outlast the connection that asked for it. */
+  /**
+   * Closed connections, which must not open a backup: a read barrier may complete after its
+   * connection has closed.
+   */
   readonly #disconnected = new WeakSet<RequestContext>();
   #lastHandle = 0;
   #lastSavedAtMs: number | null = null;
@@ -92,12 +102,18 @@ export class BackupRequests {
     this.#guard = guard;
   }
 
-  /** When the newest backup that a client has confirmed was taken. Stale ones do not count. */
+  /**
+   * When the newest backup that a client has confirmed as saved was taken. Stale backups (taken
+   * without a read barrier) do not count.
+   */
   get lastSavedAtMs(): number | null {
     return this.#lastSavedAtMs;
   }
 
-  /** The history that backups keep in memory. They share it. */
+  /**
+   * The bytes of history that open backups keep in memory. They share that history, so this is a
+   * maximum and not a sum.
+   */
   get retainedBytes(): number {
     const charges = Array.from(this.#streaming, ({ streaming }) => streaming?.chargedBytes ?? 0);
     return Math.max(0, ...charges);
@@ -146,8 +162,8 @@ export class BackupRequests {
   }
 
   /**
-   * Chunks are assigned in the order of the requests. One that finds the application's next chunk
-   * not ready gets no data, and its reply is delayed so that the client does not spin.
+   * Chunks are assigned in the order of the requests. If the application's next chunk is not ready,
+   * the request gets an empty reply, which is delayed so that the client does not spin.
    */
   read(
     request: ReadBackupRequest,
@@ -306,7 +322,8 @@ export class BackupRequests {
       (store.changes.end - streaming.changesEnd) * VERSION_OVERHEAD_BYTES;
     const { historyBytes, maxBytes } = config.storeLimits;
     const allowedBytes = historyBytes < NO_HISTORY_LIMIT ? historyBytes : RETAINED_DEFAULT_BYTES;
-    // It also retains the earlier history, which uses quota that new keys may need.
+    // The backup also retains the history from before it began, which uses quota that new keys may
+    // need.
     const overBytes = store.usedBytes - Math.max(maxBytes, store.payloadBytes, streaming.usedBytes);
     const retainedBytes = Math.max(supersededBytes, overBytes);
     const isTooMuch =

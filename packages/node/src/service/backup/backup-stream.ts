@@ -17,15 +17,21 @@ const CHUNK_BYTES = 128 * 1024;
 /** What a version of a key takes besides its key and value, in a snapshot and roughly in memory. */
 export const VERSION_OVERHEAD_BYTES: number = STAMPED_ROW_BYTES + PAIR_HEADER_BYTES;
 
-/** The blocks of the writer and of the check, each of which may grow to hold the largest value. */
+/**
+ * Memory for the block buffers of the snapshot writer and of the verifier. Each may grow to hold
+ * the largest value.
+ */
 const BLOCKS_BYTES = 4 * 1024 * 1024;
-/** The writer's copy of a lease or of a changed session, and the check's record of it. */
+/** Memory per lease or changed session: the snapshot writer's copy, and the verifier's record of it. */
 const LEASE_BYTES = 384;
 const SESSION_BYTES = 512;
-/** The check counts the changes of each revision. */
+/** Memory per change, because the verifier counts the changes of each revision. */
 const CHANGE_BYTES = 8;
 
-/** What a stream of `store` holds, apart from retained history and an application's state. */
+/**
+ * The memory that a backup stream of `store` needs, apart from retained history and an
+ * application's state.
+ */
 export function bytesToStream({ leaseCount, sessionCount, changes }: KvStateMachine): number {
   const recordsBytes = leaseCount * LEASE_BYTES + sessionCount * SESSION_BYTES;
   return BLOCKS_BYTES + recordsBytes + (changes.end - changes.start) * CHANGE_BYTES;
@@ -39,15 +45,16 @@ export type BackupPoint = Pick<
 
 /**
  * Produces a backup file of the store as it is now, while newer entries are applied. The node
- * computes the hash, so that it also covers the network and the client. It also runs the checks of
- * a restore on the content, and withholds the trailer if they fail.
+ * computes the file's hash, so that the hash also detects corruption in the network and the client.
+ * The node also verifies the content as a restore would, and withholds the file's trailer if that
+ * fails.
  */
 export class BackupStream {
   readonly header: BackupHeader;
   readonly estimatedBytes: number;
   readonly #snapshot: StateSnapshot;
   readonly #encoder: BackupEncoder;
-  readonly #check = new KvRestorer(null);
+  readonly #verifier = new KvRestorer(null);
   #first: Uint8Array | null;
   #isEnded = false;
 
@@ -69,11 +76,12 @@ export class BackupStream {
     };
     this.#encoder = new BackupEncoder(this.header);
     this.#encoder.add(preamble);
-    this.#check.write(preamble);
+    this.#verifier.write(preamble);
     this.#first = Buffer.concat([this.#encoder.start, preamble]);
     const { keyCount, changes, payloadBytes } = store;
     const historyBytes = content === "whole" ? store.historyBytes : 0;
-    // A change that created its key is counted twice at most.
+    // An upper bound: a version may be counted twice, as a key and as the change that created the
+    // key.
     const changeCount = changes.end - changes.start;
     const versions = historyBytes === 0 ? keyCount : keyCount + changeCount;
     this.estimatedBytes = payloadBytes + historyBytes + versions * VERSION_OVERHEAD_BYTES;
@@ -100,12 +108,12 @@ export class BackupStream {
     if (first !== null) return first;
     const chunk = this.#snapshot.read(CHUNK_BYTES);
     if (chunk === null) {
-      finishBackupContent(this.#check, this.header);
+      finishBackupContent(this.#verifier, this.header);
       this.#isEnded = true;
       return this.#encoder.finish().trailer;
     }
     this.#encoder.add(chunk);
-    this.#check.write(chunk);
+    this.#verifier.write(chunk);
     return Buffer.from(chunk);
   }
 

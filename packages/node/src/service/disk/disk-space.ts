@@ -1,6 +1,6 @@
 import type { LogEntry } from "@quorate/wire";
 import type { DriverObserver, SnapshotWork } from "../../driver/driver-outcomes.ts";
-import type { SnapshotDiskSpace } from "../../driver/snapshot-room.ts";
+import type { SnapshotDiskSpace } from "../../driver/snapshot-disk-space.ts";
 import type { Replica } from "../../membership/replica.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { SnapshotName } from "../../ports/snapshot-store.ts";
@@ -9,13 +9,19 @@ import { RESERVE_BYTES, type Volume, type VolumeSpace } from "../../storage/inde
 import { SnapshotSize } from "./snapshot-size.ts";
 
 const MIB = 1024 * 1024;
-/** Kept free beside the next snapshot, for deletes and the writes in flight. A tiny disk keeps a quarter. */
+/**
+ * Kept free in addition to the space for the next snapshot, for deletes and the writes in flight.
+ * On a tiny disk the margin is a quarter of the disk.
+ */
 const MARGIN_BYTES = 16 * MIB;
 /** The disk is measured at this interval, and after each MiB of entries. */
 const MEASURE_MS = 1000;
 /** The pause after a snapshot has run out of space although it seemed to fit, as under a disk quota. */
 const RETRY_MS = 5000;
-/** Snapshots that are taken for a follower's sake pause for this multiple of their duration. */
+/**
+ * After a snapshot, wait this multiple of its duration before taking another only for a follower's
+ * sake.
+ */
 const PAUSE_FACTOR = 10;
 /** An entry's size on disk, without its data. */
 const ROW_BYTES = 32;
@@ -44,9 +50,15 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
   #admittedBytes = 0;
   /** The size of the leader's snapshot, if this node needs it. */
   #incomingBytes = 0;
-  /** Set while a lack of space that the measurements do not show is unresolved. */
+  /**
+   * When to retry a snapshot. Set while writes lack space although the measurements show enough, as
+   * under a disk quota.
+   */
   #retryAtMs: number | null = null;
-  /** What a snapshot would replace. Infinity if that includes trailing entries. */
+  /**
+   * The bytes of the current snapshot and log that a new snapshot would replace. Infinity if they
+   * include entries that the last compaction kept for lagging followers.
+   */
   #replaceableBytes = Infinity;
   /** Bytes of entries stored since the last snapshot, in total and while disk space was low. */
   #logged = { bytes: 0, whileShortBytes: 0 };
@@ -68,7 +80,7 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
   start(): void {
     if (this.#node.directory.volume === undefined) return;
     this.#timer = this.#node.clock.after(MEASURE_MS, () => this.start());
-    // An admitted write may have been refused later.
+    // Decay the count, because an admitted write may have been refused later and never stored.
     this.#admittedBytes /= 2;
     this.#measure();
   }
@@ -94,15 +106,18 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
    */
   report(): { freeBytes: number; windowBytes: number } {
     const { freeBytes, logFreeBytes = freeBytes } = this.#space;
-    // Under a disk quota, the measured space is not there.
+    // Under a disk quota, the measured free space cannot actually be used.
     const usableBytes = Math.min(logFreeBytes, this.#retryAtMs === null ? Infinity : MARGIN_BYTES);
     const windowBytes = (usableBytes - this.#unmeasuredBytes - this.#logged.whileShortBytes) / 2;
     return { freeBytes: wireInteger(freeBytes), windowBytes: wireInteger(windowBytes) };
   }
 
-  /** Counts a write that is about to be proposed. False if those in flight may use up the margin. */
+  /**
+   * Counts a write that is about to be proposed. Returns false if the writes in flight may use up
+   * the free-space margin.
+   */
   admit(bytes: number): boolean {
-    // Each is stored twice: in the log, and in the next snapshot.
+    // Each write is stored twice: in the log, and in the next snapshot.
     if (
       2 * (this.#admittedBytes + this.#unmeasuredBytes) >
       this.#spareBytes - this.#marginBytes / 2
@@ -195,7 +210,8 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
       this.#freeSpace(volume);
       this.#callbacks.onMeasured();
     };
-    // Through the clock, which catches the exceptions of an embedded application's snapshot.
+    // Continue through the clock, whose failure boundary catches what an embedded application
+    // throws during a snapshot.
     volume.measure((space) => clock.soon(() => finish(space)));
   }
 
@@ -211,15 +227,17 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
   }
 
   /**
-   * The reserved space is released when another program fills the disk. A node with little data
-   * keeps none, because a snapshot would free nothing.
+   * Allocates or releases the emergency reserve of disk space. It is released when another program
+   * fills the disk. A node with little data keeps no reserve, because a snapshot would free
+   * nothing.
    */
   #adjustReserve(volume: Volume, nowMs: number): void {
     const { freeBytes } = this.#space;
     if (Math.abs(freeBytes - this.#lastChange.freeBytes) > MIB) {
       this.#lastChange = { atMs: nowMs, freeBytes };
     }
-    // While that program is still writing, it would take the reserve too.
+    // Wait until the free space is stable: a program that is still filling the disk would take the
+    // released reserve too.
     const isSettled = nowMs - this.#lastChange.atMs >= MEASURE_MS / 2;
     if (this.#retryAtMs !== null || (this.isShort && isSettled)) volume.setReserve(false);
     else if (

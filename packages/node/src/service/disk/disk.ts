@@ -50,7 +50,8 @@ export class Disk {
 
   /** Whether the log accepts entries. It still does while space is low, but not exhausted. */
   logState(): StorageState {
-    // Released programs know no other state.
+    // Lost files are reported as `stalled`, because released clients would not understand a new
+    // state.
     if (this.loss !== null) return "stalled";
     if ((this.#node.faults?.disk.shortage ?? null) !== null) return "full";
     const state = this.#node.directory.state();

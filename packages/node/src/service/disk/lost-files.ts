@@ -2,7 +2,10 @@ import { LOST_FILES_REMEDY } from "@quorate/wire";
 import type { Replica } from "../../membership/replica.ts";
 import type { Timer } from "../../ports/clock.ts";
 
-/** A repair may have to wait for disk space, or lose its own file too. */
+/**
+ * The interval between attempts to rewrite a lost snapshot. An attempt may lack disk space, or its
+ * new file may be lost too.
+ */
 const RETRY_MS = 1000;
 
 /**
@@ -34,8 +37,8 @@ export class LostFiles {
   }
 
   /**
-   * Which file is lost, or null. While one is, the node could not restart, so it must neither
-   * exchange Raft messages nor accept writes.
+   * Which file is lost, or null. While a file is lost, the node could not restart, so it must
+   * neither exchange Raft messages nor accept writes.
    */
   get loss(): string | null {
     return this.#loss;
@@ -52,7 +55,10 @@ export class LostFiles {
     this.#retakeAfter(0);
   }
 
-  /** Through the clock, which catches the exceptions of an embedded application's snapshot. */
+  /**
+   * Schedules a new snapshot through the clock, whose failure boundary catches what an embedded
+   * application throws during it.
+   */
   #retakeAfter(delayMs: number): void {
     this.#timer = this.#node.clock.after(delayMs, () => {
       if (this.#node.driver.retakeSnapshot()) this.#retakeAfter(RETRY_MS);
@@ -69,7 +75,10 @@ export class LostFiles {
     });
   }
 
-  /** The process stays up, because its memory may be the last copy of the data. */
+  /**
+   * Stops taking part in Raft. The process stays up, because its memory may be the last copy of the
+   * data.
+   */
   #withdraw(loss: string): void {
     this.#loss = loss;
     this.#isWithdrawn = true;

@@ -10,7 +10,7 @@ const SMALL_BACKLOG_BYTES = 2 * 1024 * 1024;
 interface SpaceReport {
   readonly freeBytes: number;
   readonly windowBytes: number;
-  /** The window begins after this entry. */
+  /** The follower accepts `windowBytes` of entries after this index. */
   readonly storedIndex: LogIndex;
 }
 
@@ -74,7 +74,8 @@ export class LowSpaceFollowers implements DriverObserver<unknown> {
     const isActive = (id: NodeId): boolean =>
       role === "leader" && peers.some((peer) => peer.id === id && peer.recentlyActive);
     for (const id of this.#reports.keys()) if (!isActive(id)) this.#reports.delete(id);
-    // Commits must not wait for the transfer of a snapshot.
+    // A follower that is receiving a snapshot does not count towards the quorum, because commits
+    // must not wait for the transfer.
     const takesEntries = (id: NodeId): boolean =>
       isActive(id) && peers.some((peer) => peer.id === id && peer.state !== "snapshot");
     const hasSpace = (id: NodeId): boolean =>
@@ -87,8 +88,8 @@ export class LowSpaceFollowers implements DriverObserver<unknown> {
   }
 
   /**
-   * All or nothing: part of a backlog restores no quorum, and uses the space for a snapshot that
-   * would.
+   * Whether the follower has space for all the entries that it lacks. Sending only some would not
+   * restore the quorum, and would use up the space for a snapshot that could.
    */
   #fitsBacklog(id: NodeId, { freeBytes, windowBytes, storedIndex }: SpaceReport): boolean {
     const { driver } = this.#node;

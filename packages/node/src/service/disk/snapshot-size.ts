@@ -4,17 +4,20 @@ import { NONE } from "../../kv/mvcc/version-table.ts";
 import { LEASE_RECORD_BYTES, STAMPED_ROW_BYTES } from "../../kv/encoding/snapshot-format.ts";
 
 const ROW_BYTES = STAMPED_ROW_BYTES + PAIR_HEADER_BYTES;
-/** Changes per step: a few milliseconds. */
+/** The number of changes that one `advance` call counts, which takes a few milliseconds. */
 const STEP_CHANGES = 32_768;
 
 /**
- * Estimates the size of the next snapshot from the store's totals. Those include the values that the
- * oldest readable revision replaced, which a snapshot leaves out. After a large delete and a compaction,
- * that is nearly everything, so they are counted.
+ * Estimates the size of the next snapshot from the store's totals. The totals include the values
+ * that the oldest readable revision replaced, which a snapshot leaves out. After a large delete and
+ * a compaction, those values are nearly everything, so this class counts and subtracts them.
  */
 export class SnapshotSize {
   readonly #store: KvStateMachine;
-  /** Weak, because a snapshot may replace the store's state. */
+  /**
+   * The state and revision that the counts belong to. The reference is weak, because a snapshot may
+   * replace the store's state.
+   */
   #counted: { readonly versions: WeakRef<object>; readonly revision: number } | null = null;
   #next = 0;
   #replacedBytes = 0;
@@ -33,8 +36,8 @@ export class SnapshotSize {
   }
 
   /**
-   * Without the deletes of the oldest revision. Only a later write lets a compaction discard them, so
-   * they must not be the reason to refuse it.
+   * The estimate without the tombstones of the oldest revision. A compaction can discard them only
+   * after a later write, so their size must not cause that write to be refused.
    */
   get lastingBytes(): number {
     return this.bytes - this.#ifCurrent(this.#deletionBytes);
@@ -69,8 +72,8 @@ export class SnapshotSize {
   }
 
   /**
-   * Checks for 0 first, because this runs on every step, and dereferencing a weak reference is
-   * slow.
+   * Returns `countedBytes`, or 0 if the count is outdated. Checks for 0 first, because this runs on
+   * every step, and dereferencing a weak reference is slow.
    */
   #ifCurrent(countedBytes: number): number {
     return countedBytes > 0 && this.#isCurrent ? countedBytes : 0;

@@ -25,17 +25,18 @@ interface Dependencies extends ServiceDependencies {
 
 interface Upstream {
   readonly link: MemberLink;
-  /** Whether it was opened to the member as the leader, and so is obsolete once another leads. */
+  /** Whether the link was opened to reach the leader, and so is obsolete once another member leads. */
   readonly needsLeader: boolean;
   staleChecks: number;
 }
 
 /**
- * Forwards requests to other members. Every caller has its own connections, so its requests keep their
- * order and meet the same limits and backpressure as if it had connected itself. These connections
- * do not enable forwarding, so a request travels one hop at most. With TLS they carry this node's
- * certificate, and name the caller with `ActAs`. They are charged to its user here, and its front end
- * charges each request until the reply.
+ * Forwards requests to other members. Every caller has its own connections, so its requests keep
+ * their order and meet the same limits and backpressure as if it had connected itself. These
+ * connections do not enable forwarding, so a request travels one hop at most. With TLS they carry
+ * this node's certificate, and name the caller with `ActAs`. This class charges the connections to
+ * the memory budget of the caller's user. The front end charges each request until its reply
+ * arrives.
  */
 export class Forwarder {
   readonly #node: Dependencies;
@@ -92,8 +93,9 @@ export class Forwarder {
     const { clusterId, bootId } = identity;
     const account = access.openAccount(context.caller, (reason) => link.close(reason));
     const bytes = connectionBytes(security.hasCertificate);
-    // The caller's connection is of no use without the link, so the link may exceed its user's share
-    // of connections. Only essential work may overdraw the pool, which closes another connection.
+    // The caller's connection is of no use without the link, so the link may exceed the user's
+    // share of connection memory. Only an essential request may exceed the whole pool's limit,
+    // because that evicts another connection.
     if (isEssential(request)) {
       account.charge("connections", bytes);
     } else {
@@ -141,7 +143,10 @@ export class Forwarder {
     });
   }
 
-  /** A frozen or partitioned leader neither replies nor closes the connection. */
+  /**
+   * Closes links to members that are disconnected or no longer lead. A frozen or partitioned leader
+   * neither replies nor closes the connection itself.
+   */
   #closeStale(): void {
     const { leaderId } = this.#node.driver.view();
     for (const upstream of this.#all()) {

@@ -37,7 +37,10 @@ export interface MemberLinkOptions {
   readonly dialer: Dialer;
   readonly route: MemberRoute;
   readonly hello: Hello;
-  /** Called before any reply that depends on the update. */
+  /**
+   * Reports the member's lineage (its cluster's identity and leadership history). Called before any
+   * reply that depends on the update.
+   */
   readonly onLineage: (update: HistoryUpdate) => void;
   /** Called once, before the pending requests fail. */
   readonly onClose: () => void;
@@ -75,7 +78,10 @@ export class MemberLink {
   readonly #pending = new Map<RequestId, Pending>();
   #connection: Connection | null = null;
   #lastRequestId = 0;
-  /** The caller that the last ActAs named. */
+  /**
+   * The caller named by the last ActAs request, which tells the member on whose behalf the
+   * following requests are made.
+   */
   #actingAs: Caller | null = null;
   /** The ids of the ActAs requests that have no reply yet. */
   readonly #unconfirmed = new Set<RequestId>();
@@ -127,7 +133,8 @@ export class MemberLink {
     this.#pending.set(linkRequestId, pending);
     const connection = this.#connection;
     if (connection === null) {
-      // While it waits, it must not keep the encoder's arena alive.
+      // Copy the frame, so that it does not keep the encoder's shared buffer alive while the link
+      // connects.
       pending.frame = new Uint8Array(frame);
       return;
     }
@@ -135,7 +142,8 @@ export class MemberLink {
     const isNamed =
       !connection.isEncrypted || (caller === this.#actingAs && this.#unconfirmed.size === 0);
     if (request.type === "LeaseKeepAlive" && isNamed && supports(connection, type)) {
-      // On a slow link the lease would expire behind the caller's large writes.
+      // Send the keep-alive ahead of queued frames. On a slow link the lease would otherwise expire
+      // behind the caller's large writes.
       this.#pending.set(linkRequestId, { ...pending, frame: null });
       connection.sendUrgent({ ...request, requestId: linkRequestId });
     } else {
@@ -165,7 +173,8 @@ export class MemberLink {
 
   #connected(connection: Connection): void {
     const { bootId, origin = null, epochs, replaces } = connection.remoteHello;
-    // The peer handshake has checked the lineage of that process, and of no other at its address.
+    // Accept only the process whose lineage the peer handshake has verified, and no other process
+    // at the same address.
     if (this.#isClosed || bootId !== this.route.bootId) {
       connection.close();
       this.close("it has restarted");
@@ -195,7 +204,10 @@ export class MemberLink {
     }
   }
 
-  /** Also for an anonymous caller, whose requests would otherwise have the rights of this node. */
+  /**
+   * Tells the member on whose behalf the next requests are made. This is needed even for an
+   * anonymous caller, whose requests would otherwise have the rights of this node.
+   */
   #actAs(connection: Connection, caller: Caller): void {
     const requestId = ++this.#lastRequestId;
     const { principal, address } = caller;
@@ -236,7 +248,10 @@ export class MemberLink {
   }
 }
 
-/** A member closes the connection at a request that it does not know. */
+/**
+ * Whether the member knows this request type. It would close the connection on receiving an unknown
+ * one.
+ */
 function supports({ remoteHello }: Connection, type: ClientRequest["type"]): boolean {
   return knowsRequest(remoteHello, CLIENT_REQUESTS[type]);
 }

@@ -5,15 +5,15 @@ import type { ServiceDependencies } from "../member-parts.ts";
 import { TurnQueue } from "../turn-queue.ts";
 
 /**
- * An application's work cannot be counted, so it is timed: 4 ms use up the budget of one event loop
- * iteration.
+ * Converts a query's duration to work units, because an application's work cannot be counted
+ * directly. 4 ms use up the budget of one event loop iteration.
  */
 export const QUERY_WORK_PER_MS: number = TURN_WORK / 4;
 
 const PROBE_INTERVAL_MS = 1000;
 
 interface Waiter {
-  /** Its connection. Connections take turns. */
+  /** The query's connection. Connections are served round-robin. */
   readonly owner: object;
   isReady(): boolean;
   /** Called once. */

@@ -29,7 +29,10 @@ export class ReadPacer {
     else connection.whenWritable(request, read);
   }
 
-  /** A scan that has waited asks the connection again, because that may be congested by now. */
+  /**
+   * A scan that has waited for work budget calls `whenWritable` again, because the connection may
+   * be congested by now.
+   */
   #tryScan(
     request: ClientRequest,
     connection: Connection,

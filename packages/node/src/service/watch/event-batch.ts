@@ -29,10 +29,16 @@ export class EventBatch {
   readonly events: WatchEvent[] = [];
   /** The revision of the last event, or 0 if there is none. */
   lastRevision = 0;
-  /** How many changes it covers: of the pending ones, or else of the history. */
+  /**
+   * How many changes the batch covers: of the cursor's `pending` list, or of the history if the
+   * watcher is scanning it.
+   */
   readonly count: number;
   readonly #store: KvStateMachine;
-  /** The cursor before the batch. Of `pending`, it has the covered changes and the next one. */
+  /**
+   * The cursor before the batch. Its `pending` list holds only the covered changes and the next
+   * one.
+   */
   readonly #from: WatchCursor;
   #bytes = 0;
 
@@ -45,7 +51,10 @@ export class EventBatch {
     this.#from.pending = pending?.slice(0, this.count + 1) ?? null;
   }
 
-  /** Whether these are the events that follow `cursor`, and they leave it at the same change. */
+  /**
+   * Whether the watcher at `cursor` can share this batch: it is due the same events, and would end
+   * at the same position.
+   */
   fits({ request, range, revision, sub, pending, partRevision }: WatchCursor): boolean {
     const from = this.#from;
     const isAtStart =

@@ -1,10 +1,13 @@
 import type { Clock, Timer } from "../../ports/clock.ts";
 
-/** A change that takes fewer messages than this is never delayed. */
+/** A change that fans out to fewer messages than this is never delayed. */
 const WIDE_MIN_MESSAGES = 20;
 /** The pause after a wide fan-out: a few times what a socket write costs, for each connection. */
 const PAUSE_MS_PER_SINK = 0.05;
-/** The same for a message to one watch, which costs its client more than the node. */
+/**
+ * The pause for each watch that gets its own message. Such a message costs the client more than it
+ * costs the node.
+ */
 const PAUSE_MS_PER_WATCH = 0.125;
 const PAUSE_MAX_MS = 25;
 
@@ -14,9 +17,10 @@ interface PacedWatcher {
 }
 
 /**
- * Spaces out the notifications that take many messages. Each has a fixed cost however few events it
- * carries, so after one such round the next waits briefly and carries more. A change after a quiet
- * period is sent at once, and so is any change that takes few messages.
+ * Spaces out watch notifications that fan out to many messages. Each message has a fixed cost
+ * however few events it carries, so after one wide fan-out the next waits briefly and carries more
+ * events. A change after a quiet period is sent at once, and so is any change that needs few
+ * messages.
  */
 export class FanOutPacer<W extends PacedWatcher> {
   readonly #clock: Clock;

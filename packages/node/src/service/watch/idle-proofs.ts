@@ -21,14 +21,17 @@ export class IdleProofs {
   readonly #store: KvStateMachine;
   readonly #byWatcher = new Map<WatchCursor, Proof>();
   readonly #byRange = new Map<string, Proof>();
-  /** Those that are incomplete after their first step, oldest first. */
+  /** The proofs that are incomplete after their first step, oldest first. */
   readonly #queue = new Set<Proof>();
 
   constructor(store: KvStateMachine) {
     this.#store = store;
   }
 
-  /** The watcher's proof, until it {@link leave}s. */
+  /**
+   * Returns the proof for the watcher's range, creating it if needed. The watcher keeps that proof
+   * until {@link leave} is called.
+   */
   join(watcher: WatchCursor): IdleRange {
     const joined = this.#byWatcher.get(watcher);
     if (joined !== undefined) return joined.range;
@@ -46,7 +49,10 @@ export class IdleProofs {
     return proof.range;
   }
 
-  /** Does one step of the watcher's proof, or of the one that it waits behind. */
+  /**
+   * Runs one step of the watcher's proof, or of the oldest queued proof if the watcher's is waiting
+   * behind it.
+   */
   step(watcher: WatchCursor): void {
     const own = this.#byWatcher.get(watcher);
     if (own === undefined) return;

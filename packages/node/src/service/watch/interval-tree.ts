@@ -42,7 +42,7 @@ export class IntervalTree<Item extends Interval> {
     this.#root = removeItem(this.#root, item);
   }
 
-  /** The intervals that contain `key`, the one that starts last first. */
+  /** The intervals that contain `key`, in descending order of their start. */
   containing(key: string): Item[] {
     const found: Item[] = [];
     collect(this.#root, key, found);

@@ -12,8 +12,8 @@ import { WatcherIndex } from "./watcher-index.ts";
 /** Maximum number of changes queued for a watcher. Beyond that, it scans the history instead. */
 const PENDING_MAX = 1024;
 /**
- * Total queued changes across all watchers, at 8 bytes each. The memory charged per watch covers
- * `PENDING_MIN`.
+ * Maximum number of queued changes across all watchers, at 8 bytes each. Each watcher may always
+ * queue `PENDING_MIN` changes, which the memory charged per watch covers.
  */
 const PENDING_ALL_MAX: number = 1024 * 1024;
 const PENDING_MIN = 32;
@@ -21,7 +21,10 @@ const PENDING_MIN = 32;
 const DISPATCHED_MAX = 500_000;
 /** The work of examining one change for a watcher, apart from building its event. */
 const CHANGE_WORK = 4;
-/** The work of finding the watchers of a key, apart from its bytes, and again of waking them. */
+/**
+ * Work units for looking up the watchers of a key, not counting the key's bytes. Waking them costs
+ * the same again.
+ */
 const LOOKUP_WORK = 30;
 /**
  * An idle watcher is notified of the store's revision this often, so that it can resume from there after a
@@ -29,7 +32,10 @@ const LOOKUP_WORK = 30;
  */
 const PROGRESS_MIN_MS = 500;
 const PROGRESS_MAX_MS = 10_000;
-/** The maximum for a watcher that asks for progress: a mirror needs it to know that it is current. */
+/**
+ * The maximum interval for a watcher that asks for progress: a client's local mirror of keys needs
+ * progress to know that it is current.
+ */
 const WANTED_PROGRESS_MAX_MS = 2000;
 const PROGRESS_MS_PER_WATCHER = 2;
 /**
@@ -45,8 +51,9 @@ export interface WatchSink {
   /** Signals that the watcher may have a message. The sink pulls it when it has capacity. */
   ready(watcher: Watcher): void;
   /**
-   * Whether its watchers pass over automatically compacted revisions that had no events for them.
-   * Others are sent progress instead, which etcd's clients do not expect.
+   * Whether the sink's watchers skip automatically compacted revisions that had no events for them.
+   * Other sinks' watchers are sent progress notifications instead, which etcd's clients do not
+   * expect.
    */
   readonly skipsCompacted?: boolean;
 }
@@ -88,12 +95,18 @@ export class WatchHub {
   readonly #proofs: IdleProofs;
   /** Position of the first change that has not been dispatched to the up-to-date watchers. */
   #next = 0;
-  /** The value of {@link #next} when the hold was last moved. */
+  /**
+   * The value of {@link #next} at the previous `HOLD_MS` tick. At the next tick, the store may free
+   * the changes before it.
+   */
   #nextBefore = 0;
   /** The last revision that was dispatched in full. */
   #dispatchedRevision = 0;
   #isScheduled = false;
-  /** Whether the last dispatch ran out of work, and will go on in the next iteration. */
+  /**
+   * Whether the last dispatch used up its work budget, and will continue in the next event loop
+   * iteration.
+   */
   #isPaused = false;
   #isStopping = false;
   /** The store's compactRevision when watchers were last checked against it. */
@@ -211,7 +224,8 @@ export class WatchHub {
       if (watcher.sink.isSentPerWatch !== true) encodeEventsOnce(last.events);
       return this.#advance(watcher, last);
     }
-    // A sink limits the bytes that it sends in one iteration, but a scan may find nothing to send.
+    // Apply the work budget. The sink's limit on bytes per iteration is not enough, because a long
+    // scan may find nothing to send.
     if (watcher.pending?.length !== 0 && this.#waitsForTurn(watcher)) return null;
     const { work } = this.#store;
     const batch = new EventBatch(this.#store, watcher);
@@ -241,7 +255,7 @@ export class WatchHub {
     watcher.sentRevision = Math.min(watcher.sentRevision, revision - 1);
   }
 
-  /** Do not call while entries are being applied. */
+  /** Whether the watcher is behind, current or ahead. Do not call while entries are being applied. */
   standing(watcher: Watcher): WatchSyncState {
     if (!this.#isPaused && this.#next < this.#store.changes.end) this.#dispatch();
     if (this.#isPaused || watcher.pending?.length !== 0) return "behind";
@@ -311,7 +325,8 @@ export class WatchHub {
       if (left !== undefined) watcher.sink.ready(watcher);
     }
     const message = this.#buildMessage(watcher, batch);
-    // The dispatch has paused within this revision. It may find no further event to wake the watcher for.
+    // The dispatch has paused within this revision, and may find no further event for this watcher.
+    // Wake the watcher later, so that it sends the revision's final message.
     if (watcher.partRevision > 0 && pending?.length === 0) {
       this.#turns.add(watcher.sink, () => this.#wake(watcher));
     }
@@ -363,7 +378,7 @@ export class WatchHub {
    */
   #skipUnwatched(): boolean {
     const { end } = this.#store.changes;
-    // Only a dispatch can pause.
+    // Leave a large number of changes to `#dispatch`, which can pause, unlike this loop.
     if (end - this.#next > TURN_WORK / 4) return false;
     for (let position = this.#next; position < end; position++) {
       if (this.#index.mayWatch(this.#store.changedDigestAt(position))) return false;

@@ -11,7 +11,7 @@ type WatchedStore = Pick<KvStateMachine, "revision" | "compactRevision" | "level
 
 /** A watch that a front end pulls events from, whenever its sink is notified and has capacity. */
 export interface OpenWatch {
-  /** The copy whose range the events are selected by. */
+  /** The watcher's own copy of the request, whose key range selects the events. */
   readonly request: WatchRequest;
   /** The first reply to send. */
   readonly created: WatchCreated;

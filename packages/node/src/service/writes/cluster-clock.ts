@@ -19,9 +19,11 @@ type Store = Pick<KvStateMachine, "clusterTimeMs" | "leaseCount">;
  * its time is never ahead of the previous leader's. Wall clocks, clock skew and leader changes
  * therefore never expire anything early.
  *
- * An outage is not counted, and sets the clock back by a grace period. The state machine keeps the
- * highest timestamp, so its time stands still until this clock has caught up. Members of every
- * release do that, and a successor finds the rest of the grace period in its log (decision 0039).
+ * An outage (a period without commits) is not counted, and sets the clock back by a grace period in
+ * which clients can renew their leases. The state machine keeps the highest timestamp, so its time
+ * stands still until this clock has caught up. The state machine of every release behaves that way,
+ * and the next leader derives the rest of the grace period from the timestamps in its log (decision
+ * 0039).
  */
 export class ClusterClock {
   readonly #nowMs: () => number;
@@ -33,7 +35,10 @@ export class ClusterClock {
   #currentTerm: Term | null = null;
   /** When this node last heard from the leader of its term. */
   #leaderContactMs = -Infinity;
-  /** When this node lost contact with its leader. Null once it has one that has committed. */
+  /**
+   * When this node lost contact with its leader. Null once it again has a leader that has committed
+   * an entry.
+   */
   #leaderLostMs: number | null = -Infinity;
   #term: Term = 0;
   /** Whether the store has every lease of the earlier terms. */
@@ -66,8 +71,8 @@ export class ClusterClock {
       before.lastLogIndex === after.lastLogIndex && before.lastLogTerm === after.lastLogTerm;
     const becameLeader = before.role !== "leader" && after.role === "leader";
     const hasCommitted = after.commitIndex > before.commitIndex;
-    // The no-op that a new leader appends has no timestamp. Its other entries count, because it may
-    // lead again.
+    // Ignore the no-op that a new leader appends, which has no timestamp. A leader's other entries
+    // do count as received, because this node may be elected again.
     if (!isSameLog && !becameLeader) this.#receivedMs = nowMs;
     if (after.role === "leader") {
       if (after.currentTerm !== this.#term) this.#takeOver(after.currentTerm, nowMs);
@@ -111,8 +116,8 @@ export class ClusterClock {
   }
 
   /**
-   * Followers also use up their allowance of short outages, or each new leader would start with a
-   * full one.
+   * Only a limited number of short outages get a grace period. Followers count them too, or each
+   * new leader would start with a full allowance.
    */
   #endOutage({ role, leaderId }: RaftView, nowMs: number): void {
     if (leaderId === null || this.#leaderLostMs === null) return;
@@ -153,7 +158,8 @@ export class ClusterClock {
     const timeMs = this.#outages.isOutage(downMs, nowMs)
       ? this.#setBack(this.#workingTimeMs, downMs)
       : this.#workingTimeMs + this.#outages.chargedMs(downMs);
-    // Without leases, a grace period would only prolong those that are granted next.
+    // Without leases there is no grace period: it would only prolong the leases that are granted
+    // next.
     const { clusterTimeMs, leaseCount } = this.#store;
     const graceMaxMs = this.#isCaughtUp && leaseCount === 0 ? 0 : GRACE_MAX_MS;
     // A timestamp of 0 means none.

@@ -1,4 +1,7 @@
-/* The size limits below store level 6. A member of such a version cannot read what exceeds them. */
+/*
+ * The size limits below store level (data format version) 6. A member that supports only those
+ * levels cannot read a larger value or entry.
+ */
 import type { ClientRequest } from "@quorate/wire";
 import type { Refusal } from "../refusal.ts";
 import { writesIn } from "../../kv/transaction/transaction-size.ts";

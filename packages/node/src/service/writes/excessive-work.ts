@@ -13,7 +13,10 @@ function nestedTransaction(levels: number): Transaction {
   return { compare: [], success, failure: [] };
 }
 
-/** The store refuses this with `tooManyOperations`, at every level and whoever sends it. */
+/**
+ * A transaction that the store always refuses with `tooManyOperations`, in every data format
+ * version and whoever sends it.
+ */
 const TOO_DEEP = nestedTransaction(LIMITS.transactionDepth.value + 1);
 
 export function excessiveWork(work: number): Refusal {
@@ -52,15 +55,20 @@ function otherRemedy(length: number, setting: number, isEnabled: boolean): strin
 }
 
 /**
- * Clients take such a refusal to hold for every copy of a write in a session. But another copy may be in
- * the log already, or reach a leader that accepts it. So the leader proposes this in its place: the
- * session then records a refusal for the serial, or reveals that the write was applied.
+ * A transaction that always fails, to propose in place of one that this leader refuses. Clients
+ * assume that a refusal holds for every retry of a write in a session. But another attempt may be
+ * in the log already, or reach a leader that accepts it. When the placeholder is applied, the
+ * session either records a refusal for the write's serial number, or reveals that the write was
+ * applied.
  */
 export function placeholderFor(request: TxnRequest): TxnRequest {
   return { ...request, transaction: TOO_DEEP };
 }
 
-/** Whether it has the form of a placeholder, which must reach the log although it is invalid. */
+/**
+ * Whether the request looks like a result of {@link placeholderFor}, which must reach the log
+ * although it is invalid.
+ */
 export function isPlaceholder({ session, transaction }: TxnRequest): boolean {
   const isNested = transaction.success.length === 1 && transaction.success[0]?.kind === "txn";
   return isNested && session !== null && isDeepStrictEqual(transaction, TOO_DEEP);

@@ -23,14 +23,17 @@ export class Outages {
     this.#minMs = OUTAGE_MIN_MS + 2 * messageDelayMs;
   }
 
-  /** Clients that back off exponentially retry within about as long as they have already failed. */
+  /**
+   * The grace period after an outage of `downMs`. It grows with the outage, because a client that
+   * backs off exponentially may wait about as long again before it retries.
+   */
   static graceMs(downMs: number): number {
     return Math.min(GRACE_MAX_MS, 2 * downMs);
   }
 
   /**
-   * How much of a period that is not an outage counts: enough that time advances, too little to
-   * expire a renewed lease.
+   * How much of a period without commits counts towards lease expiry, if it is not an outage:
+   * enough that time advances, but too little to expire a renewed lease.
    */
   chargedMs(downMs: number): number {
     return Math.min(downMs, this.#minMs);

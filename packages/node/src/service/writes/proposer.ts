@@ -14,7 +14,10 @@ type Command = Parameters<typeof encodeCommand>[0];
 
 /** The only path by which store commands enter the log. */
 export class Proposer {
-  /** Called on a leader before each command. It may propose one that must come first. */
+  /**
+   * Called on a leader before each command is proposed. The hook may propose another command that
+   * must come first.
+   */
   beforeCommand: (term: Term) => void = () => undefined;
   readonly #driver: Pick<RaftDriver<KvResult>, "propose" | "live">;
   readonly #clusterClock: ClusterClock;
@@ -34,9 +37,10 @@ export class Proposer {
   }
 
   /**
-   * Stamps the command with the cluster time, encodes it and proposes it. Returns a refusal, and never calls
-   * `done`, if it does not fit into an entry: only a transaction or an application's command can be that large.
-   * Principals are left out below level 5, where a member would skip an entry that names one.
+   * Stamps the command with the cluster time, encodes it and proposes it. Returns a refusal, and
+   * never calls `done`, if the command does not fit into an entry: only a transaction or an
+   * application's command can be that large. The principal is left out below store level (data
+   * format version) 5, where a member would skip an entry that has one.
    */
   propose(
     command: Command,
@@ -48,7 +52,8 @@ export class Proposer {
     if (role === "leader") this.beforeCommand(currentTerm);
     const clusterTimeMs = this.#clusterClock.stamp(currentTerm);
     const encode = hasFeature(this.#store, "access") ? encodeCommand : encodeAnonymous;
-    // Every member supports the level of an upgrade, so the store's times begin with that entry.
+    // An upgrade is proposed only once every member supports its level, so the upgrade entry itself
+    // can already carry a wall-clock time.
     const isTimed = hasFeature(command.kind === "upgrade" ? command : this.#store, "stamps");
     const data = isTimed
       ? encodeCommand(command, {

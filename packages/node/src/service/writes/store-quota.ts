@@ -22,7 +22,10 @@ export class StoreQuota {
   readonly #backups: BackupRequests | undefined;
   readonly #allowances: ReturnType<typeof allowancesOf>;
 
-  /** The history that `backups` retain is charged to the memory budget instead. */
+  /**
+   * The old values that open `backups` retain are charged to the memory budget, and not to this
+   * quota.
+   */
   constructor(store: KvStateMachine, limits: StoreLimits, backups?: BackupRequests) {
     this.#backups = backups;
     this.#store = store;
@@ -46,9 +49,9 @@ export class StoreQuota {
   }
 
   /**
-   * Uses the request's own window of unacknowledged serials, because the session does not show the
-   * writes in flight. A client's oldest write always passes, and the retries of the others follow
-   * as the window advances.
+   * Limits the unacknowledged replies that sessions store. It counts them from the serial numbers
+   * in the request, because the stored session does not show the writes in flight. A client's
+   * oldest write always passes, and retries of its later writes pass as it acknowledges replies.
    */
   #checkReplies(request: WriteRequest): Refusal | null {
     const { extraReplies } = this.#allowances;

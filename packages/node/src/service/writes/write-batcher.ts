@@ -25,9 +25,10 @@ const BATCH_MAX_BYTES: number = 64 * 1024;
 const CHANGE_OVERHEAD_BYTES = 64;
 
 /**
- * What each compare and operation of a transaction counts for, besides its key and value. It is far
- * more than they add to the entry, because each may read a stored value, and a member applies an
- * entry without a pause. A batch thus has no more steps than one large transaction.
+ * The size charged to a batch for each compare and operation of a transaction, besides its key and
+ * value. This is far more than their encoded size, because each may read a stored value, and a
+ * member applies an entry without a pause. A batch thus has no more steps than one large
+ * transaction.
  */
 const STEP_OVERHEAD_BYTES = 256;
 

@@ -123,7 +123,10 @@ export class WriteRequests {
     this.#batcher.propose();
   }
 
-  /** Whether it has refused the request, now or through the log. */
+  /**
+   * Refuses a transaction with too many operations, and returns whether it did. In a session, the
+   * refusal goes through the log, so that it also holds for retries.
+   */
   #refuseIfTooLong(request: TxnRequest, reply: Reply, principal: Principal | null): boolean {
     const refusal = this.lengthRefusal(request);
     if (refusal === null) return false;
@@ -134,7 +137,7 @@ export class WriteRequests {
     return true;
   }
 
-  /** Separate, so that the closure does not retain the request. */
+  /** A separate method, so that the closure does not retain the request. */
   #wrapPlaceholderReply(requestId: RequestId, refusal: Refusal, reply: Reply): Reply {
     return (outcome) => {
       const translated = placeholderRefusal(outcome, refusal);
@@ -177,7 +180,10 @@ export class WriteRequests {
     reply("type" in built ? built : errorReply(this.#node, requestId, built));
   }
 
-  /** A member without the feature would skip the whole entry. */
+  /**
+   * Batching must be enabled for the cluster: a member that does not support it would skip the
+   * whole entry.
+   */
   #canBatch(request: WriteRequest): request is BatchableRequest {
     const { store, driver } = this.#node;
     if (driver.live.role !== "leader") return false;
@@ -199,7 +205,8 @@ export class WriteRequests {
       };
     }
     if (type === "Apply" && request.session !== undefined && driver.live.role === "leader") {
-      // Members would ignore the session, although the sender relies on it.
+      // Without this feature, members would ignore the session, although the sender relies on it
+      // for deduplication.
       return hasFeature(store, "commandSessions") ? null : { code: "notUpgraded" };
     }
     if (
@@ -207,8 +214,8 @@ export class WriteRequests {
       !hasFeature(store, "randomSessionIds") &&
       driver.live.role === "leader"
     ) {
-      // The session's id would be a log index, which a cluster rebuilt at the same addresses
-      // reuses.
+      // Make the client retry if random session ids are about to be enabled. Until then a session's
+      // id is a log index, which a cluster rebuilt at the same addresses would reuse.
       const message =
         "the cluster is still enabling the features that its members support; retry shortly";
       return hasFeature({ level: this.#node.hold.expectedLevel }, "randomSessionIds")

@@ -16,7 +16,10 @@ const WINDOW_MAX_BYTES: number = 64 * 1024 * 1024;
  * long.
  */
 const TARGET_MS = 500;
-/** Waiting writes check at this interval whether the snapshot has released more of the log. */
+/**
+ * Waiting writes check at this interval whether the snapshot in progress allows the log to grow
+ * further.
+ */
 const POLL_MS = 5;
 /** Longer waits would outlast clients' timeouts, and abandoned writes would clog their connections. */
 const ALLOWANCE_WAIT_MS = 2000;
@@ -45,14 +48,18 @@ interface QueuedWrite extends Write {
 }
 
 /**
- * Backpressure for writes that outpace a link or a snapshot. Entries commit in log order, so a
- * keep-alive would wait for every large write before it, and its lease would expire. Writes that exceed
- * the window or the log's allowance wait here instead. Each connection keeps its order, and they take turns.
+ * Backpressure for writes that outpace a network link or a snapshot. Entries commit in log order,
+ * so a keep-alive would wait for every large write before it, and its lease would expire. Writes
+ * wait here instead if they exceed the window of bytes in flight, or the limit on log growth during
+ * a snapshot. Each connection keeps its order, and connections are served round-robin.
  */
 export class WriteWindow {
   readonly #node: ServiceDependencies;
   readonly #allowance: LogAllowance;
-  /** By the client's address, which forwarding preserves. The first has the next turn. */
+  /**
+   * Queued writes by the client's address, which forwarding preserves. The first queue in the map
+   * is served next.
+   */
   readonly #queues = new Map<string, Set<QueuedWrite>>();
   #inFlightBytes = 0;
   #windowBytes: number = WINDOW_MIN_BYTES;
@@ -73,7 +80,10 @@ export class WriteWindow {
     return this.#allowance.tryAdmit(address, sizeBytes);
   }
 
-  /** Calls `propose` now or later. The front ends bound the queues: they charge a request until its reply. */
+  /**
+   * Calls `propose` now or later. The queues are bounded, because the front ends charge each
+   * request to the memory budget until its reply.
+   */
   add(write: Write, { address }: Caller): void {
     const sizeBytes = loggedBytes(write.request);
     const isNext = this.#queues.size === 0 && this.#fits(sizeBytes);
@@ -87,7 +97,10 @@ export class WriteWindow {
     this.#drainSoon();
   }
 
-  /** Drops the queued writes of a caller that has disconnected, which nothing is charged for any more. */
+  /**
+   * Drops the queued writes of a caller that has disconnected, because the memory budget no longer
+   * accounts for them.
+   */
   release(context: RequestContext): void {
     for (const [address, queue] of this.#queues) {
       const own = [...queue].filter((write) => write.context === context);
@@ -129,7 +142,7 @@ export class WriteWindow {
     if (tookMs > 2 * TARGET_MS) {
       this.#windowBytes = Math.max(WINDOW_MIN_BYTES, this.#windowBytes / 2);
     } else if (tookMs < TARGET_MS && this.#isWindowFull) {
-      // A window that is not full does not test the link.
+      // Grow only a full window: otherwise fast commits do not show that the link can carry more.
       this.#windowBytes = Math.min(WINDOW_MAX_BYTES, this.#windowBytes + sizeBytes);
     }
   }

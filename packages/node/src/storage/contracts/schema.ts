@@ -2,8 +2,9 @@
 export const FORMAT_FIRST_RELEASE = 2;
 
 /**
- * Formats 3 to 11 have the same tables, but their logs may contain commands of store levels 2 to
- * 10, which earlier releases would skip. A directory with a higher format is refused.
+ * Formats 3 to 11 have the same tables, but their logs may contain commands of store levels
+ * (versions of the command set) 2 to 10, which earlier releases would skip. A directory with a
+ * higher format is refused.
  */
 export const FORMAT_NEWEST = 11;
 
@@ -15,10 +16,16 @@ export const UNFINISHED_SUFFIX = ".bootstrap-";
 /** The folder for snapshot files, next to the database. */
 export const SNAPSHOTS_FOLDER = "snapshots";
 
-/** A file in that folder that only holds space, and is deleted when the disk is full. */
+/**
+ * A file in the snapshots folder that only reserves disk space, and is deleted when the disk is
+ * full.
+ */
 export const RESERVE_FILE = "reserve";
 
-/** Holds the seal of `quorate recover`, and the data that it has set aside. */
+/**
+ * Holds the seal (the record that `quorate recover` has stopped this member), and the member's old
+ * data.
+ */
 export const RECOVERY_FOLDER = "recovery";
 
 /**

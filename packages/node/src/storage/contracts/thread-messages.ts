@@ -116,7 +116,7 @@ export type StorageReport =
   | { readonly kind: "full"; readonly shortage: Shortage | null }
   /** Disk space is available again, and no write is pending. */
   | { readonly kind: "spaceAvailable" }
-  /** No further write becomes durable. */
+  /** A database file was deleted, replaced or overwritten. No further write becomes durable. */
   | { readonly kind: "lost"; readonly what: string }
   /** A write or sync failed. This is the thread's last report. */
   | { readonly kind: "failed"; readonly error: StorageErrorRecord }

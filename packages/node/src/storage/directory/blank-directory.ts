@@ -22,7 +22,10 @@ const WAITING_FILES = [WAITING_FILE, `${WAITING_FILE}-journal`];
 /** An empty marker file: this node replaced a learner, and must not request promotion to voter. */
 const LEARNER_FILE = "learner";
 
-/** What a waiting node may have left behind. `lock` and `starting.json` say nothing about data. */
+/**
+ * Files that a node may have left while it waited to become a member. `lock` and `starting.json` do
+ * not indicate that there is data.
+ */
 const OWN_FILES = [...WAITING_FILES, LEARNER_FILE, RESTORE_FOLDER, "lock", "starting.json"];
 
 const SCHEMA = `CREATE TABLE IF NOT EXISTS waiting (
@@ -38,8 +41,8 @@ export interface BlankDirectoryOptions {
   readonly nodeId: NodeId;
   readonly addresses: ReadonlyMap<NodeId, string>;
   /**
-   * A directory that a recovery has sealed is known to be this node's, so it may hold any other
-   * files.
+   * Whether `quorate recover` has set this directory's data aside. The directory is then known to
+   * be this node's, so it need not be empty.
    */
   readonly isSealed?: boolean;
 }
@@ -47,8 +50,8 @@ export interface BlankDirectoryOptions {
 export type StoredRecord = WaitingRecord & Pick<BlankDirectoryOptions, "clusterId" | "nodeId">;
 
 /**
- * The directory of a node that has no data yet. Its record is in a SQLite file of its own, whose
- * lock keeps other processes out, as that of `raft.db` does later.
+ * The directory of a node that has no data yet. The node's `WaitingRecord` is in a separate SQLite
+ * file, whose lock keeps other processes out, as the lock of `raft.db` does later.
  */
 export class BlankDirectory implements WaitingDirectory {
   readonly record: WaitingRecord | null;
@@ -80,7 +83,8 @@ export class BlankDirectory implements WaitingDirectory {
       const guard = new DirectoryGuard(directory);
       requireNoOrphanedFiles(directory);
       requireEmpty(directory, toleratedFiles(options));
-      // A new volume belongs to root, and SQLite would not say that it lacks permission.
+      // Check the permission first: a new volume belongs to root, and SQLite's error would not name
+      // the cause.
       fs.accessSync(directory, fs.constants.W_OK);
       database = new SqliteDatabase(join(directory, WAITING_FILE), { timeout: 0 });
       database.pragma("locking_mode = EXCLUSIVE");
@@ -159,8 +163,9 @@ export class BlankDirectory implements WaitingDirectory {
 }
 
 /**
- * Call before a member acts, to finish the creation of its directory. If the record outlived `raft.db`, the node could create an empty log
- * under the same incarnation, and vote twice in a term.
+ * Finishes the creation of a member's directory by deleting `waiting.db`. Call it before the member
+ * takes part in Raft. If that file outlived `raft.db`, the node could create an empty log under the
+ * same incarnation (directory id), and vote twice in a term.
  *
  * @throws StorageError `io`.
  */

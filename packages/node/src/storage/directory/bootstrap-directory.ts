@@ -15,7 +15,10 @@ import { findSystemCause } from "../log/write-probe.ts";
 
 const UNFINISHED_PREFIX = `${DATABASE_FILE}${UNFINISHED_SUFFIX}`;
 
-/** Entries that file systems create in a new volume. The manual also sets old data aside there. */
+/**
+ * Entries that file systems create in a new volume. The manual also tells operators to move old
+ * data into `lost+found`.
+ */
 const IGNORED_NAMES: readonly string[] = ["lost+found"];
 
 /** The folder that bin/compile-cache.js creates among the user's caches, before a node starts. */
@@ -34,13 +37,13 @@ export interface BootstrapOptions {
   readonly configuration: Configuration;
   /** Each member's address, as `host:port`. */
   readonly addresses: ReadonlyMap<NodeId, string>;
-  /** Default: a new one. */
+  /** The directory's unique id. Default: a new random one. */
   readonly incarnation?: string;
   /** The end of the snapshot with which a restored log begins. The caller supplies its file. */
   readonly restored?: EntryId;
   /** The format of that snapshot. Default: that of a new directory. */
   readonly formatVersion?: number;
-  /** The first rows of the table of peers. */
+  /** The initial rows of the `peers` table. */
   readonly peers?: readonly (readonly [NodeId, PeerIdentity])[];
   /** Files that the directory may already hold. */
   readonly besides?: readonly string[];
@@ -99,7 +102,8 @@ function removeQuietly(path: string): void {
   try {
     fs.rmSync(path, { force: true });
   } catch {
-    // It would mask the original failure. The next start removes any leftovers.
+    // Ignored, because this error would mask the original failure. The next start removes any
+    // leftovers.
   }
 }
 
@@ -137,7 +141,8 @@ function assertOptions(options: BootstrapOptions): void {
 export function requireEmpty(directory: string, allowedFiles: readonly string[] = []): void {
   const names = fs.readdirSync(directory);
   if (names.includes(DATABASE_FILE)) throw alreadyBootstrapped(directory);
-  // A service's home, and so its cache, is often its data directory. A downloaded Node.js is in `quorate`.
+  // Tolerate cache folders, because a service's home directory is often its data directory. The
+  // cache folder `quorate` holds a downloaded Node.js.
   const isCache = (name: string): boolean =>
     name === ".cache" ||
     name === COMPILE_CACHE ||

@@ -103,7 +103,10 @@ function lockSocketPath(directory: string): string {
   return `/tmp/quorate-${hash}.lock`;
 }
 
-/** Any other error means that there may be a holder that this process is not allowed to contact. */
+/**
+ * Whether the connection error shows that nobody holds the lock. After any other error, there may
+ * be a holder that this process is not allowed to contact.
+ */
 function isUnheld(error: Error): boolean {
   return ["ENOENT", "ECONNREFUSED"].includes(errorCode(error) ?? "");
 }

@@ -7,8 +7,9 @@ import { syncFolder } from "@quorate/wire/files";
 import { fromSystemError, StorageError } from "../failures/storage-error.ts";
 
 /**
- * Records that the directory's lineage was replaced. The file's existence is the record, so a write
- * that is cut short still counts. `details` are only for the operator.
+ * Records that a restored or recovered cluster has superseded the directory's cluster. The file's
+ * existence is the record, so a write that is cut short still counts. `details` are only for the
+ * operator.
  *
  * @throws StorageError `full` or `io`.
  */
@@ -22,12 +23,15 @@ export function markReplaced(directory: string, details: object): void {
   }
 }
 
-/** Whether a restore or recovery is known to have replaced the directory's lineage. */
+/** Whether a restored or recovered cluster is known to have superseded the directory's cluster. */
 export function isReplaced(directory: string): boolean {
   return fs.existsSync(join(directory, REPLACED_FILE));
 }
 
-/** Why a node stops when the leader lacks its committed entries. `evidence` is a clause. */
+/**
+ * The error with which a node stops when the leader lacks entries that the node has committed.
+ * `evidence` is inserted into the message.
+ */
 export function contradictedError(directory: string, evidence: string): StorageError {
   return new StorageError({
     code: "otherCluster",

@@ -12,18 +12,24 @@ export interface SecurityFlags {
 }
 
 /**
- * The durable record that a member which survived a lost quorum takes no further part in its old
- * lineage.
+ * The durable record that a member which survived a lost quorum has frozen its log for `quorate
+ * recover`, and takes no further part in its old cluster.
  */
 export interface Seal {
   readonly clusterId: ClusterId;
   readonly plan: RecoveryPlan;
   readonly log: SurvivorLog;
-  /** Names the folder that keeps the old data. It is the id of the first plan. */
+  /**
+   * The name of the folder that keeps the old data: the id of the first recovery plan that sealed
+   * this node.
+   */
   readonly folder: string;
   /** The security flags that protect the old data while the node has no store to read them from. */
   readonly flags: SecurityFlags;
-  /** The record of a held upgrade, for the new directory. Absent from the seals of 0.2.0. */
+  /**
+   * The rows that record a held (not yet confirmed) upgrade, to copy into the new data directory.
+   * Absent from seals that version 0.2.0 wrote.
+   */
   readonly hold?: PeerRows;
 }
 
@@ -39,7 +45,7 @@ export interface SealStore {
 export interface SealedData {
   readonly seal: Seal;
   reseal(seal: Seal): void;
-  /** From now on, the next start is that of a member of the old lineage. */
+  /** Cancels the recovery: at its next start, the node is a member of the old cluster again. */
   unseal(): void;
   /** Streams the snapshot to `listener`, and returns the log. */
   read(listener: DirectoryListener): Promise<RecoveredState>;
@@ -47,7 +53,10 @@ export interface SealedData {
   readSnapshot(point: SnapshotPoint): Chunks;
   /** When its snapshot was written, in ms since 1970. 0 without one. */
   snapshotTimeMs(): number;
-  /** Null until a copy is complete. */
+  /**
+   * The size of the backup file that `writeCopy` makes of the old data. Null until that file is
+   * complete.
+   */
   copyBytes(): number | null;
   writeCopy(source: BackupSource, onProgress: (bytes: number) => void): Promise<void>;
   readCopy(offset: number, maxBytes: number): Promise<Uint8Array>;

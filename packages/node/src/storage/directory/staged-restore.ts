@@ -25,12 +25,15 @@ const UNFINISHED_FILE = "unfinished";
 /** The file name encodes all metadata of the state, so one rename publishes it. */
 const STAGED_NAME = /^(\w+)\.(\w+)\.(\d+)-(\d+)\.snap$/u;
 
-/** The content begins with four magic bytes, and its version is the format of a directory that holds it. */
+/**
+ * The offset of the snapshot content's version, after four magic bytes. That version is also the
+ * format version of a directory that holds the snapshot.
+ */
 const FORMAT_OFFSET = HEADER_BYTES + 4;
 
 /**
- * A single sync at the end could exceed the command's timeout, which restarts whenever there is
- * progress.
+ * Sync periodically: a single sync at the end could exceed the restore command's timeout, which
+ * restarts whenever there is progress.
  */
 const SYNC_EVERY_BYTES = 16 * 1024 * 1024;
 
@@ -84,7 +87,11 @@ export class StagedRestore implements RestoreStaging {
     }
   }
 
-  /** @throws StorageError `io`. */
+  /**
+   * The directory format version that the staged snapshot needs.
+   *
+   * @throws StorageError `io`.
+   */
   format(state: InitialState): number {
     const path = join(this.#guard.directory, RESTORE_FOLDER, stagedFileName(state));
     const bytes = Buffer.alloc(4);
@@ -98,7 +105,8 @@ export class StagedRestore implements RestoreStaging {
     } catch (error) {
       throw fromSystemError(path, "reading it", error);
     }
-    // The start verifies the file, and must not mistake damage for a later release's format.
+    // Clamp the version, because the file is verified only at startup, which must not mistake
+    // damage for a later release's format.
     return Math.max(FORMAT_FIRST_RELEASE, Math.min(bytes.readUInt32BE(), FORMAT_NEWEST));
   }
 
@@ -111,8 +119,8 @@ export class StagedRestore implements RestoreStaging {
 }
 
 /**
- * Moves the first state to where `raft.db` expects it. Call once that exists, and again before each
- * start, in case the process died in between.
+ * Moves the staged snapshot to where `raft.db` expects it. Call once `raft.db` exists, and again
+ * before each start, in case the process died in between.
  *
  * @throws StorageError `io`.
  */

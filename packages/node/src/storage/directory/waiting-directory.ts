@@ -14,11 +14,14 @@ export type PeerRows = readonly (readonly [NodeId, PeerIdentity])[];
 
 /** What a node without data keeps across restarts. */
 export interface WaitingRecord {
-  /** The incarnation that its data directory will have. */
+  /** The incarnation (unique id) that the node's data directory will have. */
   readonly incarnation: Incarnation;
   /** Six hexadecimal digits, which it appends to its name if it joins an existing cluster. */
   readonly suffix: string;
-  /** Newest first, at most one per plan. */
+  /**
+   * The node's reservations as an initial member of a planned cluster. Newest first, at most one
+   * per plan.
+   */
   readonly reservations: readonly Reservation[];
 }
 
@@ -49,15 +52,15 @@ export interface DirectoryPlan {
   readonly nodeId: NodeId;
   readonly incarnation: Incarnation;
   readonly configuration: Configuration;
-  /** It replaces a learner, and must not request promotion to voter. */
+  /** The node replaces a learner, and must not request promotion to voter. */
   readonly staysLearner: boolean;
-  /** For a recovery: the rows that outlast the old lineage. */
+  /** For a recovery: the rows of the `peers` table to carry over from the old cluster's directory. */
   readonly peers?: PeerRows;
-  /** For a restore: the staged state, and the addresses of the founders. */
+  /** For a restore: the staged state, and the addresses of the new cluster's initial members. */
   readonly restored?: InitialState & { readonly addresses: readonly MemberAddress[] };
 }
 
-/** The locked directory of a blank node. Its writes are durable on return, or throw. */
+/** The locked directory of a node that has no data yet. Its writes are durable on return, or throw. */
 export interface WaitingDirectory {
   /** Null at the first start. */
   readonly record: WaitingRecord | null;

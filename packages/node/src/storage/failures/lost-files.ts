@@ -17,7 +17,10 @@ export function findLoss(path: string, descriptor: number): string | null {
   }
 }
 
-/** Like {@link findLoss}, without blocking, for a file that stays at `sizeBytes`. */
+/**
+ * Like {@link findLoss}, without blocking. Also reports a file that has become shorter than
+ * `sizeBytes`.
+ */
 export async function findLossAsync(
   path: string,
   handle: FileHandle,
@@ -37,7 +40,10 @@ function compare(path: string, named: fs.BigIntStats, open: fs.BigIntStats): str
   return isSame ? null : `${path} was replaced, or hidden by a mount`;
 }
 
-/** Other errors, such as a lack of memory or permission, say nothing about the file. */
+/**
+ * Describes an error that shows that the file is missing. Returns null for other errors, such as a
+ * lack of memory or permission, which say nothing about the file.
+ */
 function describeMissing(path: string, error: unknown): string | null {
   const isMissing = ["ENOENT", "ENOTDIR", "ESTALE"].includes(errorCode(error) ?? "");
   return isMissing ? `${path} was deleted, moved, or hidden by a mount` : null;

@@ -70,8 +70,8 @@ export class Compaction {
   }
 
   /**
-   * Deletes some of the oldest rows in one transaction, which an error leaves open. Returns false
-   * if there are none to delete.
+   * Deletes some of the oldest rows in one transaction. After an error, the transaction is still
+   * open. Returns false if there are no rows to delete.
    */
   removeRows(isLate: () => boolean): boolean {
     if (!this.#hasRows) return false;
@@ -92,8 +92,8 @@ export class Compaction {
   }
 
   /**
-   * Returns some free pages to the file system in one transaction, which an error leaves open.
-   * Returns false if too few pages are free.
+   * Returns some free pages to the file system in one transaction. After an error, the transaction
+   * is still open. Returns false if too few pages are free.
    */
   shrink(isLate: () => boolean): boolean {
     const freeBytes = (this.#freePages.get() ?? 0) * this.#pageBytes;

@@ -4,7 +4,10 @@ import { crc32 } from "node:zlib";
 import { findLoss } from "../failures/lost-files.ts";
 import type { WalFile } from "./wal-file.ts";
 
-/** The first pages hold the term, the vote, the commit index and the root of the log. */
+/**
+ * How much of the database file is fingerprinted. The first pages hold the term, the vote, the
+ * commit index and the root of the log.
+ */
 const HEAD_BYTES = 128 * 1024;
 
 /**
@@ -17,7 +20,10 @@ export class DatabaseFiles {
   readonly #descriptor: number;
   readonly #head = new Uint8Array(HEAD_BYTES);
   #databaseFingerprint: string;
-  /** Committed frames do not change until they are checkpointed. */
+  /**
+   * The write-ahead log's length and checksum (`mark`) at the last check. Committed frames must not
+   * change until they are checkpointed.
+   */
   #lastWal: { readonly frames: number; readonly mark: string | null } | null = null;
 
   constructor(path: string, wal: WalFile) {

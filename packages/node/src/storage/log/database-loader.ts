@@ -250,7 +250,10 @@ function schemaOf(database: Database): string {
     .join();
 }
 
-/** The more up-to-date of two vote floors. */
+/**
+ * The more up-to-date of two vote floors. A vote floor is where the log ended before damage
+ * truncated it: the node must not vote for a candidate that is behind it.
+ */
 function higher(stored: EntryId | null, found: EntryId | null): EntryId | null {
   if (stored === null || found === null) return stored ?? found;
   return isAsUpToDate(stored, found) ? stored : found;
@@ -287,7 +290,8 @@ function checkExpected(path: string, expect: ExpectedIdentity, found: DirectoryI
  * @throws StorageError `damaged`.
  */
 function checkPages(database: Database, path: string): void {
-  // An entry that violates a constraint also fails its checksum, and can be replicated again.
+  // Skip constraint checks: an entry that violates one also fails its checksum, and can be
+  // replicated again.
   database.pragma("ignore_check_constraints = ON");
   const result = database.pragma("quick_check(1)", { simple: true });
   database.pragma("ignore_check_constraints = OFF");

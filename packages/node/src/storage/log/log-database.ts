@@ -63,7 +63,10 @@ export class LogDatabase {
   #bounds: LogBounds;
   #lastIndex: LogIndex;
   #shortage: Shortage | null = null;
-  /** A rolled-back transaction has left frames. No other may begin until they are erased. */
+  /**
+   * Whether a rolled-back transaction has left frames in the write-ahead log. No transaction may
+   * begin until they are erased.
+   */
   #hasStaleFrames = false;
 
   /** Use `openLogDatabase`, which locks, verifies and recovers the database first. */
@@ -92,7 +95,8 @@ export class LogDatabase {
     this.#identity = identity;
     this.#statements.setMeta.run(...metaValues(identity));
     this.#wal.sync();
-    // Checked only now, because a new connection reports a different level before its first write.
+    // Checked only now, because a new connection reports a different `synchronous` setting before
+    // its first write.
     const synchronous = this.#database.pragma("synchronous", { simple: true });
     assert(synchronous === SYNCHRONOUS_NORMAL, `synchronous is ${String(synchronous)} in SQLite`);
     return identity;
@@ -114,7 +118,8 @@ export class LogDatabase {
     if (overwritten !== null) return { what: overwritten, mayClose: false };
     const moved = files.findMoved();
     if (moved === null) return null;
-    // Without its write-ahead log the database would look intact, and lack the latest writes.
+    // If only the write-ahead log was deleted, checkpoint it now. The database would otherwise look
+    // intact, and lack the latest writes.
     const lacksWal = existsSync(this.#path) && !existsSync(`${this.#path}-wal`);
     if (lacksWal && !isBroken) this.checkpoint();
     return { what: moved, mayClose: true };
@@ -257,7 +262,8 @@ export class LogDatabase {
   /**
    * Rolls back a transaction that ran out of space, and erases its frames.
    *
-   * @throws StorageError if `error` has another cause, or the rollback fails for another.
+   * @throws StorageError if `error`, or a failure of the rollback, has a cause other than a lack of
+   * space.
    */
   #rollBackFull(operation: string, error: unknown): void {
     this.#requireFull(operation, error, this.#wal.sizeBytes());

@@ -36,14 +36,17 @@ export interface LogContext {
 
 /** The intact part of the log. */
 export interface LogReadResult {
-  /** The stored value, or the snapshot's last entry if entries before that are damaged. */
+  /**
+   * The entry before the log's first: as stored, or the snapshot's last entry if entries that the
+   * snapshot covers are damaged.
+   */
   readonly beforeFirst: EntryId;
   readonly last: EntryId;
   /** A description of the damage, or null if the log is intact. */
   readonly damage: string | null;
   /**
-   * At least as up-to-date (Raft §5.4.1) as the log's last entry before the damage. Null if nothing
-   * is lost, or only entries that the snapshot covers.
+   * An upper bound on where the log ended before it was damaged: at least as up-to-date (Raft
+   * §5.4.1) as its last entry. Null if nothing is lost, or only entries that the snapshot covers.
    */
   readonly lostEnd: EntryId | null;
 }
@@ -138,7 +141,10 @@ export class LogReader {
       : `entry ${index} does not match its checksum`;
   }
 
-  /** In an empty log, the last row is either a compacted entry or one whose index was corrupted. */
+  /**
+   * Verifies the table's last row even if the log appears empty. That row is then either a
+   * compacted entry, or an entry whose index was corrupted.
+   */
   #requireIntactLastRow(): void {
     const row = this.#lastRow();
     if (row === undefined || isIntact(row)) return;
@@ -146,8 +152,8 @@ export class LogReader {
   }
 
   /**
-   * Rows that the snapshot covers remain only briefly. None of them may be the log's true last
-   * entry with a corrupted index.
+   * Checks that no row that the snapshot covers is really the log's last entry with a corrupted
+   * index. This is cheap, because such rows remain only briefly.
    */
   #requireNoMovedEnd(): void {
     const index = this.#last.index + 1;

@@ -24,7 +24,10 @@ import { findSystemCause } from "./write-probe.ts";
 /** Suffix of a damaged file that is kept for inspection. */
 const DAMAGED_SUFFIX = ".damaged";
 
-/** SQLite's cache only buffers reads and spills: the log is appended to, and read once. */
+/**
+ * SQLite's cache can be small, because it only buffers reads and spills: the log is appended to,
+ * and read once.
+ */
 const CACHE_KIBIBYTES = 4096;
 
 /** Opens the write-ahead log at `path`. */
@@ -64,7 +67,8 @@ export function openLogDatabase(
     if (errorCode(error) !== "full" || isSyncFailure(error)) throw error;
   }
   listener.onAgain();
-  // The write-ahead log is opened with the lock held, so no other process is writing those files.
+  // This callback runs with the database's lock held, so no other process is writing the unfinished
+  // snapshots.
   return openOnce(options, listener, repair, (walPath) => {
     removeUnfinishedSnapshots(join(dirname(walPath), SNAPSHOTS_FOLDER));
     return openWal(walPath);

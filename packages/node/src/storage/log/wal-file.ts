@@ -22,8 +22,8 @@ const CHECKSUMS_OFFSET = 16;
 /** The unit that a disk writes atomically. */
 const SECTOR_BYTES = 512;
 /**
- * Linux caches a file in units as large as the writes that created it, and later scans a whole unit
- * for each block that is written or synced.
+ * Prefill in small writes: Linux caches a file in units as large as the writes that created it, and
+ * later scans a whole unit for each block that is written or synced.
  */
 const PREFILL_STEP_BYTES = 256 * 1024;
 
@@ -63,7 +63,10 @@ export class WalFile {
     return findLoss(path, this.#descriptor);
   }
 
-  /** The log's checksum after `frames` frames, or null if one from number `from` on is missing. */
+  /**
+   * The log's checksum after `frames` frames, or null if any frame from number `from` up to there
+   * is missing.
+   */
   checksumAfter(frames: number, from: number = frames - 1): string | null {
     const header = this.#read(0, HEADER_BYTES);
     if (header === null || !isValidHeader(header)) return null;

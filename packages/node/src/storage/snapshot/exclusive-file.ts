@@ -21,7 +21,8 @@ export function isOnlyDescriptor(descriptor: number): boolean {
   if (libc === undefined) libc = loadLibc();
   if (libc === null) return false;
   const { fcntl } = libc.functions;
-  // An open during the lease would send SIGIO, which ends the process. SIGURG is ignored.
+  // If the file were opened during the lease, the kernel would send SIGIO, which ends this process.
+  // Ask for SIGURG instead, which is ignored.
   return (
     fcntl(descriptor, F_SETSIG, SIGURG) === 0 &&
     fcntl(descriptor, F_SETLEASE, F_WRLCK) === 0 &&

@@ -62,8 +62,9 @@ export async function findSnapshots(
 }
 
 /**
- * Also deletes the reserve. Safe, because nothing refers to these files: they will be written or
- * received again. The directory must be locked.
+ * Frees disk space by deleting unfinished snapshots and the file that reserves space. This is safe,
+ * because nothing refers to these files: they will be written or received again. The directory must
+ * be locked.
  */
 export function removeUnfinishedSnapshots(folder: string): void {
   rmSync(join(folder, RESERVE_FILE), { force: true });

@@ -10,8 +10,9 @@ const STEP_PAUSE_MS = 50;
 const FIRST_PAUSE_MS = 500;
 
 /**
- * ext4, XFS and tmpfs, as statfs(2) names them. A network or overlay file system may have readers
- * that a lease does not reveal, and a copy-on-write one needs space to truncate.
+ * The file systems on which gradual truncation is safe: ext4, XFS and tmpfs, as statfs(2) names
+ * them. A network or overlay file system may have readers that an fcntl(2) lease does not reveal,
+ * and a copy-on-write one needs space to truncate.
  */
 export const LOCAL_FILE_SYSTEMS: ReadonlySet<number> = new Set([0xef53, 0x58465342, 0x01021994]);
 
@@ -36,7 +37,8 @@ export async function* shrinkDeletedFile(
   await delay(FIRST_PAUSE_MS, undefined, { signal });
   // A file without a name gets no new readers or links, so one check is enough.
   if (!LOCAL_FILE_SYSTEMS.has(type) || !isOnlyDescriptor(handle.fd)) return;
-  // A cut inside a cached page zeroes its rest, which a finished sendfile(2) may still be sending.
+  // Truncate only at aligned offsets. Truncating inside a cached page zeroes the rest of the page,
+  // which the kernel may still be sending for a completed sendfile(2) call.
   const firstCut = Math.floor((size - 1) / STEP_BYTES) * STEP_BYTES;
   for (let bytes = firstCut; bytes > 0; bytes -= STEP_BYTES) {
     await handle.truncate(bytes);

@@ -77,7 +77,7 @@ export class SnapshotDisk {
     if (this.#handles.has(handle)) this.#handles.set(handle, bytes);
   }
 
-  /** The content of all open files. A deleted one takes space until it is closed. */
+  /** The total content size of all open files. A deleted file takes space until it is closed. */
   get openBytes(): number {
     return [...this.#handles.values()].reduce((sum, bytes) => sum + bytes, 0);
   }
@@ -98,7 +98,10 @@ export class SnapshotDisk {
     await this.release(handle);
   }
 
-  /** Frees the rest of the files in {@link releaseRemoved} at once, because their space is needed. */
+  /**
+   * Immediately frees the files that {@link releaseRemoved} is shrinking gradually, because their
+   * space is needed.
+   */
   freeRemovedNow(): void {
     this.#shrinking.abort();
     if (!this.isStopped) this.#shrinking = new AbortController();
@@ -139,7 +142,7 @@ export class SnapshotDisk {
    * whose target is gone, waits until an operator brings that back.
    */
   async create(path: string, waitsForFolder = false): Promise<FileHandle> {
-    // Otherwise old snapshots would pile up under a heavy load.
+    // Free deleted snapshots first, or they would pile up under a heavy load.
     this.freeRemovedNow();
     for (let isRetry = false; ; isRetry = true) {
       try {
@@ -193,7 +196,7 @@ export class SnapshotDisk {
     await this.#syncFolder(this.folder);
   }
 
-  /** On a copy-on-write file system, even this may have to wait for space. */
+  /** On a copy-on-write file system, even a deletion may have to wait for space. */
   async remove(path: string): Promise<void> {
     await this.#byPath(() => fs.rm(path, { force: true }));
   }

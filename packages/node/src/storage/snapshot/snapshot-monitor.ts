@@ -6,11 +6,17 @@ import type { DirectoryGuard } from "../failures/directory-guard.ts";
 import { FILE_CHECK_MS } from "../failures/lost-files.ts";
 import type { FileSnapshotStore } from "./snapshot-store.ts";
 
-/** While the file is lost the node is out of service, so the repair must be noticed soon. */
+/**
+ * The check interval while the snapshot file is lost. The node is out of service then, so the
+ * repair must be noticed soon.
+ */
 const REPAIR_CHECK_MS = 50;
 
 interface MonitorCallbacks {
-  /** The snapshot file is lost, and a new one would repair that. Null: it is repaired. */
+  /**
+   * Called with a description when the snapshot file is lost and a new snapshot would repair that,
+   * and with null once it is repaired.
+   */
   readonly onChange: (loss: string | null) => void;
   readonly onUnrepairable: (loss: string) => void;
 }
@@ -59,7 +65,8 @@ export class SnapshotMonitor {
   }
 
   async #isRepairable(deviceBefore: number | null): Promise<boolean> {
-    // After a mount or an unmount, the new file would vanish when that is undone.
+    // A different device means a mount or an unmount. A new snapshot would vanish when that is
+    // undone.
     const device = await this.#findDevice(SNAPSHOTS_FOLDER);
     if (device !== null && deviceBefore !== null && device !== deviceBefore) return false;
     // A directory that was wiped must stay empty.

@@ -37,7 +37,10 @@ export interface StoredSnapshot extends SnapshotHeader {
   isReplaced: boolean;
   /** The file's modification time when it was last known to be intact. */
   mtimeMs: number;
-  /** Why the next start would not find this file. Never cleared: only a new file is known to be durable. */
+  /**
+   * Why the next start would not find this file, or null. Never cleared, even if the file comes
+   * back: only a newly written file is known to be durable.
+   */
   loss: string | null;
 }
 

@@ -198,7 +198,7 @@ export class StorageLoop {
     const mayShrink = isIdle || this.#isShrinking;
     const compacted = database.compact(mayShrink, () => this.#host.nowMs() >= endMs);
     const isDue = this.#isCheckpointDue(database, isIdle, compacted);
-    // A checkpoint would erase the evidence of an overwritten file.
+    // Check the files first: a checkpoint would erase the evidence that one was overwritten.
     if (isDue && this.#hasLostFiles(database)) return;
     if (isDue && !database.checkpoint()) {
       this.#waitForSpace(database);
@@ -260,7 +260,10 @@ export class StorageLoop {
     return this.#loss !== null;
   }
 
-  /** SQLite may trip over a changed file before the next check does. */
+  /**
+   * Whether a deleted or overwritten file explains a failure. SQLite may hit such a file before the
+   * periodic check does.
+   */
   #isExplainedByLoss(): boolean {
     try {
       return this.#database !== null && this.#hasLostFiles(this.#database);

@@ -12,7 +12,10 @@ import { assert } from "../../raft/index.ts";
 import type { PersistBatch } from "../../raft/index.ts";
 import type { StorageRequest } from "../contracts/thread-messages.ts";
 
-/** Only as much is resident as the largest batch has used. A larger batch is sent as a message. */
+/**
+ * The size of the shared buffer for entries. Only the part that batches have used is resident in
+ * memory. A larger batch is sent as a message.
+ */
 const RECORDS_MAX_BYTES = 16 * 1024 * 1024;
 
 /** Indexes of the shared words. Requests are numbered from 1, modulo 2^32. */
@@ -121,7 +124,8 @@ export class RequestReceiver {
         if (request !== null) onRequest(request);
         else if (this.#held === null) break;
       }
-      // The order matters: a sender that still saw the flag set has already counted its request.
+      // Clear the flag before checking the counter again. A sender that still saw the flag set sent
+      // no wake-up message, but has already counted its request.
       Atomics.store(this.#words, IS_RECEIVING, 0);
       if (Atomics.load(this.#words, SENT) !== this.#taken) setImmediate(serve);
     };
@@ -157,7 +161,10 @@ export class RequestReceiver {
     };
   }
 
-  /** A message is posted before it is counted. Null messages only wake the thread. */
+  /**
+   * Takes the next request from the port. It must be there, because the sender posts a message
+   * before counting it. Null messages only wake the thread.
+   */
   #takeMessage(): StorageRequest {
     let request = this.#held;
     this.#held = null;

@@ -7,10 +7,13 @@ import { FRAME_BODY_MAX_BYTES, FRAME_PREFIX_BYTES } from "../../protocol/limits.
 /** A body of at most this size is read without calling `FrameAdmission.admit`. */
 export const SMALL_BODY_BYTES: number = 8 * 1024;
 
-/** The start of a large body that holds a request's id, or all of a Fragment but its data. */
+/**
+ * How much of a large body is read before admission: enough for a request's id, or a Fragment's
+ * header.
+ */
 const HEAD_BYTES = 32;
 
-/** A sender that paces inserts no more than a Ping and a Pong for this much data. */
+/** A pacing sender interleaves at most one Ping and one Pong per this many bytes of data. */
 const PACED_MIN_BYTES = 1024;
 const PING_MAX_BYTES = 24;
 
@@ -42,7 +45,7 @@ export interface FrameSink {
 export class AdmittedFrames {
   readonly #admission: FrameAdmission;
   readonly #sink: FrameSink;
-  /** Reads what Fragments carry. Null in that reader itself. */
+  /** The nested reader for the frames that Fragments carry. Null in the nested reader itself. */
   readonly #fragments: AdmittedFrames | null;
   #chunks: Uint8Array[] = [];
   /** Position in the first chunk. */
@@ -73,7 +76,7 @@ export class AdmittedFrames {
     return this.#isStopped || this.#fragments?.isWaiting === true;
   }
 
-  /** The memory of incomplete bodies, and of input that waits. */
+  /** Bytes buffered for incomplete bodies and unprocessed input. */
   get heldBytes(): number {
     let bytes =
       this.#buffer.length + (this.#ready?.length ?? 0) + (this.#fragments?.heldBytes ?? 0);
@@ -213,7 +216,10 @@ const ARRAY_OF_4 = 0x94;
 const PING_CODES: ReadonlySet<number | undefined> = new Set([CODECS.Ping.code, CODECS.Pong.code]);
 const FALSE = 0xc2;
 const TRUE = 0xc3;
-/** The bytes that follow the formats uint 8, 16 and 32, and bin 16 and 32. */
+/**
+ * By MessagePack type byte: the size of a uint 8, 16 or 32, and of the length field of a bin 16 or
+ * 32.
+ */
 const UINT_BYTES: Readonly<Record<number, number>> = { 0xcc: 1, 0xcd: 2, 0xce: 4 };
 const BIN_LENGTH_BYTES: Readonly<Record<number, number>> = { 0xc5: 2, 0xc6: 4 };
 

@@ -8,9 +8,12 @@ export interface PolledLoop {
 const POLL_MS = 0.1;
 /** Ends a poll if the clock does not advance, as with a test's fake timers. */
 const TURNS_MAX = 1000;
-/** Misses tolerated without backoff: the other side pauses for ticks and garbage collection. */
+/**
+ * Misses (polls that end without a reply) tolerated before backoff, since the other side pauses for
+ * timer ticks and garbage collection.
+ */
 const MISSES_TOLERATED = 3;
-/** Number of hits that cancel one miss. */
+/** This many hits (polls that get a reply) cancel one miss. */
 const HITS_PER_MISS = 8;
 /**
  * Caps the backoff: one wait in about 2^MISSES_MAX still polls, to detect when polling pays again.
@@ -43,7 +46,8 @@ export class BusyPoll {
       return;
     }
     const nowMs = this.#loop.nowMs();
-    // After a pause on this side, as between heartbeats, latency does not matter.
+    // Poll only in a rapid exchange. After an idle period, as between heartbeats, latency does not
+    // matter.
     if (nowMs - this.#lastReceivedMs > POLL_MS) return;
     this.#untilMs = nowMs + POLL_MS;
     this.#turnsLeft = TURNS_MAX;

@@ -38,7 +38,7 @@ export class KeepAlive {
   #blockedSince: number | null = null;
   #nonce = 0;
   #pingSentAt: number | null = null;
-  /** Whether the outstanding Ping repeats a measurement that jumped. */
+  /** Whether the outstanding Ping rechecks an unexpectedly long round trip. */
   #isConfirming = false;
   #stopped = false;
 
@@ -82,13 +82,14 @@ export class KeepAlive {
     this.#pingSentAt = null;
     const expectedMaxMs =
       this.roundTripMs === null ? this.#options.intervalMs : 2 * this.roundTripMs + JUMP_MARGIN_MS;
-    // A Pong that waited for a cut or a pause to end measures the outage, not the link.
+    // Measure an outlier again: a Pong delayed by a partition or a process pause reflects the
+    // outage, not the link.
     this.#isConfirming = !this.#isConfirming && sampleMs > expectedMaxMs;
     if (this.#isConfirming) this.#ping();
     else this.roundTripMs = sampleMs;
   }
 
-  /** Pings at once after a cut has healed, because the outstanding Ping may have been lost. */
+  /** Pings at once after a partition has healed, because the outstanding Ping may have been lost. */
   renew(): void {
     this.#isConfirming = false;
     this.#pingSentAt = null;

@@ -1,6 +1,9 @@
 import { unclearedBytes } from "../../protocol/bytes.ts";
 
-/** A smaller frame may be a view that keeps many times its size alive: the encoder's arena. */
+/**
+ * A frame below this size may be a view into the encoder's arena, and so keep a much larger buffer
+ * alive.
+ */
 const VIEW_BELOW_BYTES: number = 32 * 1024;
 
 /** The unit in which a queue allocates memory for copies. */

@@ -83,7 +83,10 @@ export class Pacer {
     this.#window.marked(nonce);
   }
 
-  /** The reply to a Ping of the other side, which paces too. */
+  /**
+   * Builds the reply to a Ping. It reports our event loop stalls, so that the other side's pacer
+   * does not mistake them for network delay.
+   */
   pongFor(nonce: number): Pong {
     return { type: "Pong", nonce, busyMs: this.#pingStalls.take() };
   }

@@ -12,21 +12,24 @@ const MAX_BYTES: number = 32 * 1024 * 1024;
 const TARGET_DELAY_MS = 40;
 
 /**
- * Each connection may queue this much beyond the target. That is worth more time to a slow connection
- * than to a fast one, so connections that share a link converge on equal shares.
+ * Each connection may queue this many bytes beyond the target delay. The fixed allowance helps a
+ * slow connection more than a fast one, so connections that share a link converge on equal shares.
  */
 const FAIR_SHARE_BYTES: number = 4 * 1024;
 
-/** Acknowledged bytes count as recent for about a round trip and this long. */
+/** The count of recently acknowledged bytes decays with a time constant of one round trip plus this. */
 const RECENT_MS = 100;
 
-/** After this long, a queue that this process built has drained. */
+/** After this long, a network queue that this process caused is assumed to have drained. */
 const DRAINED_MS = 500;
 
 /** How often, in bytes sent, the clock is read to notice an idle period. */
 const IDLE_CHECK_BYTES: number = 4 * 1024;
 
-/** A side that blocks its event loop for this long allows so few round trips that doubling is too slow. */
+/**
+ * If either event loop stalls for this long, round trips are so rare that the window may quadruple
+ * in each, instead of doubling.
+ */
 const LONG_STALL_MS = 250;
 
 /** A Ping in the stream: its Pong acknowledges everything that was sent before it. */
@@ -40,8 +43,8 @@ interface Mark {
 }
 
 /**
- * When a connection of each process last saw queueing that the process caused. Its connections
- * usually share one uplink.
+ * For each process, when one of its connections last saw queueing delay that the process itself
+ * caused. Shared, because its connections usually use one uplink.
  */
 const queuedAtMs = new WeakMap<NetworkStack, number>();
 

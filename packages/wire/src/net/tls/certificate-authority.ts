@@ -9,9 +9,10 @@ const NETSCAPE_TYPE = "6086480186f8420101";
 const NETSCAPE_SSL_CA = 0x04;
 
 /**
- * Whether OpenSSL lets a certificate issue others once it is configured as trusted. Besides CAs, that
- * is a self-signed root without basicConstraints that has version 1, or another sign of being a CA.
- * For a certificate that the other side presents, only `ca` counts.
+ * Whether OpenSSL accepts this certificate as an issuer when it is configured as trusted. That
+ * holds for a CA certificate, and for a self-signed root without basicConstraints that is version 1
+ * or has a CA key usage or Netscape type. For a certificate that a peer presents, check only its
+ * `ca` property instead.
  */
 export function isAuthority(certificate: X509Certificate): boolean {
   if (certificate.ca) return true;

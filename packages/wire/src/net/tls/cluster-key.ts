@@ -1,4 +1,7 @@
-/* Reads a cluster key (docs/guides/certificates.md). It needs no X.509 library, so the client can use it. */
+/*
+ * Parses a cluster key: the PEM file with a cluster's CA certificates and signing key
+ * (docs/guides/certificates.md). This needs no X.509 library, so the client can use it.
+ */
 import type { KeyObject, X509Certificate } from "node:crypto";
 import { identityUri, parseIdentityUri } from "../../protocol/identity.ts";
 
@@ -29,7 +32,10 @@ export interface ClusterKey {
   readonly signer: Authority;
   /** The CA that is still trusted between `key rotate` and `key retire`. Otherwise null. */
   readonly previous: Authority | null;
-  /** What to present after a certificate: the signer, certified by the previous CA. Otherwise empty. */
+  /**
+   * During a rotation, the cross certificate (the signer, certified by the previous CA) to send
+   * after a leaf certificate. Otherwise empty.
+   */
   readonly chain: string;
 }
 
@@ -39,7 +45,7 @@ export class ClusterKeyError extends Error {
   readonly code = "clusterKey";
 }
 
-/** Loaded on first use, because that takes longer than a request. */
+/** Loaded on first use, because loading `node:crypto` takes longer than a typical request. */
 function crypto(): typeof import("node:crypto") {
   return process.getBuiltinModule("node:crypto");
 }
@@ -130,7 +136,7 @@ function readBlocks(text: string): { certificates: X509Certificate[]; privateKey
   const { X509Certificate, createPrivateKey } = crypto();
   try {
     const decoded = certificates.map((block) => new X509Certificate(block));
-    // A certificate's public key is decoded only on first use.
+    // Force the lazy decoding of each public key, so that a damaged one fails here.
     for (const { publicKey } of decoded) toDer(publicKey);
     return { certificates: decoded, privateKey: createPrivateKey(key) };
   } catch (cause) {

@@ -7,7 +7,7 @@ export interface DerElement {
   readonly encoded: Buffer;
 }
 
-/** The elements that follow each other in `der`, without their nested ones. */
+/** Parses the top-level elements of `der`, without descending into them. */
 export function elementsOf(der: Buffer = Buffer.alloc(0)): DerElement[] {
   const elements: DerElement[] = [];
   for (let offset = 0; offset + 2 <= der.length;) {

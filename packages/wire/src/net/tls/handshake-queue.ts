@@ -1,10 +1,16 @@
 import { FairQueue } from "../fair-queue.ts";
 import type { NetworkStack } from "../network-stack.ts";
 
-/** A TLS handshake costs the server about 3 ms, so a hundred in one turn would outlast an election timeout. */
+/**
+ * A TLS handshake costs the server about 3 ms, so a hundred in one event loop turn would outlast an
+ * election timeout.
+ */
 const STARTS_PER_TURN = 2;
 
-/** Clients can time the second halves of their handshakes to arrive together, so those are bounded too. */
+/**
+ * Handshakes in progress are limited too, because clients could make their final handshake messages
+ * all arrive at once.
+ */
 const RUNNING_MAX = 48;
 const RUNNING_PER_HOST_MAX = 16;
 
@@ -24,7 +30,10 @@ interface Host {
 /** Starts a few TLS handshakes in each turn of the event loop. Addresses take turns. */
 export class HandshakeQueue {
   readonly #hosts = new Map<string, Host>();
-  /** An address keeps its place while it has a handshake, waiting or running. */
+  /**
+   * The round-robin order of addresses. An address stays in it while it has a waiting or running
+   * handshake.
+   */
   readonly #turns: FairQueue<Host>;
   #nonMembersRunning = 0;
 

@@ -45,12 +45,15 @@ export function dialWithFallback(address: string, setup: TlsSetup, start: StartA
   };
 }
 
-/** Why a fallback must not complete, although the server has replied with these capabilities; or null. */
+/**
+ * Returns the reason to abandon a plaintext fallback, given the capabilities in the server's hello,
+ * or null to proceed.
+ */
 export function checkPlaintextFallback(
   setup: TlsSetup,
   capabilities: readonly string[],
 ): string | null {
-  // It was restarted with the key between the two attempts.
+  // The server was restarted with TLS enabled between the two attempts.
   if (capabilities.includes(TLS_CAPABILITY)) return "the server has begun to speak TLS";
   return setup.allowsPlaintext?.() === true ? null : "TLS has become required";
 }

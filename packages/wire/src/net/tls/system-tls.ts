@@ -21,7 +21,7 @@ import {
 } from "./tls-refusals.ts";
 import type { RemoteCertificate, TlsMaterial, TlsSetup } from "./tls-setup.ts";
 
-/** Loaded on first use, because loading it takes as long as many commands run. */
+/** Loaded on first use, because loading `node:tls` takes as long as a whole short CLI command. */
 export const tlsModule = (): typeof import("node:tls") => process.getBuiltinModule("node:tls");
 
 /** OpenSSL's SSL_OP_NO_TICKET. Without tickets or a session cache, no session can be resumed. */
@@ -30,7 +30,10 @@ const NO_TICKET = 0x4000;
 /** OpenSSL's SSL_OP_NO_RENEGOTIATION. A client must keep the certificate that it was admitted with. */
 const NO_RENEGOTIATION = 0x4000_0000;
 
-/** Only the properties that TLS 1.3 always has. Its own ciphers are not affected by this list. */
+/**
+ * Restricts TLS 1.2 to what TLS 1.3 guarantees: forward secrecy, AEAD and no renegotiation. The
+ * cipher list does not affect TLS 1.3.
+ */
 const TLS_12: SecureContextOptions = {
   minVersion: "TLSv1.2",
   ciphers: "ECDHE+AESGCM:ECDHE+CHACHA20",
@@ -49,9 +52,9 @@ const CHAIN_MAX = 10;
 const contexts = new WeakMap<TlsMaterial, SecureContext>();
 
 function toContextOptions({ ca, cert, key, crl }: TlsMaterial): SecureContextOptions {
-  // Node.js reads only the first list of a string.
+  // Split the revocation lists, because Node.js reads only the first one in a string.
   const lists = crl?.match(/-----BEGIN X509 CRL-----[^-]+-----END X509 CRL-----/gu) ?? crl;
-  // With an empty string, Node.js would trust the public CAs.
+  // Pass `ca` as an array: given an empty string, Node.js would trust the public CAs.
   return { ca: [ca], cert, key, crl: lists, minVersion: "TLSv1.3" };
 }
 
@@ -85,7 +88,7 @@ export function connectSecurely({ host, port }: Address, dial: SecureDial): Sock
     else socket.destroy(error);
   });
   socket.once("error", (error: NodeJS.ErrnoException) => {
-    // Node.js sets it to a code, although its types say Error.
+    // Node.js sets `authorizationError` to a string code, although its declared type is Error.
     const code: unknown = UNVERIFIED.test(error.code ?? "")
       ? error.code
       : socket.authorizationError;
@@ -110,7 +113,8 @@ export class TlsAcceptor {
   ) {
     this.#setup = setup;
     this.#material = setup.material();
-    // A client with a password has no certificate, and a rejected one is told why in a HelloRefused.
+    // Certificates are checked after the handshake: a password client has none, and a client with a
+    // bad one should get a HelloRefused that says why.
     const options: TlsOptions = {
       ...this.#options(),
       requestCert: true,
@@ -156,7 +160,8 @@ function readPeerCertificate(
     return { identity: null, ...rejectionFrom(String(socket.authorizationError)) };
   }
   const { subjectaltname = "", subject, serialNumber = "", valid_to: end = "" } = certificate;
-  // Node.js quotes and escapes a name that contains a comma, so none can pose as two.
+  // Splitting is safe: Node.js quotes and escapes a name that contains a comma, so one name cannot
+  // pose as two.
   const uris = subjectaltname.split(", ").filter((name) => /^URI:"?quorate:/iu.test(name));
   const [uri] = uris;
   const holder =

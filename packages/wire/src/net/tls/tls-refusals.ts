@@ -1,4 +1,4 @@
-/* The identity checks of both sides of a connection, and what they say when one fails. */
+/* Certificate identity checks for both sides of a connection, and their error messages. */
 import type { Hello, HelloRefused } from "../../protocol/hello.ts";
 import { type Identity, identityUri, nameOfMember } from "../../protocol/identity.ts";
 import { ConnectionError } from "../connection-error.ts";
@@ -62,11 +62,15 @@ export function refuseClient(
   clusterId: string | null,
 ): HelloRefused | null {
   const rejection = certificate === undefined ? null : checkCluster(certificate, clusterId);
-  // A client's name is its program's, and not its user's.
+  // The message omits the name in the client's hello, which identifies its program and not its
+  // user.
   return rejection === null ? null : createRefusal("the certificate of the client", rejection);
 }
 
-/** Checks that a certificate is a node's: of any node if `id` is null, and of any cluster if `clusterId` is. */
+/**
+ * Checks that a certificate belongs to the node `id` of the cluster `clusterId`. A null argument
+ * matches any value.
+ */
 export function checkNode(
   certificate: RemoteCertificate | undefined,
   clusterId: string | null,

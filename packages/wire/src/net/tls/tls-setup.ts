@@ -9,15 +9,21 @@ export interface TlsMaterial {
   readonly key?: string | undefined;
   /** Certificate revocation lists. */
   readonly crl?: string | undefined;
-  /** The CA is the operator's own, so a certificate without a `quorate://` name is the user of its CN. */
+  /**
+   * Whether the CA is the operator's own. If so, a certificate without a `quorate://` URI
+   * identifies a user by its common name.
+   */
   readonly isExternal?: boolean | undefined;
 }
 
 /** How the connections of a node or a client use TLS 1.3 (docs/reference/protocol.md#tls). */
 export interface TlsSetup {
-  /** The cluster that the other side's certificate must name. Null, for dials only: the one in its hello. */
+  /**
+   * The cluster that the other side's certificate must name. Only outgoing connections may pass
+   * null, to use the cluster id in the hello.
+   */
   readonly clusterId: string | null;
-  /** Called for each new connection. The same object shares one TLS context. */
+  /** Called for each new connection. Connections that get the same object share one TLS context. */
   material(): TlsMaterial;
   /**
    * Whether a listener also accepts plaintext, and a dial falls back to it if the server has no TLS.
@@ -37,12 +43,12 @@ export type CertificateFailure =
   | "notYetValid"
   | "revoked"
   | "otherCluster"
-  /** It names nobody, or not the node that it should. */
+  /** The certificate has no valid identity, or names the wrong node. */
   | "wrongIdentity";
 
 /** Why two sides could not establish TLS. */
 export type TlsFailure =
-  /** The server's certificate. */
+  /** This side rejected the server's certificate. */
   | CertificateFailure
   | "serverIsPlaintext"
   /** This side connected in plaintext. */

@@ -23,7 +23,10 @@ export function unpackFields(body: Uint8Array, valuesMax?: number): Fields {
   return fields;
 }
 
-/** The first two fields of a body that {@link unpackFields} may refuse; none if they are unreadable. */
+/**
+ * Decodes only the first two fields, even if the rest of the body is invalid. Returns an empty
+ * array if they are unreadable.
+ */
 export function unpackHead(body: Uint8Array): Fields {
   const head = findHead(body);
   if (head === null) return [];
@@ -32,8 +35,8 @@ export function unpackHead(body: Uint8Array): Fields {
 }
 
 /**
- * msgpackr adds a DataView to its input, and returns bytes of the input's class, so it gets a plain view.
- * Bodies that were read together share that view.
+ * Passes msgpackr a plain Uint8Array view, because it attaches a DataView property to its input and
+ * returns binary fields of the input's class. Bodies in the same buffer share that view.
  */
 function unpack(body: Uint8Array, start: number, end: number): unknown {
   const { buffer, byteOffset } = body;

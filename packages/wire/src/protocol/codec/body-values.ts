@@ -4,7 +4,7 @@ import { BODY_VALUES_MAX } from "../limits.ts";
 export const TXN_CODE = 0x51;
 export const TXN_REPLY_CODE = 0x61;
 
-/** The most values that a body with this type code may have. */
+/** The maximum number of MessagePack values in a message body with this type code. */
 export function valuesMaxOf(code: unknown): number {
   return code === TXN_CODE || code === TXN_REPLY_CODE
     ? transactionFrameValues.value

@@ -32,8 +32,8 @@ const packr = new Packr({
 renewArena();
 
 /**
- * Receives the immutable bytes in [`start`, `end`). Creating a view would cost as much as packing
- * them.
+ * Receives the immutable bytes in [`start`, `end`). Offsets are passed because creating a subarray
+ * would cost as much as encoding the message.
  */
 export type PartSink = (bytes: Uint8Array, start: number, end: number) => void;
 
@@ -96,7 +96,10 @@ export function packView(value: unknown): Uint8Array {
   return new Uint8Array(arena.buffer, arena.byteOffset + start, arena.end - start);
 }
 
-/** Packs the length of `shared` in its place. A uint and the header of a bin differ only in their first byte. */
+/**
+ * Packs the length of `shared` as a placeholder, then patches it into a MessagePack bin header,
+ * which differs from a uint only in its first byte.
+ */
 function packWithSharedBytes(
   fields: readonly unknown[],
   at: number,
@@ -105,7 +108,8 @@ function packWithSharedBytes(
 ): number {
   const { byteLength } = shared;
   const packed = fields.with(at, byteLength);
-  // The fields before it are measured, because those after it may hold thousands of values.
+  // Locate the placeholder by measuring the fields before it, because those after it may hold
+  // thousands of values.
   const headBytes = at === fields.length - 1 ? null : measureHead(packed, at + 1);
   const arena = pack(packed);
   const { start, end } = arena;
@@ -161,15 +165,17 @@ function measureFields(fields: readonly unknown[]): number {
 
 /** Leaves space for a length prefix. Read the bounds before anything else is packed. */
 function pack(value: unknown): Arena {
-  // msgpackr aligns each value to 8 bytes. Stepping back, and reserving what the previous frame used of
-  // that word, keeps frames adjacent: a connection then writes many of them as one buffer.
+  // msgpackr aligns each value to 8 bytes, which would leave gaps between frames. Rewind to the
+  // last boundary and reserve the bytes already used after it. Frames then stay adjacent, so a
+  // connection can write many as one buffer.
   const used = packr.position % ALIGNMENT_BYTES;
   packr.position -= used;
   try {
     const options = REUSE_BUFFER_MODE | RESERVE_START_SPACE | (used + FRAME_PREFIX_BYTES);
     const arena = packr.pack(value, options) as Arena;
     arena.start += used;
-    // Each arena is as large as the one before, so a large message would make every small one pin megabytes.
+    // Discard a grown arena: msgpackr would allocate later ones at the same size, so every small
+    // message would pin megabytes.
     if (arena.length > 2 * ARENA_BYTES) renewArena();
     return arena;
   } catch (error) {
@@ -198,7 +204,8 @@ function checkedBodyBytes(
   if (bodyBytes > bodyMaxBytes) {
     throw new EncodeError("tooLarge", `a body of ${bodyBytes} bytes, at most ${bodyMaxBytes}`);
   }
-  // The receiver would close the connection. Each value takes a byte, so small bodies need no count.
+  // Too many values would make the receiver close the connection. Each takes at least one byte, so
+  // small bodies need no count.
   const values = bodyBytes > BODY_VALUES_MAX ? countValues(fields) : 0;
   const valuesMax = valuesMaxOf(fields[0]);
   if (values <= valuesMax) return bodyBytes;

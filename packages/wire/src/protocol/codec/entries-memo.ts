@@ -10,9 +10,9 @@ const NO_RECORDS = new Uint8Array(0);
 let lastEntries: readonly LogEntry[] = [];
 let lastRecords: Uint8Array = NO_RECORDS;
 
-/** The records of `entries`. They are shared with later callers: do not modify or keep them. */
+/** Encodes `entries`. The result is shared with later callers: do not modify or keep it. */
 export function recordsOf(entries: readonly LogEntry[]): Uint8Array {
-  if (entries.length === 0) return NO_RECORDS; // a heartbeat between two sends of one run
+  if (entries.length === 0) return NO_RECORDS; // a heartbeat must not evict the cached encoding
   if (!areSameEntries(entries, lastEntries)) {
     lastRecords = encodeEntries(entries);
     lastEntries = entries.slice();

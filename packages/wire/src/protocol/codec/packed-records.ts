@@ -4,7 +4,8 @@ import { asFields } from "./checks.ts";
 import { asLeaseId } from "./records.ts";
 
 /**
- * Records in two parts, so that a node builds and encodes no object for each of them.
+ * Key-value records as one byte buffer and one flat array, so that a node need not build and encode
+ * an object per record.
  */
 export interface PackedRecords {
   /** The key and then the value of each record, without gaps. */

@@ -70,8 +70,8 @@ export function asRecords(value: unknown, field: string): KeyRecord[] {
 }
 
 /**
- * A hand-written codec, like those of the other parts of a transaction or an event, because one
- * message may have thousands.
+ * Hand-written for speed, like the codecs of the other parts of a transaction or an event, because
+ * one message may have thousands of records.
  */
 export const RECORD = t.custom("record", asRecord, recordFields);
 
@@ -92,8 +92,8 @@ function asEvent(value: unknown, field: string): WatchEvent {
 const packedEvents = new WeakMap<readonly WatchEvent[], PackedField>();
 
 /**
- * Encodes `events` now, for all later messages that have this very array. It must not be modified
- * afterwards.
+ * Encodes `events` now, and caches the result for later messages that carry the same array object.
+ * The array must not be modified afterwards.
  */
 export function encodeEventsOnce(events: readonly WatchEvent[]): void {
   if (packedEvents.has(events)) return;

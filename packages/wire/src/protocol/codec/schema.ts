@@ -11,11 +11,14 @@ type Values = Readonly<Record<string, unknown>>;
 
 /** How one value is sent and validated. */
 export interface Field<T> {
-  /** Its type in the protocol pages. */
+  /** The field's type name in the generated protocol documentation. */
   readonly label: string;
   /** The structures that the label refers to. */
   readonly layouts?: readonly Layout[];
-  /** Set if a sender may omit the field: the value on the wire that means the same, if any. */
+  /**
+   * Present if a sender may omit the field. Holds the wire value that is equivalent to omitting it,
+   * or undefined if there is none.
+   */
   readonly absent?: unknown;
   encode(this: void, value: T): unknown;
   /** `value` is undefined if the field is missing. `earlier` has the decoded fields before it. */
@@ -54,7 +57,8 @@ export interface Codec<M> {
   fromFields(fields: Fields): M;
 }
 
-// These two name their schema, so that the compiler copies its comments into declaration files.
+// These two interfaces take the schema as a type parameter, so that the compiler copies its field
+// comments into declaration files.
 export interface Structure<S> extends Field<ObjectOf<S>> {}
 export interface Message<Type, S> extends Codec<ObjectOf<S, { readonly type: Type }>> {}
 
@@ -181,7 +185,7 @@ export function optional<T>(field: Field<T>, absent?: null | false | 0): Optiona
 
 /** A property that is true or missing. */
 export const flag = optional(boolean as Field<true>, false);
-/** Like {@link flag}, but no value is refused. */
+/** Like {@link flag}, but any value other than true is read as missing instead of rejected. */
 export const laxFlag = decodedBy(flag, (value) => (value === true ? true : undefined));
 
 /** Also reads nil as a missing field. */
@@ -265,7 +269,10 @@ export function variants<V extends Readonly<Record<string, Schema>>>(
   };
 }
 
-/** A message: its type code, and then its fields. Append a new field, and let senders omit it. */
+/**
+ * Declares a message: its type code, and then its fields. For compatibility, add new fields only at
+ * the end, and make them optional.
+ */
 export function message<const Type extends string, S extends Schema>(
   type: Type,
   code: number,
@@ -301,8 +308,8 @@ export function converted<Wire, M>(
 }
 
 /**
- * A message on the path of every read or write, where looking up its fields by name is too slow. A
- * test compares `functions` with the declaration.
+ * Replaces a message's codec with hand-written functions, for hot paths where looking up fields by
+ * name is too slow. A test checks that `functions` match the declaration.
  */
 export function byHand<C extends Codec<unknown>>(
   codec: C,

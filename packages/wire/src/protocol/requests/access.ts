@@ -14,7 +14,10 @@ export const ChangeAccess = define(
 export type ChangeAccessRequest = RequestOf<typeof ChangeAccess>;
 export type ChangeAccessReply = ReplyOf<typeof ChangeAccess>;
 
-/** A linearizable read of users and roles. Root sees all, and any other user itself and its roles. */
+/**
+ * A linearizable read of users and roles. Root sees all of them. Any other user sees only itself
+ * and its own roles.
+ */
 export const ReadAccess = define(
   { ...RULES, answeredBy: "anyMember", permission: "user" },
   message("ReadAccess", 0x71, {}),
@@ -45,8 +48,8 @@ export const ActAs = define(
     /** The `host:port` of the caller's connection, for audit events. */
     address: t.address,
     /**
-     * When the caller's certificate was issued. Present if the store has no record of it, and
-     * accepts it only because it was issued in a period that a restore allows.
+     * When the caller's certificate was issued. Present if the store has no record of the
+     * certificate, and accepts it only because it was issued between a backup and its restore.
      */
     issuedAtMs: t.optional<number | undefined>(t.integer, null),
   }),

@@ -57,8 +57,9 @@ export type CloseBackupRequest = RequestOf<typeof CloseBackup>;
 export type CloseBackupReply = ReplyOf<typeof CloseBackup>;
 
 /**
- * A place in the log. A cluster whose disks were all reverted reuses indexes and terms, so it also
- * names a revision and an epoch that the reader has seen, at this entry or later.
+ * A position in the log. A cluster whose disks were all rolled back reuses indexes and terms. To
+ * detect that, the position also has a revision and an epoch (one leadership, with a random id)
+ * that the reader has seen, at this entry or later.
  */
 export interface LineagePosition extends t.Of<typeof POSITION> {}
 const POSITION = t.map("position", {
@@ -70,7 +71,10 @@ const POSITION = t.map("position", {
   epochId: t.integer,
 });
 
-/** What an archiver must know of a reply, without decoding its commands. */
+/**
+ * What an archiver needs to know about a ReadEntries reply, so that it need not decode the
+ * commands.
+ */
 export interface EntrySummary extends t.Of<typeof SUMMARY> {}
 const SUMMARY = t.map("summary", {
   /**
@@ -83,11 +87,14 @@ const SUMMARY = t.map("summary", {
    * or housekeeping.
    */
   isRoutine: t.boolean,
-  /** Null if there are no commands. */
+  /** The range of the commands' timestamps. Null if there are no commands. */
   stamps: t.nullable<StampRange>(STAMP_RANGE),
 });
 
-/** Requests the applied entries that follow a position. A reply that ends the log is linearizable. */
+/**
+ * Requests the applied entries that follow a position. A reply that reaches the end of the log is
+ * linearizable.
+ */
 export const ReadEntries = define(
   { ...RULES, capability: LARGE_REVISIONS_CAPABILITY },
   message("ReadEntries", 0x93, {
@@ -96,9 +103,12 @@ export const ReadEntries = define(
   }),
   message("ReadEntriesReply", 0x9b, {
     clusterId: t.identifier,
-    /** Null until the lineage has an origin. */
+    /**
+     * The id of the cluster's history, which is new after each bootstrap, restore or recovery. Null
+     * until one is assigned.
+     */
     origin: t.nullable(t.identifier),
-    /** The lineages that `origin` succeeded, newest first. */
+    /** The earlier origins that `origin` has superseded, newest first. */
     replaces: t.list(t.identifier),
     hasApplication: t.boolean,
     /** The node's wall clock, in ms since 1970. */
@@ -107,7 +117,7 @@ export const ReadEntries = define(
     applied: POSITION,
     /** The next entry is no longer in this node's log. */
     isCompacted: t.boolean,
-    /** The position is not part of this node's lineage. */
+    /** The requested position is from a history that has diverged from this node's. */
     isForked: t.boolean,
     /** Consecutive entries, as `encodeEntries` writes them. They may end before `applied`. */
     records: t.bytes,

@@ -10,13 +10,13 @@ const PAST = {
   capability: LARGE_REVISIONS_CAPABILITY,
 } as const;
 
-/** Where a list of changes continues. A client only passes it on. */
+/** The pagination cursor of a History request. It is opaque to clients. */
 export interface HistoryCursor extends t.Of<typeof CURSOR> {}
 const CURSOR = t.tuple("cursor", {
   /** The list has reached the point after the first `sub` changes of `revision`. */
   revision: t.integer,
   sub: t.integer,
-  /** The next key, while the list is among the values from before the compacted revision. */
+  /** The next key, while listing values that were written before the compaction revision. */
   key: t.nullable(t.bytes),
 });
 
@@ -50,9 +50,9 @@ export const History = define(
      * nothing is compacted.
      */
     compactRevision: t.integer,
-    /** May be empty although there is a `rest`. */
+    /** May be empty even if `rest` shows that more pages follow. */
     changes: t.list<RecordedChange>(CHANGE),
-    /** Null at the end of the list. */
+    /** The cursor for the next page, or null at the end of the list. */
     rest: t.nullable<HistoryCursor>(CURSOR),
   }),
 );

@@ -38,7 +38,10 @@ export const MoveLeader = define(
 export type MoveLeaderRequest = RequestOf<typeof MoveLeader>;
 export type MoveLeaderReply = ReplyOf<typeof MoveLeader>;
 
-/** Asks the leader to enable the newest data format, although the cluster holds upgrades. */
+/**
+ * Asks the leader to enable the newest data format, in a cluster where format upgrades wait for an
+ * operator.
+ */
 export const FinishUpgrade = define(
   { ...OPERATE, capability: LARGE_REVISIONS_CAPABILITY },
   message("FinishUpgrade", 0xb0, {

@@ -54,8 +54,8 @@ export interface RequestRules<By = AnsweredBy, Who = Permission> {
   /** For a request of 0.3.0 or earlier: the capability that the node's hello must list. */
   readonly capability?: string;
   /**
-   * For any later request: the lowest `requestLevel` of a node that knows it. Give a new request one
-   * more than the current `REQUEST_LEVEL`.
+   * For any later request: the lowest `requestLevel` (client protocol feature version) of a node
+   * that supports it. Give a new request one more than the current `REQUEST_LEVEL`.
    */
   readonly level?: number;
 }
@@ -86,7 +86,8 @@ export function define<
   request: Request,
   ...replies: Replies
 ): RequestDefinition<By, Who, Request, Replies[number]> {
-  // One order of properties, or every read of a rule would be megamorphic.
+  // Keep the properties in a fixed order. Otherwise V8 would see many object shapes, and every
+  // property read would be megamorphic.
   return {
     answeredBy,
     permission,

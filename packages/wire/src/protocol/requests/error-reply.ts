@@ -15,7 +15,10 @@ export type Outcome = "notApplied" | "unknown";
 /** The requestId of an ErrorReply that explains why the node is closing the connection. */
 export const CONNECTION_REQUEST_ID = 0;
 
-/** An unknown reason counts as none, so that a new one needs no capability. */
+/**
+ * An unknown reason decodes as null, so that new reasons can be added without negotiating a
+ * capability.
+ */
 const REASON = t.custom("word or nil", (value, name): ErrorReason | null => {
   const word = asIdentifierOrNull(value, name);
   return ERROR_REASONS.find((known) => known === word) ?? null;
@@ -32,13 +35,16 @@ const REPLY = message("ErrorReply", 0x3f, {
   leaderAddress: t.nullable(t.address),
   /** For `compacted`, the oldest revision that can be read. */
   compactRevision: t.defaulted(t.nullable(t.integer), null),
-  /** Null or absent if the code says it all. */
+  /** A more specific cause than `code`. Null or absent if there is none. */
   reason: t.optional(REASON),
   /** For `permissionDenied`, the user who lacks the permission. */
   user: t.optional(t.text, null),
 });
 
-/** A nil reason is sent, because it tells the receiver not to look for one in the text. */
+/**
+ * Older nodes omit `reason`, so it is then inferred from the message text. Newer nodes send an
+ * explicit nil to prevent that.
+ */
 export const ERROR_REPLY = t.converted(
   REPLY,
   (reply): ErrorReply =>

@@ -14,13 +14,16 @@ import { define, message, type ReplyOf, type RequestOf } from "./definition.ts";
 
 const STEP = { answeredBy: "anyNode", permission: "root", effect: "write" } as const;
 
-/** A step of `quorate init` at one blank node. Both steps are durable before the reply. */
+/**
+ * A step of `quorate init` at one blank node (a node without data). Both steps are durable before
+ * the reply.
+ */
 export const Found = define(
   { ...STEP, capability: FOUNDING_CAPABILITY },
   message("Found", 0x80, {
     /**
-     * `create` may be sent only once every founder has accepted `reserve` with this ballot and, in a
-     * restore, has prepared its first state.
+     * `create` may be sent only once every founder (initial member) has accepted `reserve` with
+     * this ballot and, in a restore, has prepared its initial state.
      */
     step: t.word(["reserve", "create"]),
     ...RESERVATION,
@@ -33,7 +36,10 @@ export const Found = define(
 export type FoundRequest = RequestOf<typeof Found>;
 export type FoundReply = ReplyOf<typeof Found>;
 
-/** A chunk of the backup that a blank node is reserved for. Without bytes it asks for the progress. */
+/**
+ * Sends a chunk of the backup that a blank node has agreed to restore. An empty chunk only queries
+ * the progress.
+ */
 export const Upload = define(
   { ...STEP, capability: RESTORE_CAPABILITY },
   message("Upload", 0x82, {
@@ -60,7 +66,7 @@ export const Join = define(
   // Only the leader serves it, but it is never forwarded: the leader must see the certificate.
   { answeredBy: "anyMember", permission: "node", effect: "write", capability: FOUNDING_CAPABILITY },
   message("Join", 0x81, {
-    /** The node's name with its suffix. */
+    /** The member id: the node's configured name plus a unique suffix. */
     id: t.identifier,
     address: t.address,
     /** Whether it may replace an unresponsive member of the same name. */
@@ -70,7 +76,7 @@ export const Join = define(
   }),
   message("JoinReply", 0x89, {
     state: t.word(["waiting", "admitted", "done", "retired"]),
-    /** It takes the place of a learner that was not meant to vote. */
+    /** Whether the node stays a learner, because it replaces a learner that was not meant to vote. */
     staysLearner: t.boolean,
     /** What blocks the join, for the operator. Empty if nothing does. */
     obstacle: t.text,
@@ -91,7 +97,10 @@ export type JoinState = JoinReply["state"];
 export const Recover = define(
   { ...STEP, capability: RECOVERY_CAPABILITY },
   message("Recover", 0xa0, {
-    /** `inspect` changes nothing. `unseal` returns a sealed node to its lineage. */
+    /**
+     * `inspect` changes nothing. `seal` takes the node out of its old cluster and sets its data
+     * aside. `unseal` undoes that.
+     */
     step: t.word(["inspect", "seal", "unseal"]),
     /** Required for `seal`. */
     plan: t.nullable<RecoveryPlan>(RECOVERY_PLAN),
@@ -105,8 +114,8 @@ export type RecoverRequest = RequestOf<typeof Recover>;
 export type RecoverReply = ReplyOf<typeof Recover>;
 
 /**
- * Reads a part of a sealed node's copy: a backup file of its whole log, committed or not. The first
- * request makes the node write it.
+ * Reads a chunk of a sealed node's recovery copy: a backup file built from its whole log, committed
+ * or not. The first request makes the node write that file.
  */
 export const ReadCopy = define(
   { ...STEP, effect: "read", capability: RECOVERY_CAPABILITY },

@@ -89,7 +89,7 @@ export const ReadLog = define(
 export type ReadLogRequest = RequestOf<typeof ReadLog>;
 export type ReadLogReply = ReplyOf<typeof ReadLog>;
 
-/** Requests the next page of the trace of the core's inputs and outputs. */
+/** Requests the next page of the trace of the Raft core's inputs and outputs. */
 export const ReadTrace = define(
   { ...LAB, permission: "root" },
   message("ReadTrace", 0x5c, {

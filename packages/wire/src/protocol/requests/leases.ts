@@ -94,7 +94,10 @@ const LIST = message("LeasesReply", 0x68, {
   joined: t.optional(JOINED, null),
 });
 export interface LeasesReply extends Omit<t.Of<typeof LIST>, "joined"> {
-  /** The ids are sent as one string, because a store can have more leases than a body has values. */
+  /**
+   * The ids are sent as one string, because a list of all leases could exceed the limit on
+   * MessagePack values per message.
+   */
   readonly isJoined?: true;
 }
 

@@ -1,6 +1,6 @@
 /*
- * Every client request, by type. All other lists of requests are derived from this one, so these
- * modules export no other values.
+ * Every client request, by type. All other lists of requests are derived from these exports, so the
+ * modules below must export no other values.
  */
 export * from "./access.ts";
 export * from "./backup.ts";

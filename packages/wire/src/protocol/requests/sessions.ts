@@ -12,7 +12,10 @@ const REPLY = message("SessionReply", 0x35, {
   sessionId: t.integer,
   /** The session expires after being idle for this long. 0 means that it has ended. */
   ttlMs: t.number,
-  /** The cluster has an application, and its sessions deduplicate Apply. */
+  /**
+   * Whether the cluster runs an application state machine, and sessions deduplicate its Apply
+   * requests.
+   */
   coversCommands: t.flag,
 });
 

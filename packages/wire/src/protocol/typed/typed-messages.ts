@@ -22,10 +22,17 @@ const DESCRIBED_MAX_BYTES = 4096;
  */
 export const SCREEN_COMMAND: unique symbol = Symbol.for("quorate.screenCommand");
 
-/** With `refused`, the value is the refusal's name and message. With the last two, it is a message. */
+/**
+ * With `refused`, the reply's value is the refusal's name and message. With `invalid` or `failed`,
+ * it is a message.
+ */
 export type TypedStatus = (typeof STATUSES)[number];
 
-/** Equal values give equal bytes: their cells, in frames. @throws TypeError if it is not plain data. */
+/**
+ * Encodes a value deterministically: flattens it to a list of cells, and packs those into
+ * MessagePack frames.
+ * @throws TypeError if it is not plain data.
+ */
 export function packData(value: unknown, options?: FlattenOptions): Uint8Array {
   const cells = flatten(value, options);
   const frames: Uint8Array[] = [];
@@ -74,7 +81,7 @@ export function readCallInput(call: Uint8Array, name: string): unknown {
   }
 }
 
-/** One line for a call with a packed value. Null for any other bytes. */
+/** Formats a binary-encoded call as one line of text. Null for any other bytes. */
 export function describeTypedCall(call: Uint8Array): string | null {
   if (readReplyStatus(call) !== null) return "(invalid call)";
   const name = readCallName(call);

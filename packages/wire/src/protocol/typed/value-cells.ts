@@ -28,11 +28,14 @@ type Tag = (typeof TAGS)[number];
 export type DataKind = (typeof KINDS)[number];
 
 export interface FlattenOptions {
-  /** Maps stand-ins, such as proxies, to the objects that they stand for. */
+  /** Maps wrappers, such as proxies, to their underlying objects. */
   readonly originals?: ReadonlyMap<unknown, object>;
-  /** Which of those objects to refer to instead of copying. Such cells cannot be encoded. */
+  /**
+   * Selects underlying objects to keep by reference instead of copying. The resulting cells cannot
+   * be serialized.
+   */
   readonly keepsOriginal?: (original: object) => boolean;
-  /** Skips the search for getters and hidden properties, in a value that has passed it before. */
+  /** Skips the check for getters and hidden properties, for a value that has already passed it. */
   readonly isChecked?: boolean;
 }
 
@@ -64,7 +67,7 @@ export function notDataError(what: string, key?: unknown): TypeError {
   );
 }
 
-/** Whether a value is data without an identity. */
+/** Whether a value is a primitive other than a symbol. */
 export function isScalar(value: unknown): boolean {
   const type = typeof value;
   return value === null || (type !== "object" && type !== "function" && type !== "symbol");
@@ -132,7 +135,7 @@ function scalarCell(value: unknown): unknown {
     const isSafe = value.isWellFormed() && !value.startsWith("\uFEFF");
     return isSafe ? value : tagged("utf16", Buffer.from(value, "utf16le"));
   }
-  // NaN is among them because its bits depend on the processor.
+  // NaN is encoded as a constant because its bit pattern depends on the processor.
   const constant = CONSTANTS.findIndex((one) => Object.is(one, value));
   return constant === -1 ? value : tagged("constant", constant);
 }

@@ -18,7 +18,8 @@ export function narrateElections(context: LiveContext): Narration[] {
   );
   const isRunning = ({ nodeId }: LiveEvent): boolean =>
     running.some((one) => one.nodeId === nodeId);
-  // Only the latest campaign of each node, unless it has left that term or follows its winner.
+  // Narrate only each node's latest campaign, and skip it if the node has left that term or follows
+  // the winner.
   const campaigns = running.flatMap(({ nodeId, after, detail }) => {
     const campaign = context.events.findLast(
       (one) =>
@@ -43,7 +44,7 @@ export function narrateElections(context: LiveContext): Narration[] {
   ];
 }
 
-/** A node learns that the others have left its term, or a leader gives up. */
+/** Narrates a node learning of a higher term, or a leader stepping down or transferring leadership. */
 function narrateTermChange({ nodeId, fact, before, after, atMs }: LiveEvent): Narration[] {
   const stepsDown = before.role === "leader" && after.role !== "leader";
   if (fact.kind === "turn" && stepsDown) return [{ text: fact.sentence, atMs }];
@@ -67,7 +68,8 @@ function narrateTermChange({ nodeId, fact, before, after, atMs }: LiveEvent): Na
 
 function narrateWin(win: LiveEvent, { events, leaders }: LiveContext): Narration {
   const { nodeId, term, atMs, configuration } = win;
-  // What happens after the win changes nothing. After a recovery, former voters have had this term too.
+  // Use only events up to the win, and only from current voters: after a quorum recovery, former
+  // voters may have used the same term number.
   const known = events.filter(
     (one) => one.atMs <= atMs && (one.nodeId === nodeId || isVoter(configuration, one.nodeId)),
   );
@@ -109,7 +111,8 @@ function narrateCampaign(campaign: LiveEvent, context: LiveContext): Narration {
     : campaignText(campaign, answers, context);
   const atMs = Math.max(campaign.atMs, answers.at(-1)?.atMs ?? -Infinity);
   if (hasQuorum(configuration, (id) => reaches(nodeId, id, context))) return { text, atMs };
-  // A minority campaigns again and again, and must not interrupt the story of the majority.
+  // Nodes in a minority campaign again and again. Give that a low priority, so that it does not
+  // displace the narration of the majority.
   const why = `${text.replace(/…$/u, ".")} ${nodeId} cannot reach a majority.`;
   return { text: firstThatFits(why, text), atMs, weight: context.leaders.length > 0 ? -12 : 0 };
 }
@@ -141,7 +144,7 @@ function campaignText(
 ): string {
   const candidates = candidatesIn(term, events);
   const granted = answers.filter(isGranted);
-  // Whoever has voted refuses the other candidates, which needs no mention.
+  // Omit refusals by nodes that have already voted in this term, since those are expected.
   const voters = new Set([...candidates, ...idsOf(granted)]);
   const refusals = refusalClauses(answers.filter(({ nodeId }) => !voters.has(nodeId)));
   const mayWin = candidates.some((candidate) =>
@@ -202,7 +205,10 @@ function openingClause(term: number, events: readonly LiveEvent[]): string[] {
   return [`${start} for votes in term ${term}`];
 }
 
-/** The replies that the candidates of `term` were sent, and their requests that were ignored. */
+/**
+ * The vote replies sent to the candidates of `term`, and the vote requests that their receivers
+ * ignored.
+ */
 function voteRepliesIn(term: number, events: readonly LiveEvent[]): VoteReply[] {
   const candidates = candidatesIn(term, events);
   return events
@@ -242,7 +248,10 @@ function voteClauses(answers: readonly VoteReply[]): string[] {
   );
 }
 
-/** One clause for each reason, without the figures in which the voters differ. */
+/**
+ * One clause for each reason for refusing a vote. Details in parentheses differ between voters, and
+ * are removed so that the reasons can be grouped.
+ */
 function refusalClauses(refusals: readonly VoteReply[]): string[] {
   const byReason = Map.groupBy(refusals, ({ fact }) => fact.reason?.replace(/ \(.*\)$/u, ""));
   return Array.from(byReason, ([reason, group]) =>

@@ -39,7 +39,10 @@ function learnerText({ nodeId, configuration, detailBefore }: LiveEvent): string
   return `${nodeId} adds ${formatList(added)} without a vote: a learner is sent the log, but counts in no majority, so commits do not wait while it catches up.`;
 }
 
-/** The step of a membership change that a leader has appended but not committed. Null if none. */
+/**
+ * Describes the step of a membership change that a leader has appended but not committed. Null if
+ * there is none.
+ */
 export function changeText(leader: LiveEvent): string | null {
   const { nodeId, after, configuration, detail } = leader;
   const entry = entriesBetween(leader, after.commitIndex).find(

@@ -4,14 +4,20 @@ import { SINGULAR } from "../../diagram/tally.ts";
 import type { LiveEvent } from "../activity.ts";
 import { countVoters, type LiveContext } from "../live-context.ts";
 
-/** Two lines of a terminal with 80 columns. */
+/** The maximum length of a sentence: two lines of an 80-column terminal. */
 const SENTENCE_MAX = 156;
 
-/** A candidate for the sentence that explains what is happening. The latest one is shown. */
+/**
+ * A sentence that could be shown to explain what is happening. Of all such sentences, the most
+ * recent is shown.
+ */
 export interface Narration {
   readonly text: string;
   readonly atMs: number;
-  /** It takes precedence over candidates that are up to this many message delays later. Default: 0. */
+  /**
+   * A priority, in units of the one-way message delay, that is added to `atMs` when the most recent
+   * sentence is chosen. Default: 0.
+   */
   readonly weight?: number;
 }
 

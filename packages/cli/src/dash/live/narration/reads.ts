@@ -38,7 +38,10 @@ function readText(event: LiveEvent, context: LiveContext): string | null {
   return leader === undefined ? null : confirmationText(leader, context);
 }
 
-/** Why a read waits at this leader. Null if no round of confirmation is under way. */
+/**
+ * Explains why a read is waiting at this leader. Null unless the leader is confirming its
+ * leadership (ReadIndex) for a client's read.
+ */
 export function confirmationText(leader: LiveEvent, context: LiveContext): string | null {
   const { nodeId, detail, configuration } = leader;
   const confirmedBy = confirmers(detail, context);

@@ -1,4 +1,4 @@
-/* How a leader brings a follower's log into line with its own (Raft §5.3). */
+/* Narrates how a leader makes a follower's log match its own (Raft §5.3). */
 import type { AppendEntriesReply } from "@quorate/wire";
 import { formatList } from "../../../output/format-list.ts";
 import { entriesText } from "../../../playback/message-wording.ts";
@@ -143,7 +143,8 @@ function narrateOverwrites(batch: readonly Exchange[], context: LiveContext): Na
   const last = batch.at(-1);
   if (last === undefined) return [];
   const names = namesIn(batch.flatMap(droppedBy), context);
-  // Only in a story whose nodes lack one of Raft's rules.
+  // A committed entry can be overwritten only in a lab scenario that disables one of Raft's safety
+  // rules.
   const wasCommitted = batch
     .flatMap(droppedBy)
     .some((entry) =>

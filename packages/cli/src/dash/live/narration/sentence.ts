@@ -1,6 +1,7 @@
 /*
- * The steps of an election or a write are half a second apart, too quick for a sentence each. So one
- * sentence grows by a clause for each step, and then stays long enough to be read.
+ * Chooses the dashboard's narration. The steps of an election or a write are half a second apart,
+ * too quick for a sentence each. So one sentence gains a clause for each step, and then stays long
+ * enough to be read.
  */
 import type { Scene } from "../../diagram/scene.ts";
 import type { LiveContext } from "../live-context.ts";

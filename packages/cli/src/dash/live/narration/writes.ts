@@ -35,7 +35,10 @@ export function narrateWrites(context: LiveContext): Narration[] {
   });
 }
 
-/** The entry to talk about. The leader's own configurations have their own sentences. */
+/**
+ * The entry to narrate: the last user write, or else the last entry from an earlier term. The
+ * leader's own configuration entries are narrated in membership.ts.
+ */
 function entryToNarrate(
   entries: readonly NamedEntry[],
   { after }: LiveEvent,
@@ -76,7 +79,7 @@ function narratePending(
     ...own.filter((event) => appendedBy(event).some((one) => one.index === index)),
     ...recent.filter((event) => event.term === leader.after.term && acknowledges(event, index)),
   ];
-  // The election's result comes first.
+  // Wait one message delay after a win, so that the election's result is narrated first.
   const wins = own
     .filter((event) => isTransition(event, "won"))
     .map(({ atMs }) => atMs + messageDelayMs);
@@ -146,7 +149,8 @@ function narrateCommit(commit: LiveEvent, context: LiveContext): Narration[] {
 
 function inheritedText({ nodeId, after, detail }: LiveEvent, { name, term }: NamedEntry): string {
   const first = detail?.log.find((one) => one.term === after.term)?.index ?? Infinity;
-  // A story may run nodes that lack the rule, to show why it is needed.
+  // A lab scenario may disable the rule against committing older terms' entries by counting
+  // replicas (Raft §5.4.2), to show why it is needed.
   return first > (detail?.commitIndex ?? 0)
     ? `${nodeId} commits ${name} of term ${term} by counting its copies, with no entry of its own term on a majority. Raft forbids this.`
     : `A majority has entry ${first} of ${nodeId}'s own term ${after.term}, so ${nodeId} commits it and all before it: ${name}, inherited from term ${term}, is committed too.`;
@@ -175,7 +179,10 @@ function committedText(
   );
 }
 
-/** A write in another log is lost for good once an entry that rules it out is committed. */
+/**
+ * Narrates an uncommitted write that the new leader lacks. Once that leader commits its no-op, the
+ * write can never be committed.
+ */
 function narrateLostWrite(commit: LiveEvent, context: LiveContext): Narration[] {
   const { nodeId, after, atMs } = commit;
   const first = committedBy(commit).find(
@@ -198,7 +205,10 @@ function narrateLostWrite(commit: LiveEvent, context: LiveContext): Narration[] 
   });
 }
 
-/** The latest write of a leader that is gone, if no running node knows it to be committed. */
+/**
+ * Describes the last write of a leader that is gone. Null if a running node knows that write to be
+ * committed.
+ */
 export function orphanedWriteText(context: LiveContext): string | null {
   const { states, running } = context;
   const [oldLeader] = [...states.values()]

@@ -13,14 +13,15 @@ export function contextFor(caller: Caller): CallerContext {
     allowsForwarding: true,
     onLineage: () => undefined,
     whenWritable: (_requestId, build) => build(),
-    // Concurrent calls have no order.
+    // Concurrent etcd calls are unordered, so no call needs to hold back later ones.
     hold: () => () => undefined,
   };
 }
 
 /**
- * What the connections of one principal share: sessions, and a follower's connections to the leader.
- * Kubernetes alone has over 60 connections, and a client of the gateway may open one for each request.
+ * Resources shared by all connections of one principal (user): write sessions, and a follower's
+ * forwarding connections to the leader. Sharing matters because Kubernetes alone has over 60
+ * connections, and a client of the JSON gateway may open one for each request.
  */
 export class PrincipalChannel {
   readonly sessions: SessionPool;

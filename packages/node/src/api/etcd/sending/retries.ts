@@ -71,19 +71,25 @@ export class Retries {
   #allowsRetry({ code, reason }: ErrorReply): boolean {
     const request = this.#request;
     if (request.type === "Status" || this.#parts.service.isStopping) return false;
-    // A stuck member can still forward to the leader, but its own store will not catch up soon.
+    // A member that has stopped applying entries can still forward to the leader, but a request for
+    // its own store will not succeed soon.
     const isLocal = !traitsOf(request.type).usesLeadersStore;
     if (isLocal && this.#parts.service.progress.isStuck) return false;
-    // Only its session knows whether the write was applied. In a new one it could be applied twice.
+    // Only the expired session knew whether an in-doubt write was applied. A retry in a new session
+    // could apply it twice.
     if (code === "sessionExpired") return !this.#isInDoubt;
     if (this.#isInDoubt && !("session" in request)) return false;
-    // The write itself may be what has filled the store.
+    // Retry an in-doubt write to learn its outcome: its own earlier attempt may have filled the
+    // store.
     if (code === "storageFull") return this.#isInDoubt;
     // Unlike other overloads, the limit of leases does not clear when the load has passed.
     return refusalKind(code) === "transient" && reason !== "tooManyLeases";
   }
 
-  /** Clients take any error but a timeout to mean that nothing was written. */
+  /**
+   * Reports an in-doubt write as a timeout, because clients take any other error to mean that
+   * nothing was written.
+   */
   #toEtcdError(reply: ErrorReply): EtcdError {
     const isDecided = refusalKind(reply.code) === "recorded" && reply.outcome === "notApplied";
     return this.#isInDoubt && !isDecided ? timedOut() : new RefusedError(reply, this.#caller);

@@ -12,8 +12,9 @@ import { traitsOf } from "../../../service/request-traits.ts";
 import { checkPermission } from "../../../service/access/permission-check.ts";
 
 /**
- * A client that half-closes does so right after its request, whose first attempt may still need a
- * session. A write that has waited longer is not sent, because its client may have timed out.
+ * How long a write from a half-closed connection may wait to be sent. Some clients half-close right
+ * after their request, which may still have to wait for a session. An older write is dropped,
+ * because its client may have timed out.
  */
 const HALF_CLOSED_WAIT_MS = 500;
 
@@ -35,8 +36,8 @@ export interface SenderOptions {
 }
 
 /**
- * Sends the native requests of one caller. etcd's clients do not retry writes, so it does: in a
- * session, which makes each take effect once.
+ * Sends the native Quorate requests of one etcd caller. etcd's clients do not retry writes, so the
+ * sender retries them, within a session that makes each write take effect only once.
  */
 export class Sender {
   /** For streams, and for requests whose state belongs to one connection. */

@@ -33,7 +33,7 @@ export class SessionPool {
     this.#open = open;
   }
 
-  /** Whether it has no session that is worth keeping. */
+  /** Whether the pool has no usable session. */
   get isEmpty(): boolean {
     const nowMs = this.#clock.nowMs();
     return this.#sessions.every((session) => session.isStale(nowMs));
@@ -82,7 +82,8 @@ export class SessionPool {
     if (this.#waiters.size === 0 || this.#isOpening) return;
     if (this.#sessions.length >= SESSIONS_MAX) return;
     this.#isOpening = true;
-    // The reply may arrive while the driver applies entries, where nothing may be proposed.
+    // Handle the reply in a microtask: it may arrive while the Raft driver is applying entries,
+    // when no write may be proposed.
     void new Promise<ClientReply>(this.#open).then((reply) => this.#onOpenReply(reply));
   }
 
@@ -101,7 +102,7 @@ export class SessionPool {
 
 /** The sliding window of one session's serials. */
 class Session {
-  /** When the store was last known to have renewed it. */
+  /** When the store was last known to have renewed this session. */
   activeMs: number;
   readonly #id: number;
   readonly #ttlMs: number;
@@ -120,7 +121,10 @@ class Session {
     return this.#nextSerial < this.#ackedBelow + LIMITS.sessionWrites.value;
   }
 
-  /** A write cannot be retried once its session has expired, so none starts in a session that may soon. */
+  /**
+   * Whether the session may expire soon. No write starts in such a session, because it could not be
+   * retried after the expiry.
+   */
   isStale(nowMs: number): boolean {
     return nowMs - this.activeMs > this.#ttlMs / 2;
   }

@@ -8,7 +8,7 @@ type Head = Init<LeaseTimeToLiveResponse>;
 
 /** At most 128 KiB of keys. */
 const SLICE_KEYS = 32;
-/** A gRPC message follows a flag and its length. */
+/** The prefix of a gRPC message: a compression flag and the message's length. */
 const PREFIX_BYTES = 5;
 
 /** Sends a `LeaseTimeToLive` response, one slice per event loop iteration, and ends the call. */

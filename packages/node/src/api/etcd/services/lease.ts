@@ -13,7 +13,10 @@ import { sendKeysInSlices } from "./lease-key-slices.ts";
 /** A stream is not read while this many of its keep-alives have no response. */
 const KEEP_ALIVES_MAX = 1024;
 
-/** An id or a key in a list, as an object and encoded, apart from the key's bytes. */
+/**
+ * The memory for one lease id or key in a reply's list, both as an object and encoded, excluding
+ * the key's bytes.
+ */
 const ITEM_BYTES = 128;
 
 /** A list of keys that takes more memory than this is encoded in slices. */
@@ -50,7 +53,8 @@ export function leaseHandlers(
         const request = { type: "Leases", requestId: 1, acceptsJoined: true } as const;
         const { revision, leases } = await backend.send(request, call);
         if (!fits(leases.length * ITEM_BYTES)) return null;
-        // Sorting a long list has used up this iteration, and encoding it takes as long.
+        // Yield to the event loop: sorting a long list has already used up this iteration, and
+        // encoding it takes just as long.
         await new Promise<void>((resolve) => backend.parts.clock.soon(resolve));
         return { header: backend.header(revision), leases: leases.map((id) => ({ id })) };
       }),

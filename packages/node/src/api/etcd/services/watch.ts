@@ -21,8 +21,8 @@ export function watchHandlers(backend: Backend): Handlers<"Watch"> {
   return {
     Watch: async (call, responses) => {
       removal.add(call, responses);
-      // On a node that lags or has just started, a watch from "now" would begin in the past. Without
-      // a leader it goes ahead, as in etcd.
+      // Catch up first: on a node that lags or has just started, a watch from "now" would begin in
+      // the past. Without a leader, the watch starts anyway, as in etcd.
       await new Promise((resolve) => service.access.catchUp(resolve));
       const context = backend.contextOf(call);
       const count = counts.get(call.connection) ?? { watches: 0 };
@@ -42,8 +42,9 @@ export function watchHandlers(backend: Backend): Handlers<"Watch"> {
 }
 
 /**
- * A removed member of etcd exits, and so its clients move on. A removed node of Quorate keeps running,
- * and its watches would stay silent for good.
+ * Ends the watch streams when this node is removed from the cluster. A removed etcd member exits,
+ * so its clients fail over. A removed Quorate node keeps running, and its watches would otherwise
+ * stay silent forever.
  */
 class RemovalCheck {
   readonly #parts: NodeParts;

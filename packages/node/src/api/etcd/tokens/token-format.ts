@@ -1,10 +1,11 @@
 /*
- * A token (since 0.2) is parts in base64url, joined by dots:
+ * A token (since 0.2) consists of base64url parts, joined by dots:
  *
- *   claims . signature . the issuing node's certificate in DER [. intermediate CAs]
+ * claims . signature . the issuing node's certificate in DER [. intermediate CAs]
  *
- * The claims are a JSON array: user, password version, origin, expiry. The node signs them with its
- * TLS key, so no secret is replicated, and a backup does not help to forge one (decision 37).
+ * The claims are a JSON array: user, password version, origin (see `Claims`), expiry. The node
+ * signs them with its TLS key, so no secret is replicated, and a backup does not help to forge a
+ * token (decision 37).
  */
 import type { KeyObject } from "node:crypto";
 import { createPrivateKey, sign, verify } from "node:crypto";
@@ -12,16 +13,22 @@ import type { OriginId } from "@quorate/wire";
 import { pemBlocks } from "@quorate/wire/net";
 import type { TlsCredentials } from "../../../security/tls-identity.ts";
 
-/** The key also signs TLS handshakes, and none of those begins like this. */
+/**
+ * Domain separation: the same key signs TLS handshakes, whose signed data never begins with this
+ * prefix.
+ */
 const SIGNED_PREFIX = "quorate etcd token 1\0";
 const TOKEN_MAX_LENGTH = 12 * 1024;
 const CHAIN_MAX = 5;
 
 export interface Claims {
   readonly user: string;
-  /** The access revision at which the password was set. */
+  /** The revision of the users and roles at which the password was set. */
   readonly version: number;
-  /** After a restore, the same version may belong to another password. */
+  /**
+   * Identifies the cluster's latest restore or recovery. After one, the same `version` may belong
+   * to another password.
+   */
   readonly origin: OriginId | null;
   /** In ms since 1970. */
   readonly expiresAtMs: number;

@@ -7,9 +7,12 @@ import { TrustCheck } from "../../../security/trust-check.ts";
 import type { Claims } from "./token-format.ts";
 import { parseToken, signToken } from "./token-format.ts";
 
-/** The members' clocks may differ by an hour. */
+/** Two hours, because the members' clocks may differ by one hour. */
 export const TOKEN_LIFETIME_MS: number = 2 * 3_600_000;
-/** As in etcd, use prolongs a token on the node that sees it. Some clients never log in again. */
+/**
+ * An expired token stays valid on a node as long as it is used there at least this often, as in
+ * etcd. Some clients never log in again.
+ */
 export const TOKEN_IDLE_MS = 300_000;
 /** Tokens are cached by digest, so the cache takes about 2 MiB however long they are. */
 const CACHED_MAX = 4096;
@@ -25,13 +28,16 @@ export interface TokensOptions {
 
 interface VerifiedToken extends Claims {
   readonly principal: Principal;
-  /** The name of the node that signed it. */
+  /** The name of the node that signed the token. */
   readonly issuer: string;
   /** When the first certificate of its chain expires. */
   readonly chainExpiresAtMs: number;
-  /** It is verified again once the CAs or revocation lists may have changed. */
+  /**
+   * The TLS credentials that the token was verified against. It is verified again when they are
+   * replaced, since the CAs or revocation lists may have changed.
+   */
   readonly trust: TlsCredentials;
-  /** It is also verified again when a trusted CA becomes valid or expires. */
+  /** When a trusted CA next becomes valid or expires. The token is then verified again. */
   readonly recheckAtMs: number;
   usedAtMs: number;
 }
@@ -45,7 +51,7 @@ export class Tokens {
   /** Roughly in the order of last use. */
   readonly #cache = new Map<string, VerifiedToken>();
   readonly #checks = new WeakMap<TlsCredentials, TrustCheck>();
-  /** Each call looks up its token several times in a row. */
+  /** Caches the latest digest, because each call looks up its token several times in a row. */
   #last = { token: "", digest: "" };
 
   constructor(options: TokensOptions) {
@@ -63,7 +69,10 @@ export class Tokens {
     return this.#isCurrent(this.#cache.get(this.#digestOf(token)), this.#options.wallMs());
   }
 
-  /** Null unless a current member has issued it in this lineage, and it has not expired. */
+  /**
+   * The token's user. Null unless the token is unexpired, and a current member issued it since the
+   * cluster's last restore or recovery.
+   */
   principalOf(token: string): Principal | null {
     const { members, origin, wallMs } = this.#options;
     const nowMs = wallMs();

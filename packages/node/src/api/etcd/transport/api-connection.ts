@@ -161,14 +161,18 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
     this.accountOf(caller);
   }
 
-  /** Charges the connection to its user. Call at first, and whenever users may have changed. */
+  /**
+   * Charges the connection's memory to its user. Call once after construction, and whenever users
+   * may have changed.
+   */
   updateOwner(): void {
     if (this.isClosed) return;
     const { deadlines, polls } = this.#shared;
     const accounts = this.#accounts;
     const user = accounts.updateOwners();
     const shortfall = user === null || this.refusal !== null ? null : accounts.chargeTo(user);
-    // The client is treated as unauthenticated, and its calls fail with the reason.
+    // If the user's memory budget is exhausted, the client is treated as unauthenticated, and its
+    // calls fail with that reason.
     if (shortfall !== null) {
       this.refusal = new EtcdError(Code.unavailable, `quorate: ${shortfall.message}`);
     }
@@ -191,7 +195,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
     return (this.socket.isAdmitted = this.#accounts.chargeToHost());
   }
 
-  /** Whether `job` may take one step now. If not, it is resumed in its turn. */
+  /** Whether `job` may take one step now. If not, the scheduler resumes it later. */
   allows(job: Job): boolean {
     return !this.isClosed && this.#jobScheduler().allows(job, this.#jobs);
   }
@@ -260,7 +264,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
     return this.#readBytes - before;
   }
 
-  /** Counts bytes that wait for the client, or takes them back. */
+  /** Adjusts the count of bytes buffered for the client. `bytes` is negative once they are sent. */
   noteUnsent(bytes: number, kind: UnsentKind): void {
     this.#unsentBytes[kind] += bytes;
     if (this.isClosed || bytes > 0) return;
@@ -286,7 +290,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
     queueMicrotask(() => {
       for (const call of this.calls) call.cancel();
       for (const listener of listeners) listener();
-      // The node's service has counted these reads as pending.
+      // Queued reads must still run, because the node's service has counted them as pending.
       if (this.#reads.size > 0) this.#shared.scheduler.add(this);
     });
   }
@@ -296,7 +300,10 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
     this.limits?.setOpenEnded(this.openEndedCount, maxStreamsFor(this.account.largestBytes));
   }
 
-  /** Node.js parses all that a socket has ready, and cannot be paused. A flood ends the connection. */
+  /**
+   * Disconnects a client that sends too many frames in one event loop iteration. Throttling is
+   * impossible: Node.js parses all data that a socket has ready.
+   */
   #noteFrames(count: number): void {
     const jobs = this.#jobScheduler();
     if (this.#framesIteration !== jobs.iteration) this.#frames = 0;
@@ -326,7 +333,10 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
     }
   }
 
-  /** A stream that the client does not read must not hold up its other calls, so it does not count. */
+  /**
+   * Ignores unsent stream bytes, so that a stream that the client does not read cannot block its
+   * unary calls.
+   */
   #canSendReplies(): boolean {
     return this.#unsentBytes.reply < CONGESTED_BYTES;
   }

@@ -1,10 +1,11 @@
 /*
- * Two of etcd's Go clients send an invalid `:authority`, and node:http2 resets such a stream. No option
- * turns that check off. Version 3.4 sends a URL, on connections that it opens for one call. Version
- * 3.5.0 sends `#initially=[ENDPOINTS]` in every call.
+ * Two of etcd's Go clients send an invalid `:authority`, and node:http2 resets such a stream. No
+ * option turns that check off. Version 3.4 sends a URL, on connections that it opens for one call.
+ * Version 3.5.0 sends `#initially=[ENDPOINTS]` in every call.
  *
- * Once node:http2 has a socket, its bytes are out of reach, and passing them through JavaScript is
- * slower. So the first request is read beforehand, and decides which of the two happens.
+ * Once node:http2 has a socket, its bytes can no longer be rewritten, and relaying them through
+ * JavaScript is slower. So the first request is read beforehand, to decide whether node:http2 gets
+ * the socket itself or a relay that repairs every request.
  */
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
@@ -66,7 +67,10 @@ export function repairAuthority(
   return handOver;
 }
 
-/** It allows `callsMax` streams. A larger window would apply before node:http2 knows of it. */
+/**
+ * A SETTINGS frame that allows `callsMax` concurrent streams. It does not enlarge the flow-control
+ * window, because the client would use that before node:http2 knows of it.
+ */
 function settingsFrame(callsMax: number): Buffer {
   const frame = Buffer.of(0, 0, 6, 4, 0, 0, 0, 0, 0, 0, 3, 0, 0, 0, 0);
   frame.writeUInt32BE(callsMax, frame.length - 4);

@@ -13,11 +13,11 @@ export class ClientSocket implements TrackedConnection {
   readonly isEncrypted: boolean;
   readonly remoteIdentity: Identity | null;
   readonly remoteChain: readonly Uint8Array[];
-  /** Whether it has a valid user. */
+  /** Whether the connection has a valid user. */
   isAuthenticated = false;
   /**
-   * Whether the memory budget has admitted it. Until then, the listener limits the number of such
-   * sockets.
+   * Whether the connection is charged to the memory budget. Until it is, the listener limits the
+   * number of such sockets.
    */
   isAdmitted = false;
   /** The user that the connection counts against. Set by its `ApiConnection`. */

@@ -16,8 +16,9 @@ export interface ConnectionAccountsOptions {
 }
 
 /**
- * The budget accounts of one connection: one for each caller, because a proxy's connection has many,
- * and one for the connection itself. That counts against its first valid user, if it has any.
+ * The memory budget accounts of one connection: one for each caller, because a proxy's connection
+ * has many, and one for the connection itself. The connection's own account counts against its
+ * first valid user, if there is one.
  */
 export class ConnectionAccounts {
   readonly own: Account;
@@ -69,7 +70,10 @@ export class ConnectionAccounts {
     return this.#memory.bytes > 0;
   }
 
-  /** Nobody is charged for the connection if this is refused. */
+  /**
+   * Charges the connection's own memory to `owner`. If the budget refuses, nobody is charged for
+   * it.
+   */
   chargeTo(owner: Owner): Shortfall | null {
     const { own } = this;
     const isSame = own.owner.kind === owner.kind && own.owner.name === owner.name;
@@ -78,7 +82,8 @@ export class ConnectionAccounts {
     own.assign(owner);
     const { bytes } = this.#options;
     const { connections, watches, waiters } = own.user.usage;
-    // Requests in progress pass soon, and must not keep out a user that is within its share.
+    // A user whose long-lived memory is within its share may use the reserve: requests in progress
+    // finish soon, and must not keep that user from connecting.
     const isWithinShare = connections + watches + waiters + bytes <= own.largestBytes;
     return this.#memory.trySet(own, "connections", bytes, isWithinShare);
   }

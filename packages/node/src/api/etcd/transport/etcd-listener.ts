@@ -17,7 +17,10 @@ import { addressOf, ClientSocket } from "./client-socket.ts";
 /** HTTP/2 begins with this, and no method of HTTP/1.1 does. */
 const HTTP2_START = "PRI";
 
-/** The kernel probes a silent client after this long, so that one that has vanished loses its watches. */
+/**
+ * TCP keep-alive probes start after this long, so that the watches of a vanished client are
+ * eventually closed.
+ */
 const KEEP_ALIVE_MS = 30_000;
 
 /** This many sockets may exceed the limit on connections while their users are being identified. */
@@ -32,7 +35,7 @@ const WRONG_PORT: HelloRefused = {
 };
 
 export interface EtcdListenerOptions {
-  /** It changes once the node has opened its data. */
+  /** The current security settings. They change once the node has opened its data directory. */
   readonly security: () => PortSecurity;
   readonly connectionsMax: number;
   readonly budget: MemoryBudget;
@@ -44,7 +47,10 @@ export interface EtcdListenerOptions {
   onClient(client: ClientSocket, isHttp2: boolean, refusal: HelloRefused | null): void;
 }
 
-/** Accepts sockets under the rules of the node's own port, and tells HTTP/2 from HTTP/1.1. */
+/**
+ * Accepts sockets under the same security rules as the node's native port, and detects whether each
+ * speaks HTTP/2 or HTTP/1.1.
+ */
 export class EtcdListener implements Listener {
   host = "";
   port = 0;
@@ -62,8 +68,9 @@ export class EtcdListener implements Listener {
     this.#options = options;
     this.#clients = new PortClients(connectionsMax);
     const { hasCertificate } = security();
-    // Sockets without an account may take as much memory again as the pool for unauthenticated
-    // clients, with the same share per host.
+    // Sockets that are not yet charged to the memory budget are limited by number. Together they
+    // may take as much memory as the budget's pool for unauthenticated clients (`strangers`), with
+    // the same share per host.
     const bytes = CONNECTION_BYTES[hasCertificate ? "encrypted" : "plain"];
     const totalMax = Math.max(64, Math.floor(budget.strangers.capacityBytes / bytes));
     this.#unauthenticated = new UnauthenticatedSockets({
@@ -113,7 +120,8 @@ export class EtcdListener implements Listener {
       protocols().find((name) => offered.includes(name));
     return systemStack.createServer(
       {
-        // At the limit, the sockets that have not authenticated make room.
+        // No hard limit here: when the port is full, unauthenticated sockets are closed to admit
+        // new ones.
         socketsMax: Infinity,
         tls: undefined,
         security: setup === undefined ? undefined : { ...setup, chooseProtocol, allowsTls12: true },
@@ -149,7 +157,7 @@ export class EtcdListener implements Listener {
   }
 
   #admit(stream: ByteStream, socket: ByteStream): void {
-    // A socket that fails only closes.
+    // Ignore socket errors; the `close` event that follows does the cleanup.
     stream.on("error", () => undefined);
     if (this.#released !== null || stream.destroyed) return void stream.destroy();
     const client = new ClientSocket(stream);
@@ -174,18 +182,20 @@ export class EtcdListener implements Listener {
       deadline.cancel();
       stream.off("data", onData).pause();
       stream.unshift(start);
-      // A native hello begins with its length.
+      // The hello of Quorate's native protocol begins with its length, whose first byte is 0.
       if (start[0] === 0) {
         stream.resume().end(encodeFrame(WRONG_PORT), () => stream.destroy());
         return;
       }
-      // Without a certificate, a TLS handshake is all that this port would get from the client.
+      // Close anything that is not HTTP, such as a TLS handshake sent to a port that has no
+      // certificate.
       if (!/^[A-Z]/u.test(start.toString("latin1", 0, 1))) {
         stream.destroy();
         return;
       }
-      // After a full buffer Node.js stops reading when this event returns. A `read()` that was called
-      // within the event would then stay pending, and nothing would start reading again.
+      // Defer the handover: after a full buffer, Node.js stops reading when this event returns. A
+      // `read()` called within the event would then stay pending, and nothing would start reading
+      // again.
       process.nextTick(done, start.toString("latin1", 0, HTTP2_START.length) === HTTP2_START);
     };
     stream.on("data", onData).once("close", () => deadline.cancel());

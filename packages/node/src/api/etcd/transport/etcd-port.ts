@@ -37,7 +37,10 @@ const DRAIN_MS = 2000;
 const FLUSH_MS = 500;
 
 export interface EtcdPortOptions {
-  /** Until the node has opened its data, and knows what its cluster requires. */
+  /**
+   * The security settings to use until the node has opened its data directory and knows what its
+   * cluster requires.
+   */
   readonly security: PortSecurity;
   readonly budget: MemoryBudget;
   readonly connectionsMax: number;
@@ -56,9 +59,9 @@ interface ServingState {
 
 /** The port of etcd's API. It answers probes from the start, and calls once the node serves. */
 export class EtcdPort {
-  /** The owner keeps it up to date. */
+  /** The node's lifecycle phase. The port's owner keeps it up to date. */
   phase: NodePhase = { kind: "loading" };
-  /** The owner makes it listen. */
+  /** The port's owner calls its `listen`. */
   readonly listener: EtcdListener;
   readonly #options: EtcdPortOptions;
   readonly #servers: HttpServers;
@@ -120,7 +123,8 @@ export class EtcdPort {
     const backend = new Backend(parts);
     const { callers } = backend;
     const context = { open: calls, gate: new CallGate(parts, callers), clock, log, meter };
-    // They were admitted before the cluster's requirements were known.
+    // Close the existing connections, which were admitted before the cluster's security
+    // requirements were known.
     for (const connection of this.#connections) connection.disconnect();
     this.#security = security;
     this.#serving = { calls, callers, router: new CallRouter(createHandlers(backend), context) };
@@ -150,7 +154,8 @@ export class EtcdPort {
   }
 
   #accept(socket: ClientSocket, isHttp2: boolean, refused: HelloRefused | null): void {
-    // A gRPC client sends its writes to every endpoint that is connected, and would not retry them.
+    // Refuse HTTP/2 until the node serves: a gRPC client sends writes to any connected endpoint,
+    // and would not retry them when they fail.
     if (isHttp2 && this.#serving === null) return socket.close();
     const refusal = refused === null ? null : statusOfRefusal(refused);
     const callers = this.#serving?.callers;

@@ -16,7 +16,10 @@ import { SessionLimits } from "./session-limits.ts";
 /** What a connection buffers in addition if its bytes pass through JavaScript: one read of its socket. */
 const RELAY_BYTES = 64 * 1024;
 
-/** For a connection that node:http2 does not have yet: no call was started, and there is no error. */
+/**
+ * A raw GOAWAY frame, for a connection not yet handed to node:http2. It reports no error, and that
+ * no call was started.
+ */
 const GOAWAY = Buffer.from("0000080700000000000000000000000000", "hex");
 
 /*
@@ -27,9 +30,11 @@ function http2Options(budgetBytes: number): ServerOptions {
   // Only the budget limits the streams of a connection.
   const streamsMax = Math.ceil(budgetBytes / CALL_BYTES);
   return {
-    // Above it Node.js refuses new calls, so the budget must be reached first.
+    // Node.js refuses new calls above this limit (in MB), so set it high enough that our memory
+    // budget is reached first.
     maxSessionMemory: Math.ceil(budgetBytes / 1e6),
-    // Node.js refuses a stream while cancelled ones fill the limit. By default, 100 such end the session.
+    // Node.js rejects a stream while cancelled ones still fill the stream limit. By default, 100
+    // such rejections end the session.
     maxSessionRejectedStreams: streamsMax,
     // By default, a client that cancels 1,000 calls at once loses its connection, with all its watches.
     streamResetBurst: 16 * CALLS_MAX + streamsMax,
@@ -70,8 +75,8 @@ export class HttpServers {
       if (client.pendingCount === 0) stream.destroySoon();
     };
     connection.retire = () => void (client.isDraining = true);
-    // A client may close its side after its request, and still read the reply. But that is also all that
-    // we see of one that has gone, which must not keep its watch or its place in a lock's queue.
+    // A client may half-close after its request and still read the reply. But a client that has
+    // gone looks the same, and must not keep its watch or its place in a lock's queue.
     stream.allowHalfOpen = true;
     stream.once("end", () => {
       connection.isHalfClosed = true;
@@ -104,7 +109,8 @@ export class HttpServers {
     const { callsMax } = connection;
     const settings = { maxConcurrentStreams: callsMax, maxHeaderListSize: HEADERS_MAX_BYTES };
     const options = { ...this.#http2Options, settings };
-    // An `import` would load it with every embedded node, because that library is a single file.
+    // Load node:http2 lazily. The embedding library is bundled into one file, so an `import` would
+    // load it for every embedded node.
     const session = process
       .getBuiltinModule("node:http2")
       .performServerHandshake(transport, options);
@@ -142,7 +148,8 @@ export class HttpServers {
     const options = {
       maxHeaderSize: HEADERS_MAX_BYTES,
       requireHostHeader: false,
-      // A watch lasts for ever. And a client cannot safely retry a write that meets a closing socket.
+      // Disable both timeouts: a watch lasts indefinitely, and a client cannot safely retry a write
+      // that races with the closing of an idle socket.
       requestTimeout: 0,
       keepAliveTimeout: 0,
     };

@@ -1,7 +1,10 @@
 import { FairQueue } from "@quorate/wire/net";
 import type { Clock } from "../../../ports/clock.ts";
 
-/** Bounds a phase by count too, because the clock misses the promises that a step leaves behind. */
+/**
+ * Also bounds the steps in each phase of an event loop iteration, because the time limit misses the
+ * promise callbacks that a step schedules.
+ */
 const STEPS_MAX = 512;
 
 /** Work that was put off, and is called again. */
@@ -19,7 +22,7 @@ export type JobQueue = Set<Job>;
 export class JobScheduler {
   /** Counts the iterations in which there was work. */
   iteration = 0;
-  /** What Node.js has parsed in this iteration. See {@link noteFrames}. */
+  /** The number of HTTP frames that Node.js has parsed in this iteration. See {@link noteFrames}. */
   frames = 0;
   readonly #clock: Clock;
   readonly #phaseMs: number;

@@ -1,13 +1,22 @@
-/* What one client may cost. docs/reference/limits.md lists those that a client can meet. */
+/*
+ * Limits on the resources of one client. docs/reference/limits.md lists those that a client can run
+ * into.
+ */
 import { LIMITS } from "@quorate/wire";
 
 const MIB = 1024 * 1024;
 
-/** etcd's limit on a gRPC message: a request of 1.5 MiB, and some room to report a larger one. */
+/**
+ * etcd's limit on a gRPC message: a request of 1.5 MiB, plus a margin so that a slightly larger one
+ * gets a specific error.
+ */
 export const MESSAGE_MAX_BYTES: number = LIMITS.grpcMessageBytes.value;
 /** The same in JSON, where bytes are base64. */
 export const JSON_MAX_BYTES: number = LIMITS.jsonMessageBytes.value;
-/** A message from a caller that is no valid user, or a login. It has room for a watch of the longest keys. */
+/**
+ * The size limit for a login, and for any message from an unauthenticated caller. A watch request
+ * with the longest keys fits.
+ */
 export const ANONYMOUS_MESSAGE_MAX_BYTES: number = LIMITS.anonymousMessageBytes.value;
 export const FIELDS_MAX: number = LIMITS.grpcFields.value;
 export const HEADERS_MAX_BYTES: number = 16 * 1024;
@@ -21,14 +30,20 @@ export const PIPELINED_MAX = 32;
 
 /** A request up to this size never waits for others. */
 export const SMALL_REQUEST_BYTES: number = 4 * 1024;
-/** Larger requests in progress per connection. The log is ordered, so they delay other clients' writes. */
+/**
+ * The total size of one connection's larger requests in progress. The Raft log is ordered, so they
+ * delay other clients' writes.
+ */
 export const LARGE_REQUESTS_MAX_BYTES: number = 4 * 1024 * 1024;
 
 /** HTTP/2's flow control of requests. */
 export const WINDOWS = {
-  /** Each stream's, which is the protocol's default. A call that waits buffers this much. */
+  /** Each stream's normal window, which is the protocol's default. A paused call buffers this much. */
   narrowBytes: 65_535,
-  /** The connection's, and each stream's while the client sends large requests. It is charged then. */
+  /**
+   * The connection's window, and each stream's while the client sends large requests. During that
+   * time it is charged to the memory budget.
+   */
   wideBytes: (2 * MIB) as number,
   /** The windows narrow again after this long without a large request. */
   idleMs: 10_000,
@@ -40,15 +55,27 @@ export const CONGESTED_BYTES: number = 4 * 1024 * 1024;
 /** No stream of a connection is writable above this, or less on a small node. Keep-alives are exempt. */
 export const SATURATED_BYTES: number = 32 * 1024 * 1024;
 
-/** How long each phase of an event loop iteration may work on requests. */
+/**
+ * How long each phase of an event loop iteration may work on requests of users, and of
+ * unauthenticated clients (`strangers`).
+ */
 export const TURN_MS = { users: 10, strangers: 2 } as const;
 
-/** Parts of request bodies that may arrive in one event loop iteration. A new call counts as `call` parts. */
+/**
+ * Limits on the request body frames that may arrive in one event loop iteration. A new call counts
+ * as `call` frames.
+ */
 export const FRAMES = {
   call: 4,
-  /** On a user's connection, for each stream that it may have. That is room to open them all at once. */
+  /**
+   * The limit on an authenticated connection, per stream that it may have. It allows opening all
+   * streams at once.
+   */
   perStream: 6,
-  /** On all connections without a valid user. Beyond it, each may have only `crowdedMax`. */
+  /**
+   * The limit for all unauthenticated connections together. Once it is exceeded, each may send only
+   * `crowdedMax`.
+   */
   strangersMax: (12 * ANONYMOUS_CALLS_MAX) as number,
   crowdedMax: 24,
 } as const;
@@ -56,8 +83,8 @@ export const FRAMES = {
 /** Limits on the bytes of a connection that are not request bodies. */
 export const OVERHEAD = {
   /**
-   * `maxBytes` is for one connection, beyond its credit. `sharedMaxBytes` is for all of a user's
-   * connections but the busiest.
+   * `maxBytes` limits one connection, beyond the allowance (credit) that its calls have earned.
+   * `sharedMaxBytes` limits the total of a user's connections, excluding the busiest.
    */
   users: { maxBytes: (8 * MIB) as number, sharedMaxBytes: (64 * MIB) as number, pollMs: 200 },
   /** All unauthenticated clients count as one user. */
@@ -73,6 +100,9 @@ export const OVERHEAD = {
   partBytes: 64,
   /** For the pings of an idle client. */
   bytesPerMs: 4,
-  /** All calls of an unauthenticated client may be refused before their bodies arrive. */
+  /**
+   * The cap on accumulated credit. It covers an unauthenticated client whose calls are all refused
+   * before their bodies arrive.
+   */
   creditMaxBytes: (ANONYMOUS_CALLS_MAX * (HEADERS_MAX_BYTES + 64 * 1024)) as number,
 } as const;

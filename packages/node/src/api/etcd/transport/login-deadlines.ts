@@ -3,9 +3,12 @@ import type { Clock, Timer } from "../../../ports/clock.ts";
 
 /** This long before the deadline, a client is told to use a new connection, which it does without an error. */
 const NOTICE_MS = 5000;
-/** A connection is not closed for a newer one during this time. */
+/** For this long after it opens, a connection is not evicted in favor of a newer one. */
 const GRACE_MS = 1000;
-/** A login that waits for a busy node is not late by its client's fault, and has this long. */
+/**
+ * The extended deadline for a login that is waiting for a busy node, since that delay is not the
+ * client's fault.
+ */
 const SERVED_MAX_MS = 60_000;
 
 export interface UnauthenticatedConnection {
@@ -13,9 +16,12 @@ export interface UnauthenticatedConnection {
   readonly source: string;
   /** `served` if a call waits for the node, as a login does. `open` if its calls only wait for the client. */
   readonly activity: "idle" | "open" | "served";
-  /** Whether it is charged to the memory budget. The listener bounds the number of the others. */
+  /**
+   * Whether the connection is charged to the memory budget. The listener bounds the number of
+   * uncharged connections.
+   */
   readonly isAdmitted: boolean;
-  /** Returns false if the budget has no room for it. */
+  /** Charges the connection to the memory budget. Returns false if the budget is full. */
   tryAdmit(): boolean;
   /** Closes it now, and tells the client which calls it can retry. */
   evict(): void;
@@ -24,7 +30,10 @@ export interface UnauthenticatedConnection {
   disconnect(): void;
 }
 
-/** The connections without a valid user. Each is closed unless it gets one in time. */
+/**
+ * Tracks the unauthenticated connections, and closes each one that does not log in before its
+ * deadline.
+ */
 export class LoginDeadlines {
   readonly #clock: Clock;
   /** Ordered by age. */

@@ -8,11 +8,14 @@ import { OVERHEAD } from "./limits.ts";
 
 /** The bytes that one connection has sent beyond what its calls and our responses account for. */
 export class Overhead {
-  /** What it has lately sent besides the bodies that we saw. No credit reduces this. */
+  /**
+   * The bytes that the connection recently sent besides request bodies, with exponential decay.
+   * {@link credit} does not reduce this.
+   */
   recentBytes = 0;
   readonly #socket: Pick<Socket, "bytesRead" | "bytesWritten">;
   #allowedBytes = 0;
-  /** What had been read at the last check, and the bodies since. */
+  /** The socket's `bytesRead` at the last check, plus the request body bytes since then. */
   #countedBytes = 0;
   #checkedMs: number;
 
@@ -27,12 +30,18 @@ export class Overhead {
     this.#countedBytes += bytes;
   }
 
-  /** Allows for bytes that may arrive without an event. The client can send anything in their place. */
+  /**
+   * Grants credit: an allowance for bytes that may arrive without an event. Nothing checks what the
+   * client uses it for.
+   */
   credit(bytes: number): void {
     this.#allowedBytes += bytes;
   }
 
-  /** Negative while the connection has credit. */
+  /**
+   * Returns the bytes that the connection has sent beyond its allowance. Negative while credit
+   * remains.
+   */
   measure(nowMs: number): number {
     const { bytesRead, bytesWritten } = this.#socket;
     const decayedBytes = this.recentBytes / 2 ** ((nowMs - this.#checkedMs) / OVERHEAD.halfLifeMs);
@@ -57,8 +66,8 @@ interface PolledConnection {
 type PollLimits = Readonly<Record<"maxBytes" | "sharedMaxBytes" | "pollMs", number>>;
 
 /**
- * Checks a set of connections with one timer. Credit is cheap to get, and grows with the number of
- * connections, so those of one sender also share a limit that ignores it.
+ * Checks a set of connections with one timer. A client can easily earn credit, and more with each
+ * connection, so the connections of one sender also share a limit that ignores credit.
  */
 export class OverheadPoll {
   readonly #clock: Clock;
@@ -97,10 +106,12 @@ export class OverheadPoll {
       (one, other) => one.overhead.recentBytes - other.overhead.recentBytes,
     );
     for (const group of Map.groupBy(quietestFirst, ({ sender }) => sender).values()) {
-      // One connection may use all its credit, as it does when many large calls are refused.
+      // Exclude the busiest connection: one may use all its credit, as happens when many large
+      // calls are refused.
       const rest = group.slice(0, -1).reduce((sum, { overhead }) => sum + overhead.recentBytes, 0);
       if (rest <= sharedMaxBytes) continue;
-      // Stopping just below the limit would let the others fill it again at every poll.
+      // Disconnect down to an eighth of the limit. Stopping just below it would let the remaining
+      // connections exceed it again at every poll.
       let keptBytes = 0;
       for (const connection of group) {
         keptBytes += connection.overhead.recentBytes;

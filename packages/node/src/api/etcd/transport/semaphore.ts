@@ -1,9 +1,9 @@
 /** A share of a {@link Semaphore}, granted or still waiting. */
 export interface Permit {
   readonly isGranted: boolean;
-  /** Keeps at most `weight` of it. */
+  /** Reduces the permit's weight to at most `weight`. */
   shrink(weight: number): void;
-  /** Returns it, or stops waiting. Idempotent. */
+  /** Releases the permit, or stops waiting for it. Idempotent. */
   release(): void;
 }
 
@@ -53,7 +53,8 @@ export class Semaphore {
       this.#waiting.delete(next);
       this.#used += next.weight;
       next.isGranted = true;
-      // Whoever releases a permit may be in the middle of applying an entry.
+      // Deferred, because the code that releases a permit may be in the middle of applying a Raft
+      // entry.
       queueMicrotask(next.onGranted);
     }
   }

@@ -11,12 +11,15 @@ import { WINDOWS } from "./limits.ts";
 
 /** Node.js ends a session that has more than 10 unacknowledged settings. */
 const UNACKNOWLEDGED_MAX = 4;
-/** The limit on streams moves in steps of this part of the limit on calls. */
+/**
+ * The stream limit is updated only when the number of open-ended calls (streams and lock waits) has
+ * changed by this fraction of the call limit.
+ */
 const STEP = 1 / 8;
 /** A client that has cancelled its streams may be opening as many again, so the limit falls this much later. */
 const LOWER_AFTER_MS = 10_000;
 
-/** How many connections of each user have wide windows. */
+/** How many connections of each user have enlarged (wide) flow-control windows. */
 const wideCounts = new WeakMap<User, number>();
 
 interface WideWindows {
@@ -31,7 +34,7 @@ export class SessionLimits {
   #callsMax: number;
   /** The streams that are allowed on top of {@link #callsMax}. */
   #extraStreams = 0;
-  /** The open-ended calls at the last step. */
+  /** The number of open-ended calls at the last update of the stream limit. */
   #openEnded = 0;
   #lowerTimer: Timer | null = null;
   #wide: WideWindows | null = null;
@@ -60,15 +63,17 @@ export class SessionLimits {
   }
 
   /**
-   * A client queues the calls beyond the limit, which spreads out a burst. Behind calls that never end
-   * they would hang, so those do not count. The memory budget bounds them, and `ceiling` the limit.
+   * Raises the stream limit to cover `count` open-ended calls. A client queues calls beyond the
+   * limit, which spreads out a burst, but they would hang behind calls that never end. The memory
+   * budget bounds the open-ended calls, and `ceiling` bounds the stream limit.
    */
   setOpenEnded(count: number, ceiling: number): void {
     const step = STEP * this.#callsMax;
     if (Math.abs(count - this.#openEnded) < step) return;
     this.#openEnded = count;
     this.#lowerTimer?.cancel();
-    // Node.js counts a cancelled stream until the next iteration, so there is room to replace them all.
+    // Node.js counts a cancelled stream until the next event loop iteration, so leave enough spare
+    // streams to replace all open-ended calls at once.
     const wanted = count + Math.max(0, count - this.#callsMax / 2);
     const extraStreams = Math.max(0, Math.min(wanted, ceiling - this.#callsMax));
     const apply = (): void => {
@@ -79,7 +84,10 @@ export class SessionLimits {
     else this.#lowerTimer = this.#clock.after(LOWER_AFTER_MS, apply);
   }
 
-  /** A large request of `account` has got its memory. Widens the windows, if its user has plenty. */
+  /**
+   * Call when a large request of `account` was granted its memory. Widens the windows if the user
+   * has plenty of memory left.
+   */
   noteLargeRequest(account: Account): void {
     if (this.#wide !== null) {
       this.#wide.timer.cancel();
@@ -89,7 +97,7 @@ export class SessionLimits {
     const { user } = account;
     const count = (wideCounts.get(user) ?? 0) + 1;
     if (count * WINDOWS.wideBytes > account.largestBytes / 8 || isLowOnMemory(account)) return;
-    // The client has not yet seen the last change, which may have narrowed them.
+    // The client has not yet acknowledged the last settings, which may have narrowed the windows.
     if (this.#unacknowledged > 1) return;
     const repay = account.borrow(WINDOWS.wideBytes, () => this.narrow());
     if (repay === null) return;
@@ -103,7 +111,10 @@ export class SessionLimits {
     if (this.#wide !== null && isLowOnMemory(account)) this.narrow();
   }
 
-  /** Until the client sees this, it can send the connection's window. The released charge makes room for that. */
+  /**
+   * Restores the default stream windows. Until the client sees the change, it can still send a
+   * whole connection window of data; the memory released here covers that.
+   */
   narrow(): void {
     if (this.#wide === null) return;
     const { repay, user, timer } = this.#wide;

@@ -10,12 +10,15 @@ import { estimateEncodedBytes, type EventMemory } from "./event-memory.ts";
 
 /** With `fragment`, messages are cut between events at this size, which every gRPC client accepts. */
 const FRAGMENT_MAX_BYTES: number = 1536 * 1024;
-/** Without it, a revision is one message, which the node holds whole. */
+/**
+ * Without `fragment`, all events of a revision form one message of at most this size, which the
+ * node holds in memory.
+ */
 const MESSAGE_MAX_BYTES: number = 64 * 1024 * 1024;
 /** About what an event takes besides its keys and values. */
 const EVENT_OVERHEAD_BYTES = 64;
 
-/** The memory of an event that is held. Its keys and values are the store's. */
+/** The memory of a buffered event, excluding its keys and values, which are shared with the store. */
 const HELD_EVENT_BYTES = 256;
 /** The store hands out events in batches of this size. Their real size is charged when they are read. */
 const BATCH_BYTES: number = 256 * 1024;
@@ -28,7 +31,10 @@ export interface Delivery {
   readonly revision: number;
   readonly fragment: boolean;
   readonly events: Events;
-  /** In place of `events`, unless the watch has `fragment`. */
+  /**
+   * The events, already encoded. Used instead of `events` unless the watch has the `fragment`
+   * option.
+   */
   readonly parts?: readonly Buffer[];
 }
 
@@ -64,7 +70,7 @@ export class EtcdWatch {
   readonly id: WatchId;
   readonly source: GuardedWatch;
   readonly wantsProgress: boolean;
-  /** Whether nothing was sent to it since the stream last reset this. */
+  /** Whether this watch has sent nothing since its stream last set this flag. */
   isQuiet = true;
   /** What the last {@link pull} has read from the store. */
   pulledBytes = 0;
@@ -77,9 +83,12 @@ export class EtcdWatch {
   /** The events that were read for the next response, whether they are held or were dropped. */
   #count = 0;
   #dataBytes = 0;
-  /** Whether it has dropped them, and only measures. */
+  /**
+   * Whether those events were dropped for lack of memory, so that the rest of the revision is only
+   * measured.
+   */
   #isDropped = false;
-  /** What it has measured, until it has read that revision again. */
+  /** The measured size of a dropped revision, kept until that revision has been read again. */
   #measured: { readonly revision: number; readonly bytes: number } | null = null;
   /** The revision of the last message from the store. */
   #revision = 0;
@@ -100,7 +109,10 @@ export class EtcdWatch {
     return this.#isPart || this.#held.length > 0;
   }
 
-  /** Whether the stream's memory is meant for this watch. */
+  /**
+   * Whether the stream must serve this watch next, because the memory that it holds or awaits is
+   * for this watch's response.
+   */
   get keepsTurn(): boolean {
     return this.isMidRevision || this.#measured !== null;
   }
@@ -111,7 +123,7 @@ export class EtcdWatch {
     return Math.max(this.#responseBytes, this.#measured?.bytes ?? 0);
   }
 
-  /** What must fit before it begins a response. */
+  /** The memory that must be available before the watch begins a response. */
   get neededBytes(): number {
     return Math.max(BATCH_BYTES, this.#measured?.bytes ?? 0);
   }
@@ -121,7 +133,10 @@ export class EtcdWatch {
     return this.neededBytes > 4 * BATCH_BYTES;
   }
 
-  /** The encoded response takes the place of the events. */
+  /**
+   * The larger of the events' memory and their encoded size, not the sum, because the encoded
+   * response replaces the events.
+   */
   get #responseBytes(): number {
     return Math.max(HELD_EVENT_BYTES * this.#count, estimateEncodedBytes(this.#dataBytes));
   }
@@ -136,8 +151,9 @@ export class EtcdWatch {
   }
 
   /**
-   * Takes one step. Returns null if that yields nothing to send, and `noRoom` if it holds nothing and
-   * must wait for {@link neededBytes}. A refusal ends the watch.
+   * Reads the next events from the store. Returns null if there is nothing to send yet, and
+   * `noRoom` if the watch holds no events and must wait for {@link neededBytes} of memory. A
+   * refusal ends the watch.
    */
   pull(memory: EventMemory, encoding: Call["encoding"]): Delivery | Refusal | "noRoom" | null {
     this.pulledBytes = 0;

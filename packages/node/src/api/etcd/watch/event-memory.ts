@@ -19,7 +19,10 @@ export interface MemoryWaitFailure {
   readonly isLasting: boolean;
 }
 
-/** The part of the memory budget that one stream has for its next response. It holds none while it waits. */
+/**
+ * The memory that one stream has reserved from the node's budget for its next response. The stream
+ * holds none while it waits for a reservation.
+ */
 export class EventMemory {
   readonly #account: Account;
   readonly #clock: Clock;
@@ -40,7 +43,7 @@ export class EventMemory {
     return this.#account.largestBytes;
   }
 
-  /** Whether `bytes` fit now, including those that it holds. */
+  /** Whether the stream can have `bytes` in total now, counting the memory that it already holds. */
   has(bytes: number): boolean {
     const moreBytes = bytes - this.#held.bytes;
     return moreBytes <= 0 || this.#account.hasRoom("replies", moreBytes);
@@ -53,7 +56,7 @@ export class EventMemory {
     this.#shortfall = null;
     this.#sinceMs = null;
     this.#held.set(this.#account, "replies", bytes);
-    // This memory waits for the node, so its client is not stalled.
+    // The node is still building the response, so the client must not count as stalled.
     if (bytes > 0) this.#account.noteProgress();
   }
 

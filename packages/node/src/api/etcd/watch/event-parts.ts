@@ -11,7 +11,10 @@ export type Events = NonNullable<Init<WatchResponse>["events"]>;
 /** A response up to this size is written in one piece. A larger one is not worth a copy. */
 const JOINED_MAX_BYTES: number = 64 * 1024;
 
-/** Watches that are due the same events get the same array from the store. */
+/**
+ * Caches encodings by event array. Watches that receive the same events get the same array from the
+ * store.
+ */
 const ENCODED = { grpc: new WeakMap<object, Buffer>(), json: new WeakMap<object, Buffer>() };
 
 export function toEtcdEvent({ type, kv, prevKv }: WatchEvent): Events[number] {

@@ -27,7 +27,7 @@ import { PermissionCheck } from "../../../service/access/permission-check.ts";
 const NO_WATCH = -1;
 /** Each step is charged this many bytes of the scheduler's budget, besides its events. */
 const STEP_BYTES = 4096;
-/** What checking one watch for a progress request is charged. */
+/** The charge to the scheduler's budget for checking one watch during a progress request. */
 const CHECK_BYTES = 16;
 /** With this many requests waiting, no more are read. */
 const WAITING_MAX = 16;
@@ -69,7 +69,10 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
   readonly #table: WatchTable;
   readonly #requests: { request: WatchRequest; memory: RequestMemory | undefined }[] = [];
   readonly #memory: EventMemory;
-  /** The watch that is in the middle of a revision or waits for memory, and so keeps its turn. */
+  /**
+   * The watch to continue with before any other, because it is in the middle of a revision or waits
+   * for memory.
+   */
   #current: EtcdWatch | null = null;
   /** The permission check of the first queued request. */
   readonly #check: PermissionCheck;
@@ -153,7 +156,10 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     if (this.#requests.length === 0) responses.setPaused(false);
   }
 
-  /** A refusal is left to the service, which checks the watch again when it is opened. */
+  /**
+   * Whether the permission check must wait for this node to catch up. A denial is not handled here:
+   * the service checks again when the watch is opened.
+   */
   #awaitsPermissionCheck(request: WatchCreateRequest): boolean {
     return this.#check.judge(toNativeWatch(request, 0, 0), this.#options.context.caller) === "wait";
   }
@@ -190,7 +196,10 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     this.#send({ watchId: NO_WATCH, created: true, canceled: true, cancelReason });
   }
 
-  /** Clients give up a cancelled watch for good, but reopen an unavailable stream, maybe at another node. */
+  /**
+   * Ends the whole stream if the refusal is temporary. Clients give up a cancelled watch for good,
+   * but reopen an unavailable stream, possibly at another node.
+   */
   #endsStream(refusal: Refusal): boolean {
     if (refusal.code !== "behind" && refusal.code !== "notUpgraded") return false;
     this.#endUnavailable(refusal);
@@ -231,7 +240,8 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     if (!watch.keepsTurn) this.#current = null;
     this.#memory.hold(watch.memoryBytes);
     if (next !== null) {
-      // Not the store's revision, as in etcd: some clients resume after the header's.
+      // The header carries the last delivered revision, whereas etcd's carries the store's. Some
+      // clients resume after the header's revision.
       const { revision, fragment, events, parts } = next;
       const response = { header: backend.header(revision), watchId: watch.id, fragment, events };
       if (parts === undefined) responses.send(response);
@@ -254,12 +264,14 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
   }
 
   /**
-   * Clients resume every watch of the stream from the answer's revision. So no watch may lack an event
-   * up to it, or be meant to start later. Returns the cost of the check.
+   * Answers the pending progress request if that is safe. Clients resume every watch of the stream
+   * from the answer's revision, so each watch must have all events up to it, and must not start
+   * later. Returns the cost of the check in scheduler bytes.
    */
   #answerProgress(): number {
     const { store, clock } = this.#options;
-    // As in etcd, which sends the answer through one of the watches.
+    // Without watches the request gets no answer, as in etcd, which sends the answer through one of
+    // the watches.
     if (this.#table.size === 0) this.#progressFrom = null;
     if (this.#progressFrom === null || this.#isClosed) return 0;
     if (store.revision >= this.#progressFrom && this.#table.areAllCurrent()) {

@@ -10,7 +10,7 @@ import type { RequestContext } from "../../../service/request-context.ts";
 import type { Watcher, WatchSink } from "../../../service/watch/watch-hub.ts";
 import { EtcdWatch, toNativeWatch } from "./etcd-watch.ts";
 
-/** A watch, apart from its keys, as measured on Node.js 26. */
+/** The memory of a watch, excluding its keys, as measured on Node.js 26. */
 const WATCH_BYTES = 2304;
 
 /** Shared by the streams of one connection. */
@@ -30,13 +30,16 @@ export interface WatchTableOptions {
 /** A watch that was not opened: etcd's own text for the reason, or the node's refusal. */
 export type Rejection = string | Refusal;
 
-/** The watches of one stream, by etcd's ids, and the order in which they get their turns. */
+/** The watches of one stream, by etcd watch id, and the round-robin order in which they are served. */
 export class WatchTable implements WatchSink {
   readonly skipsCompacted = true;
   readonly isSentPerWatch = true;
   readonly #options: WatchTableOptions;
   readonly #watches = new Map<WatchId, EtcdWatch>();
-  /** The same by their native requests' ids, which cannot hold all of etcd's. */
+  /**
+   * The same watches by native request id. The ids differ because a request id cannot represent
+   * every etcd watch id.
+   */
   readonly #byRequest = new Map<number, EtcdWatch>();
   #nextRequestId = 0;
   /** The request ids of the watches that may have events, in round-robin order. */
@@ -128,7 +131,10 @@ export class WatchTable implements WatchSink {
     return this.#byRequest.get(id) ?? null;
   }
 
-  /** Whether every watch has been sent all events so far. Those that are behind get a turn. */
+  /**
+   * Whether every watch has been sent all events so far. Watches that are behind are queued to be
+   * served.
+   */
   areAllCurrent(): boolean {
     let areCurrent = true;
     for (const watch of this.#watches.values()) {

@@ -28,7 +28,10 @@ export type ExpectedReply = {
       readonly prevLogIndex: LogIndex;
       readonly round: number;
       readonly matchIndex: LogIndex;
-      /** What a follower may acknowledge instead, if it is far behind with applying. */
+      /**
+       * A lower `matchIndex` that a follower may report instead, as backpressure, if it is far
+       * behind in applying entries.
+       */
       readonly heldBackIndex?: LogIndex;
       readonly conflictTerm: Term | null;
       /** The highest index that the conflict hint may have. */
@@ -52,12 +55,16 @@ const REPLY_TYPES: ReadonlySet<RaftMessage["type"]> = new Set<ExpectedReply["typ
 
 /**
  * The replies that one process must send. Every reply sent must be expected, and no required reply
- * may be omitted. A reply that waits for the disk leaves the core with the batch it depends on.
+ * may be omitted. The Raft core outputs a reply that must wait for the disk together with the write
+ * batch that it depends on.
  */
 export class ExpectedReplies {
   readonly #node: NodeId;
   #expected: ExpectedReply[] = [];
-  /** Expected replies for entries in no batch yet, which another leader may still overwrite. */
+  /**
+   * Expected replies for entries that are not in any write batch yet, and that another leader may
+   * still overwrite.
+   */
   readonly #unbatched = new Set<ExpectedReply>();
   /** Expected replies that a later message supersedes. */
   readonly #superseded = new Set<ExpectedReply>();

@@ -9,7 +9,7 @@ import { requireRule } from "./step.ts";
 interface LeaderRead {
   readonly from: NodeId;
   readonly id: RequestId;
-  /** The round that a quorum must echo: one sent after the request. */
+  /** The heartbeat round that a quorum must acknowledge: one sent after the request. */
   readonly round: number;
   /** The commit index at the time of the request. The read index must not be lower. */
   readonly commitIndex: LogIndex;
@@ -56,7 +56,8 @@ export class ReadRules {
   }
 
   changed(before: RaftView, after: RaftView): void {
-    // The view of a leader that is cut off names no leader, but its period of leadership goes on.
+    // A leader that has lost contact with a majority reports no `leaderId`, but its leadership
+    // period continues.
     const isSame =
       (after.leaderId === before.leaderId || after.role === "leader") &&
       after.currentTerm === before.currentTerm &&
@@ -119,7 +120,10 @@ export class ReadRules {
     this.#echoed.set(from, Math.max(this.#echoed.get(from) ?? 0, reply.round));
   }
 
-  /** A follower has no record of the read, which is checked at its leader. */
+  /**
+   * Checks a read that this server served as leader. On a follower this does nothing, because the
+   * read is checked at the leader.
+   */
   #checkServed(to: NodeId, id: RequestId, readIndex: LogIndex): void {
     const read = this.#take(to, id);
     if (read === null) return;

@@ -35,7 +35,8 @@ export function expectedReply(
   const answer = { type: "AppendEntriesReply", to: from, prevLogIndex, round } as const;
   const refusal = { ...answer, success: false, matchIndex: 0, isRequired: true };
   if (request.term < before.currentTerm) {
-    // The stale leader must learn the term. It may lead that term too, so the reply has no hint.
+    // The sender must learn the newer term. It may have been re-elected in that term, so the reply
+    // has no conflict hint, which marks it as the reply to a stale request.
     return { ...refusal, term: before.currentTerm, conflictTerm: null, conflictIndexMax: 0 };
   }
   if (!followsSender(step, from, request)) return null;

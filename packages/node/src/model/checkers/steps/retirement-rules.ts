@@ -37,7 +37,8 @@ export class RetirementRules {
 
   outputTaken({ messages }: Output): void {
     if (this.#successors.length === 0) return;
-    // An operator's transfer to any node may also have been in progress.
+    // Accept any matching TimeoutNow, because an operator's transfer to another node may have sent
+    // one too.
     const sentTimeoutNow = messages.some(
       ({ to, message }) => message.type === "TimeoutNow" && this.#successors.includes(to),
     );

@@ -21,7 +21,8 @@ export function expectedVote(
   const allowsDisruption =
     config.plainElections === true && !config.leaseReads && isVoter(before.configuration, from);
   if (isLater && withholdsVote && !allowsDisruption) return null;
-  // With lease reads, the promise also holds in a term that was learned another way (§6.4.1).
+  // With lease reads, a voter withholds its vote even if it has already learned the new term from
+  // another message (§6.4.1).
   const isBoundByLease = config.leaseReads && withholdsVote;
   const isFree =
     isLater || votedFor === request.candidateId || (votedFor === null && !isBoundByLease);
@@ -78,7 +79,8 @@ export function checkVoteStep(
   );
   // A candidate or leader that becomes a follower in a later term restarts its election timer.
   if (before.role !== "follower" && after.currentTerm > before.currentTerm) return;
-  // A later term restores the length of a timer that the leader's exit shortened.
+  // If the election timeout was shortened because the leader's process exited, a later term
+  // restores its normal length.
   const isRestored =
     after.currentTerm > before.currentTerm && before.electionTimeoutTicks < config.electionTicks;
   requireRule(

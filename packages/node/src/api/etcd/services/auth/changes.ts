@@ -45,7 +45,10 @@ export async function changeAccess(
   return { header: backend.header() };
 }
 
-/** A name that Quorate does not allow cannot exist. Only adding one gets the store's explanation. */
+/**
+ * A user or role with an invalid name cannot exist, so it is reported as not found. An attempt to
+ * add one goes to the store, whose error explains the naming rule.
+ */
 function checkNames(change: AccessChange): EtcdError | null {
   if (change.kind === "addUser" || change.kind === "addRole") {
     const [kind, name] = "user" in change ? ["user", change.user] : ["role", change.role];

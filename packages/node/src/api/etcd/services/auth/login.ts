@@ -18,7 +18,8 @@ export function loginHandlers(
     AuthEnable: async (_request, call) => {
       await requireRoot(backend, call);
       const { isAuthEnabled, users } = await backend.send(READ_ACCESS, call);
-      // The cluster key needs no root user, but without one an etcd client would lock itself out.
+      // Require a root user, as etcd does. An admin with the cluster key needs none, but an etcd
+      // client would lock itself out.
       const root = users.find(({ name }) => name === "root");
       if (!isAuthEnabled && root?.roles.includes("root") !== true) {
         const problem = root === undefined ? "does not exist" : "does not have root role";
@@ -43,7 +44,10 @@ export function loginHandlers(
   };
 }
 
-/** It ignores the call's token: clients send the expired one along. */
+/**
+ * Handles a login. The call's token is ignored, because clients send their expired token with the
+ * login.
+ */
 function authenticate(backend: Backend): Handler<"Authenticate"> {
   const { service } = backend.parts;
   const { access } = service;

@@ -60,7 +60,10 @@ export function userHandlers(backend: Backend): Handlers<UserMethod> {
   };
 }
 
-/** In etcd the role `root` is added, and often given permissions. Here it exists and has them all. */
+/**
+ * etcd's users create the role `root` and often grant it permissions. In Quorate it is built in and
+ * has all permissions, so both calls succeed without effect.
+ */
 export function roleHandlers(backend: Backend): Handlers<RoleMethod> {
   return {
     RoleAdd: async ({ name: role }, call) => {
@@ -118,7 +121,10 @@ function requirePlainPassword(request: {
   throw new EtcdError(Code.invalidArgument, message);
 }
 
-/** Older clients begin the range of all keys at the empty key. No key is empty, so that is a zero byte. */
+/**
+ * Older clients begin the range of all keys at the empty key. No key is empty, so this substitutes
+ * the smallest key, a zero byte.
+ */
 function normalizeRange({ key, rangeEnd }: KeyRange): KeyRange {
   const first = key.length === 0 && rangeEnd.length > 0 ? new Uint8Array(1) : key;
   return withLegalBounds({ key: first, rangeEnd });

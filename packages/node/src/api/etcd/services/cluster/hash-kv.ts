@@ -26,7 +26,8 @@ export function hashKeys(
     if (refusal !== null) throw new RefusedError(service.refuse(1, refusal));
     const [header, { compactRevision }] = [backend.header(view.revision), store];
     const hash = createHash("sha256");
-    // Separate, so that no call retains its part while it waits for the next.
+    // A separate function, so that a part's records can be garbage-collected while the loop waits
+    // to read the next part.
     const hashPart = (range: KeyRange): RangeReply["rest"] => {
       const part = view.readPart({ ...selection, ...range });
       for (const { key, value, createRevision, modRevision, version, lease } of part.kvs) {

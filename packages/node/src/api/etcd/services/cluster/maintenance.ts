@@ -63,13 +63,14 @@ export function maintenanceHandlers(
       };
     },
     Alarm: alarm(backend),
-    // Compaction already frees the memory, and the log is cut at each snapshot.
+    // A no-op: compaction already frees the memory, and the log is truncated at each snapshot.
     Defragment: async (_request, call) => {
       await backend.senderOf(call).authorize(OPERATE);
       return {};
     },
     Downgrade: downgrade(backend),
-    // The hash of the whole state would not do: it has the cluster's clock and its sessions.
+    // Hashes only the keys. The whole state is unsuitable, because it includes the cluster's clock
+    // and the sessions.
     Hash: async (_request, call) => {
       await backend.senderOf(call).authorize(MONITOR);
       if (backend.parts.store.revision < backend.revision) await catchUp(backend);
@@ -100,7 +101,10 @@ export function maintenanceHandlers(
   };
 }
 
-/** The version names an API, and no format of the data, so there is never a downgrade to begin or cancel. */
+/**
+ * The etcd version that Quorate reports names only an API, not a data format, so there is never a
+ * downgrade to begin or cancel.
+ */
 function downgrade(backend: Backend): Handler<"Downgrade"> {
   return async ({ action, version }, call) => {
     await backend.senderOf(call).authorize(OPERATE);
@@ -151,7 +155,7 @@ function alarmText({ memberId, alarm: type }: AlarmMember): string {
 function snapshot(backend: Backend): Handler<"Snapshot"> {
   const { service, clock } = backend.parts;
   return async (_request, call, responses) => {
-    // The stream belongs to the user, and so outlasts the token.
+    // Resolve the user once, so that the stream continues after the call's token expires.
     const sender = backend.senderOf(call);
     const open = { type: "OpenBackup", requestId: 0, isStale: false, omitsHistory: true } as const;
     const { handle, estimatedBytes } = await sender.send(open, call);
@@ -168,7 +172,8 @@ function snapshot(backend: Backend): Handler<"Snapshot"> {
         );
         const blob = padder.pass(data);
         sentBytes += blob.length;
-        // Only an estimate, but clients may take 0 for the end.
+        // This is only an estimate. Keep it above 0, which clients may take for the end of the
+        // stream.
         const remainingBytes = Math.max(1, estimatedBytes - sentBytes);
         responses.send({ header: backend.header(), remainingBytes, blob, version });
         if (isLast) break;

@@ -29,7 +29,7 @@ export function clusterHandlers(
 ): Handlers<`Member${"List" | "Add" | "Remove" | "Update" | "Promote"}`> {
   return {
     MemberList: async ({ linearizable }, call) => {
-      // Every user may send it, and it waits for a read barrier.
+      // `ReadAccess` serves as a read barrier here, because every user is allowed to send it.
       if (linearizable) await backend.send({ type: "ReadAccess", requestId: 0 }, call);
       return {
         header: headerWithoutRevision(backend),
@@ -54,7 +54,8 @@ export function clusterHandlers(
       const before = await statusBeforeChange(backend, call);
       const id = requireMember(before, etcdId);
       const members = await changeMembers(backend, call, { kind: "remove", id });
-      // A voter stays in the configuration until the joint one has ended.
+      // Filter the member out: a removed voter stays in the configuration until joint consensus has
+      // ended.
       return {
         header: headerWithoutRevision(backend),
         members: members.filter(({ name }) => name !== id),
@@ -114,12 +115,14 @@ async function changeMembers(
   call: Call,
   membersChange: MembersChange,
 ): Promise<Member[]> {
-  // The call's token ends with the change, if the member that issued it is removed.
+  // Resolve the sender first: the call's token becomes invalid if the change removes the member
+  // that issued it.
   const sender = backend.senderOf(call);
   try {
     await sender.send(requestFor(membersChange), call);
   } catch (error) {
-    // Clients would retry at `Unavailable`, but this lasts until somebody starts a node.
+    // Do not report `quorumAtRisk` as `Unavailable`: clients would retry, but the condition lasts
+    // until somebody starts a node.
     if (!(error instanceof RefusedError) || error.refusal.code !== "quorumAtRisk") throw error;
     throw new EtcdError(Code.failedPrecondition, `quorate: ${error.refusal.message}`);
   }

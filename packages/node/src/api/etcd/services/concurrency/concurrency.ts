@@ -68,8 +68,9 @@ export function concurrencyHandlers(backend: Backend, reads: RangeReads): Handle
 }
 
 /**
- * etcd runs these methods through a client of its own, which drops the status codes. Those for
- * availability and access are kept here, because clients act on them.
+ * Reports `NotFound` and `InvalidArgument` as `Unknown`, because etcd runs these methods through an
+ * internal client that drops status codes. Availability and access codes are kept, because clients
+ * act on them.
  */
 function withRecipeErrors<Request, Response>(
   handler: (request: Request, call: Call) => Promise<Response>,
@@ -94,8 +95,8 @@ function requireLeaderKey({ leader }: etcd.ResignRequest): etcd.LeaderKey {
 type Send = (kv: KeyRecord, revision: number) => Promise<void>;
 
 /**
- * Thousands of observers may need one large value. Each send waits for the scheduler, for its
- * client and for memory.
+ * Creates the function that sends leader records to one observer. Thousands of observers may need
+ * the same large value, so each send waits for the scheduler, for a writable stream and for memory.
  */
 function createSender(
   responses: ResponseStream<etcd.LeaderResponse>,

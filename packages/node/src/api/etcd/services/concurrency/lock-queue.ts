@@ -18,7 +18,10 @@ import { type RangeReads, type RangeResult, WHOLE_RANGE } from "../kv/range-read
 import { grant } from "../lease.ts";
 import { KeyChanges } from "./key-changes.ts";
 
-/** The TTL of the lease that a contender without one gets. Nobody keeps it alive. */
+/**
+ * The TTL of the lease that is granted to a lock contender that brings none. That lease is never
+ * renewed.
+ */
 const DEFAULT_TTL_S = 60;
 const ONE_KEY = new Uint8Array(0);
 const SLASH = 0x2f;
@@ -62,10 +65,13 @@ export class LockQueue {
     const id =
       lease ?? (await grant(this.#backend, { id: null, ttl: DEFAULT_TTL_S }, call)).leaseId;
     const ticket = await this.#join(id, value);
-    // A key that was there before may be a lock that its client holds.
+    // On failure, do not delete a key that existed before this call: it may be a lock that the
+    // client holds.
     let mayWithdraw = ticket.isNew;
     try {
-      // If the call has ended by then, its write may have landed after that of a retry, which needs the key.
+      // A key that has to wait holds no lock, so it may be deleted on failure. The exception is a
+      // call that has already ended: its write may have landed after that of the client's retry,
+      // which needs the key.
       const revision = await this.#awaitTurn(ticket, () => void (mayWithdraw ||= !call.isEnded));
       if (call.isEnded) throw canceled();
       return { ...ticket, revision };
@@ -127,7 +133,7 @@ export class LockQueue {
         ? first
         : await this.#transact([{ ...created, result: "greater" }], put, call);
       const [response] = answer.responses;
-      // The key was deleted between the two.
+      // The key was deleted between the two transactions, so start again.
       if (response?.kind !== "put") continue;
       const createRevision = response.prevKv?.createRevision ?? revision;
       return { key, lease, createRevision, modRevision: revision, isNew: response.prevKv === null };
@@ -135,7 +141,10 @@ export class LockQueue {
     throw canceled();
   }
 
-  /** Watches only its predecessor and itself, so a handover wakes one waiter. */
+  /**
+   * Waits until the ticket's key is the oldest. Watches only that key and its predecessor, so a
+   * handover wakes one waiter.
+   */
   async #awaitTurn(ticket: Ticket, onWait: () => void): Promise<number> {
     const { key, createRevision } = ticket;
     for (let hasWaited = false; ; hasWaited = true) {
@@ -159,14 +168,20 @@ export class LockQueue {
     }
   }
 
-  /** A lease that has expired keeps its keys until the leader revokes it. */
+  /**
+   * Fails if the ticket's lease has expired. The key's existence does not rule that out: an expired
+   * lease keeps its keys until the leader revokes it.
+   */
   async #checkLease({ lease }: Ticket): Promise<void> {
     const request = { type: "LeaseTimeToLive", requestId: 1, leaseId: lease, keys: false } as const;
     const { ttlMs } = await this.#sender.send(request, this.#call);
     if (ttlMs === null || ttlMs === 0) throw sessionExpired();
   }
 
-  /** If this fails, the key remains until its lease ends. */
+  /**
+   * Leaves the queue by deleting the ticket's key. If that fails, the key remains until its lease
+   * ends.
+   */
   async #withdraw({ key, modRevision }: Ticket): Promise<void> {
     try {
       const condition = { key, target: "mod", operand: modRevision } as const;

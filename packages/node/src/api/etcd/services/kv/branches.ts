@@ -6,18 +6,22 @@ import type { RangeView } from "../../../../kv/mvcc/range-view.ts";
 import type { Steps } from "../../../../ports/work.ts";
 import { writesIn } from "../../../../kv/transaction/transaction-size.ts";
 
-/** The branch that a transaction takes. A number is the index of a range in the view. */
+/** The branch that a transaction takes. A numeric step is an index into the list of ranges to read. */
 export interface Branch {
   readonly succeeded: boolean;
   readonly steps: readonly (Branch | number)[];
 }
 
-/** Well above what a write may scan, because a view's effort also counts deleted keys and seeks. */
+/**
+ * Extra allowance of scan work for the compares. It is well above the number of keys that a write
+ * may scan, because a view's work counter (`effort`) also counts deleted keys and seeks.
+ */
 const SPARE_EFFORT = 4 * LIMITS.rescannedKeys.value;
 
 /**
- * Appends the ranges of the branch to `ranges`. Returns null if the branch writes, or if the transaction
- * can write and its compares scan far more than a write may: going on would only delay its refusal.
+ * Evaluates the compares, and appends the chosen branch's ranges to `ranges`. Returns null if that
+ * branch writes. Also returns null if the transaction contains writes and its compares scan far
+ * more than a write may: it will be rejected anyway.
  */
 export function* chooseBranch(
   view: RangeView,
@@ -50,14 +54,14 @@ export function onlyReads(transaction: Transaction): boolean {
   return puts + deletes === 0;
 }
 
-/** Whether its compares can choose a branch that does not write. */
+/** Whether the transaction's compares can choose a branch that does not write. */
 export function mayOnlyRead({ compare, success, failure }: Transaction): boolean {
   return (compare.length === 0 ? [success] : [success, failure]).some((branch) =>
     branch.every((step) => step.kind === "range" || (step.kind === "txn" && mayOnlyRead(step))),
   );
 }
 
-/** Any of the ranges that it compares or reads, or null if there is none. */
+/** Any one range that the transaction compares or reads, or null if there is none. */
 export function findReadRange({ compare, success, failure }: Transaction): KeyRange | null {
   if (compare[0] !== undefined) return compare[0];
   for (const step of [...success, ...failure]) {

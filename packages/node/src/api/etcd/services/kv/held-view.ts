@@ -3,13 +3,16 @@ import type { RangeView } from "../../../../kv/mvcc/range-view.ts";
 import type { Backend } from "../../backend.ts";
 
 /**
- * How long the reply to a delete may retain its records, and so keep a full store from accepting
- * writes.
+ * How long the reply to a delete may retain the deleted records. They count against the store's
+ * quota, so they can keep a full store from accepting writes.
  */
 const SEND_GRACE_MS = 3000;
 const NO_LISTENER = { onRetained: (): void => undefined, onLost: (): void => undefined };
 
-/** Runs `use` with a view that keeps the current revision readable, unless it is lost. It must pin nothing. */
+/**
+ * Runs `use` with a read view that keeps the current revision readable, unless the store
+ * invalidates the view. `use` must not pin records in it.
+ */
 export async function withHeldView<Result>(
   { parts }: Backend,
   use: (view: RangeView) => Promise<Result>,
@@ -19,14 +22,15 @@ export async function withHeldView<Result>(
   try {
     return await use(view);
   } finally {
-    // Without pins, that takes one step.
+    // Closing is incremental, but takes only one step when no records are pinned.
     view.close().next();
   }
 }
 
 /**
- * Runs `send`, whose pace a client sets. After a grace period, which progress does not extend, `view` gives way
- * to writes. Once it is lost, the records that the reply has pinned count against the memory budget.
+ * Runs `send`, which proceeds only as fast as the client reads. After a fixed grace period, the
+ * store may invalidate `view` to make space for writes. From then on, the records that the reply
+ * has pinned count against the memory budget.
  */
 export async function whileSending<Result>(
   { parts }: Backend,
@@ -41,7 +45,10 @@ export async function whileSending<Result>(
   }
 }
 
-/** Not etcd's "compacted": the revision was readable when the call began, and the client may have named none. */
+/**
+ * The error for a read whose view was invalidated. etcd's "compacted" would mislead: the revision
+ * was readable when the call began, and the client may not have requested a revision at all.
+ */
 export function viewLostError(): EtcdError {
   return new EtcdError(
     Code.unavailable,

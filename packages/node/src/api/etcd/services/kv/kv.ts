@@ -124,7 +124,10 @@ export async function deleteRange(
   return { ...response?.responseDeleteRange, header: backend.header(revision) };
 }
 
-/** If the records are too many for a write's reply, it deletes without them, and reads the revision before. */
+/**
+ * A delete that returns the deleted records. If they do not fit in a write's reply, it deletes
+ * without them, and then reads them at the previous revision.
+ */
 async function deleteWithRecords(
   backend: Backend,
   reads: RangeReads,
@@ -137,7 +140,8 @@ async function deleteWithRecords(
     if (!wasTooLarge(error) || call.isEnded) throw error;
   }
   const [sender, operation] = [backend.senderOf(call), translateDelete(request)];
-  // The delete that follows needs no permission to read.
+  // Check the original request's permissions now: without `prevKv`, the delete below is not checked
+  // for read permission.
   await sender.authorize({
     type: "Txn",
     requestId: 1,
@@ -155,7 +159,8 @@ async function deleteWithRecords(
       );
     } catch (cause) {
       if (!(cause instanceof EtcdError)) throw cause;
-      // Clients retry at many other codes, or take them to mean that nothing was written.
+      // Use `DataLoss`, because clients retry after many other codes, or take them to mean that
+      // nothing was written.
       const message = `quorate: the delete took effect at revision ${revision}, but its records could not be sent: ${cause.message}`;
       throw new EtcdError(Code.dataLoss, message, { cause });
     }
@@ -205,7 +210,8 @@ async function writeOrRead(
       return { header: backend.header(revision), succeeded: answer.succeeded, responses };
     } catch (error) {
       if (!wasTooLarge(error) || !mayOnlyRead(transaction)) throw error;
-      // A key that is too long ends the validation, which may have missed other faults.
+      // `tooLarge` may come from validation, which stops at an overlong key and can miss other
+      // errors. Only a valid transaction is tried as a read.
       if (checkTransaction(transaction, backend.parts.service.maxTxnOps) !== null) throw error;
       const context = { sender: backend.senderOf(call), call, isSerializable: false };
       const response = await reads.txn(transaction, context);
@@ -223,7 +229,8 @@ async function compact(
 ): Promise<etcd.Init<etcd.HeaderResponse>> {
   const compactRevision = Math.max(0, request.revision);
   const { store, service } = backend.parts;
-  // On etcd, which does not compact by itself, this revision would still exist.
+  // Report success if automatic compaction already removed the revision: on etcd, which does not
+  // compact by itself, it would still exist.
   const wasAutoCompacted =
     compactRevision > store.requestedCompaction && compactRevision <= store.compactRevision;
   let revision: number | undefined;
@@ -236,7 +243,8 @@ async function compact(
     const isFirst = error.refusal.compactRevision === 0 && request.revision === 0;
     if (!isFirst && !wasAutoCompacted) throw error;
   }
-  // A compaction has no revision of its own by which later reads at this node could wait for it.
+  // Wait until this node has applied the compaction. It creates no revision, so later reads here
+  // could not wait for it.
   await new Promise((resolve) => service.access.catchUp(resolve));
   return { header: backend.header(revision) };
 }

@@ -55,7 +55,10 @@ export class RangeReads {
     this.steps = new StepQueue(backend.parts.clock);
   }
 
-  /** Sends a large reply itself, which ends the call. */
+  /**
+   * Returns a small reply. A large reply is instead sent directly to the client, which ends the
+   * call.
+   */
   async range(
     selection: RangeSelection,
     context: ReadContext,
@@ -109,7 +112,10 @@ export class RangeReads {
     return { revision: header?.revision ?? 0, kvs: kvs as readonly KeyRecord[] };
   }
 
-  /** Null if the value is too large to be sent in one piece now. It is read again later. */
+  /**
+   * Reads a single key. Returns null if the value is too large to be sent in one piece now; the
+   * caller then reads it again.
+   */
   async #get(
     selection: RangeSelection,
     { sender, call, isSerializable }: ReadContext,
@@ -165,7 +171,10 @@ export class RangeReads {
   }
 }
 
-/** Counts the range's first key. The service validates it, and waits until the state is recent enough. */
+/**
+ * A cheap request that counts only the range's first key. It serves as a read barrier: the service
+ * validates it, and replies once this node's state is recent enough.
+ */
 function toProbeRequest(request: RangeRequest): RangeRequest {
   const end = endOf(request);
   const isEmpty = end !== null && Buffer.compare(request.key, end) >= 0;

@@ -15,11 +15,14 @@ import type { StepQueue } from "./step-queue.ts";
 
 /** A reply up to this size is built as objects, and encoded by the transport. */
 const WHOLE_MAX_BYTES = 64 * 1024;
-/** What a record takes as an object, besides its key and value. */
+/** The memory that a record takes as an object, besides its key and value. */
 const RECORD_BYTES = 256;
 /** Scanning a key takes as long as sending this many bytes. */
 const BYTES_PER_SCANNED_KEY = 64;
-/** How often a read starts over, because a compaction overtook its scan. It then delays the sweep longer. */
+/**
+ * How often a read may restart because a compaction overtook its scan. A restarted read holds off
+ * the removal of compacted versions for longer.
+ */
 const RESTARTS_MAX = 3;
 
 const STATE_REPLACED = new EtcdError(
@@ -30,10 +33,16 @@ const STATE_REPLACED = new EtcdError(
 /** `records` are returned to the node itself, and never sent. */
 export type ReplyKind = "range" | "stream" | "txn" | "records";
 
-/** A delete that has taken effect. Its records are its range at the revision before. */
+/**
+ * A delete that has taken effect. The deleted records are read from its range at the previous
+ * revision.
+ */
 export interface Deletion {
   readonly revision: number;
-  /** Was opened before the delete, so the records stay in the quota, which may far exceed the memory budget. */
+  /**
+   * A read view opened before the delete. It keeps the deleted records charged to the store's
+   * quota, which may be far larger than the memory budget.
+   */
   readonly heldView: RangeView;
 }
 
@@ -43,7 +52,7 @@ export interface ReplyOptions {
   readonly call: Call;
   readonly kind: ReplyKind;
   readonly read: RangeSelection | Transaction;
-  /** Makes it the reply to `DeleteRange`. */
+  /** Set if this is the reply to a `DeleteRange`. */
   readonly deletion?: Deletion | undefined;
   /** @throws EtcdError if the caller may not read the ranges, or no longer. */
   readonly authorize: () => void;
@@ -64,9 +73,9 @@ export function fitsWhole(call: Call, bytes: number): boolean {
 }
 
 /**
- * One reply to ranges. It selects their versions, pins them, and encodes them slice by slice as the
- * client reads. So it holds one slice, and four bytes for each record. It waits for that memory
- * before it holds anything, and never in the middle.
+ * The reply to one or more range reads. It selects the record versions, pins them in the store, and
+ * encodes them slice by slice as the client reads. So it holds only one slice, and four bytes per
+ * record. It waits for that memory up front, never while holding resources.
  */
 export class RangeReply {
   readonly #options: ReplyOptions;
@@ -87,8 +96,9 @@ export class RangeReply {
   }
 
   /**
-   * Returns a small reply. It sends a large one, and ends the call. Returns null if a transaction takes
-   * a branch that writes. @throws EtcdError
+   * Returns a small reply. A large reply is instead sent directly to the client, which ends the
+   * call. Returns null if a transaction takes a branch that writes.
+   * @throws EtcdError
    */
   async run(): Promise<ReadResponse | null> {
     const { steps } = this.#options;
@@ -107,7 +117,7 @@ export class RangeReply {
     }
   }
 
-  /** Null if the view was lost before anything was sent. */
+  /** Returns null if the store invalidated the read view before anything was sent. */
   async #attempt(): Promise<Plan | null> {
     const { call, steps } = this.#options;
     const { view, planning, first } = await this.#begin();

@@ -13,7 +13,10 @@ export interface ReplyFormat {
   sizeOf(records: ViewRecords): (version: number, keysOnly: boolean) => number;
   /** Writes all that precedes the bytes of the value. */
   writeHead(slice: Buffer, at: number, record: RecordHead): number;
-  /** Every piece of a value but the last is a multiple of three bytes. It may grow by a third. */
+  /**
+   * Writes a piece of a value. Because of base64, every piece but the last must be a multiple of
+   * three bytes, and the output may be a third larger.
+   */
   writeValue(slice: Buffer, at: number, piece: Uint8Array): number;
   writeTail(slice: Buffer, at: number, record: RecordHead): number;
 }
@@ -84,7 +87,10 @@ function varintSize(value: number): number {
   return size;
 }
 
-/** Writes a tag, and a number or a length. Revisions exceed 32 bits after a restore. */
+/**
+ * Writes a protobuf tag and a varint. Uses division instead of shifts, because revisions exceed 32
+ * bits after a restore.
+ */
 function writeField(slice: Buffer, start: number, tag: number, value: number): number {
   let at = start;
   let rest = value;

@@ -13,7 +13,7 @@ export interface Outline {
   /** Null unless it is the reply to a transaction. */
   readonly branch: Branch | null;
   readonly ranges: readonly Pick<etcd.RangeResponse, "more" | "count">[];
-  /** It is the reply to `DeleteRange`, and its one range has the deleted records. */
+  /** Whether this is the reply to `DeleteRange`, whose only range holds the deleted records. */
   readonly isDelete?: boolean;
 }
 
@@ -24,8 +24,8 @@ export type ReadResponse = etcd.Init<
 /** The length in gRPC's prefix has 32 bits. */
 const MESSAGE_MAX_BYTES = 2 ** 32 - 1;
 /**
- * A message of `RangeStream` has at most this much, or one record. It then fits into one slice, so that
- * an error follows a complete message.
+ * A `RangeStream` message holds at most this many bytes of records, or a single record. It then
+ * fits into one write (slice), so an error never interrupts a message.
  */
 const CHUNK_BYTES = SLICE_MAX_BYTES - 2 * SLICE_MIN_BYTES;
 const NO_VERSIONS = new Uint32Array(0);
@@ -105,7 +105,7 @@ export function* streamParts(view: RangeView, outline: Outline): Generator<Reply
   }
 }
 
-/** What precedes the records of each range, and what follows the last. */
+/** The encoded bytes that precede the records of each range, and those that follow the last range. */
 function grpcFramings(outline: Outline, sizes: readonly number[]): Buffer[] {
   const { header, branch } = outline;
   /** A number stands for records of that size. */
@@ -145,7 +145,8 @@ function grpcFramings(outline: Outline, sizes: readonly number[]): Buffer[] {
 }
 
 function jsonFramings(outline: Outline, sizes: readonly number[]): Buffer[] {
-  // An empty `kvs` is left out, so each range gets one record that marks the place.
+  // Give each range one placeholder record, at which the JSON is split below. An empty `kvs` would
+  // be omitted from the JSON.
   const marked = buildResponse(outline, () => [{}]);
   const readType = outline.branch === null ? etcd.RangeResponse : etcd.TxnResponse;
   const [type, list] =

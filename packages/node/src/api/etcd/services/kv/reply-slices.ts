@@ -2,7 +2,7 @@ import { KEY_MAX_BYTES } from "@quorate/wire";
 import type { RangeView } from "../../../../kv/mvcc/range-view.ts";
 import type { ReplyFormat } from "./reply-formats.ts";
 
-/** Enough for a record apart from its value. */
+/** A large reply is encoded in slices. The smallest slice holds any record apart from its value. */
 export const SLICE_MIN_BYTES: number = 2 * KEY_MAX_BYTES;
 /** One to five milliseconds of encoding. */
 export const SLICE_MAX_BYTES: number = 256 * 1024;
@@ -18,8 +18,8 @@ export interface ReplyPart {
 }
 
 /**
- * Encodes a pinned view into `slice` again and again. Yields the length of each slice, and returns
- * that of the last. A value may span slices.
+ * Encodes the records that `view` has pinned, refilling the buffer `slice` repeatedly. Yields the
+ * length of each slice, and returns the length of the last. A value may span slices.
  */
 export function* fillSlices(
   view: RangeView,
@@ -53,7 +53,8 @@ export function* fillSlices(
       at = format.writeHead(slice, at, record);
       for (let done = 0; done < valueBytes;) {
         const freeBytes = 3 * Math.max(0, (slice.length - TAIL_MAX_BYTES - at) >> 2);
-        // The store may move the value between two slices.
+        // Look the value up again for each piece, because the store may move it in memory between
+        // two slices.
         const piece = records.viewOf(version).subarray(done, done + freeBytes);
         at = format.writeValue(slice, at, piece);
         done += piece.length;

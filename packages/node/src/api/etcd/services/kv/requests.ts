@@ -15,8 +15,11 @@ import { valuesIn } from "../../../../kv/transaction/transaction-size.ts";
 import { etcdError } from "../../errors.ts";
 
 /** Above every revision and version. */
-const NEVER: number = Number.MAX_SAFE_INTEGER;
-/** The values of a frame that are not the transaction's. */
+const MAX_REVISION: number = Number.MAX_SAFE_INTEGER;
+/**
+ * A native frame may hold a limited number of encoded values. This many are reserved for fields
+ * outside the transaction.
+ */
 const ENVELOPE_VALUES = LIMITS.frameValues.value - LIMITS.etcdTransactionValues.value;
 
 /* Indexed by the values of etcd's enums. */
@@ -55,7 +58,7 @@ export function translateRange(request: etcd.RangeRequest): RangeSelection {
     sortTarget,
     keysOnly,
     countOnly,
-    minModRevision: excludesAll ? NEVER : normalizeMinRevision(request.minModRevision),
+    minModRevision: excludesAll ? MAX_REVISION : normalizeMinRevision(request.minModRevision),
     maxModRevision: Math.max(0, maxModRevision),
     minCreateRevision: normalizeMinRevision(request.minCreateRevision),
     maxCreateRevision: Math.max(0, maxCreateRevision),
@@ -91,7 +94,10 @@ export function translateDelete(request: etcd.DeleteRangeRequest): DeleteOperati
   return { kind: "deleteRange", key, rangeEnd, prevKv: request.prevKv };
 }
 
-/** Keys that are changed twice are left to the store, which etcd also checks last. */
+/**
+ * Does not check for keys that are changed twice. The store does that later, and etcd also makes
+ * that check last.
+ */
 export function translateTxn(request: etcd.TxnRequest, maxTxnOps: number): Transaction {
   const transaction = translateBranches(request, maxTxnOps);
   const isLimitRaised = maxTxnOps > LIMITS.transactionOperations.value;
@@ -116,13 +122,19 @@ function translateBranches(
   };
 }
 
-/** As in etcd, each step of both branches must ask for it. Compares alone stay linearizable. */
+/**
+ * As in etcd, a transaction is serializable only if every step of both branches is a serializable
+ * read. One that has only compares stays linearizable.
+ */
 export function isSerializable({ success, failure }: etcd.TxnRequest): boolean {
   const steps = [...success, ...failure];
   return steps.length > 0 && steps.every((step) => step.requestRange?.serializable === true);
 }
 
-/** Whether any step reads at a negative revision. If it runs, the store calls that a future one. */
+/**
+ * Whether any step reads at a negative revision. If such a step runs, the store reports
+ * `futureRevision`.
+ */
 export function readsNegativeRevision({ success, failure }: etcd.TxnRequest): boolean {
   return [...success, ...failure].some(
     ({ requestRange, requestTxn }) =>
@@ -136,7 +148,7 @@ function translateOperation(operation: etcd.RequestOp, operationsMax: number): O
   if (requestPut !== null) return translatePut(requestPut);
   if (requestRange !== null) {
     const step = rangeOperation(translateRange(requestRange));
-    return requestRange.revision < 0 ? { ...step, revision: NEVER } : step;
+    return requestRange.revision < 0 ? { ...step, revision: MAX_REVISION } : step;
   }
   if (requestDeleteRange !== null) return translateDelete(requestDeleteRange);
   if (requestTxn !== null) return { kind: "txn", ...translateBranches(requestTxn, operationsMax) };
@@ -165,7 +177,10 @@ function translateCompare(compare: etcd.Compare): Compare {
   }
 }
 
-/** Every key is above a negative operand, so that compare becomes one that is always true, or never. */
+/**
+ * The store has no negative numbers. Every version and revision exceeds a negative operand, so such
+ * a compare is replaced with one that is always true or always false.
+ */
 function numberCompare(
   { key, rangeEnd }: KeyRange,
   target: "version" | "create" | "mod",
@@ -174,5 +189,5 @@ function numberCompare(
 ): Compare {
   if (operand >= 0) return { key, rangeEnd, result, target, operand };
   const holds = result === "greater" || result === "notEqual";
-  return { key, rangeEnd, result: "less", target, operand: holds ? NEVER : 0 };
+  return { key, rangeEnd, result: "less", target, operand: holds ? MAX_REVISION : 0 };
 }

@@ -20,7 +20,10 @@ import type { OpenCall, OpenCalls } from "./open-calls.ts";
 import type { HeldRequest } from "./held-request.ts";
 import { RequestReader, type RequestReceiver } from "./request-reader.ts";
 
-/** A method and its handler. The table of handlers has checked their types against each other. */
+/**
+ * A method and its handler. The types are erased here; the `Handlers` table has already checked
+ * that they match.
+ */
 export interface Route {
   readonly name: MethodName;
   readonly meteredType: MeteredType;
@@ -37,7 +40,7 @@ export interface CallContext {
   readonly meter: Meter | undefined;
 }
 
-/** How a call travels: as gRPC, or as JSON. */
+/** The transport of one call: gRPC, or the JSON gateway. */
 export interface CallWire {
   readonly input: Readable;
   readonly output: Writable;
@@ -47,7 +50,10 @@ export interface CallWire {
   encode(response: object): Buffer;
   /** Sends one response of a stream, or a slice of a reply. */
   write(bytes: Buffer, onSent: () => void): void;
-  /** Sends the status, after the reply of a unary call if there is one. It retains no more than its size. */
+  /**
+   * Sends the status, after the reply of a unary call if there is one. Does not keep a buffer alive
+   * that is much larger than `reply`.
+   */
   finish(error: EtcdError | undefined, reply?: Buffer): void;
 }
 
@@ -117,10 +123,13 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     return this.#route.method.kind === "bidirectional";
   }
 
-  /** Whether its credentials are being checked, or its only request is being served. */
+  /**
+   * Whether the call is waiting for the node: its credentials are being checked, or its only
+   * request is being served.
+   */
   get awaitsNode(): boolean {
-    // Anybody can open it, and it gets its response at once. It must not protect an unauthenticated
-    // connection from eviction.
+    // Anybody can open a health watch, and it gets its response at once. So it must not protect an
+    // unauthenticated connection from eviction.
     if (this.name === "HealthWatch") return false;
     return !this.isEnded && (!this.#isAdmitted || this.requestBytes > 0);
   }
@@ -129,7 +138,10 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     return this.#route.method.request;
   }
 
-  /** Only a write stays in the node's memory without its client. */
+  /**
+   * The memory budget category of a delivered request. Only calls that may be writes count as
+   * `pending`, because a write stays in memory after its client disconnects.
+   */
   get requestUse(): MemoryUse {
     if (this.isBidirectional) return "requests";
     return this.isOpenEnded ? "waiters" : "pending";
@@ -151,7 +163,8 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     const refusal = this.#context.open.add(this);
     if (refusal !== null) this.end(refusal);
     else this.#context.gate.check(this);
-    // It was refused, or waits for the check, but its stream exists.
+    // A call that was refused, or still awaits its credential check, is charged too, because its
+    // HTTP stream already takes memory.
     if (this.#memory.bytes === 0) this.#memory.set(this.account, "requests", this.#ownBytes());
   }
 
@@ -210,13 +223,17 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
 
   end(error?: EtcdError): void {
     if (this.isEnded) return;
-    // Behind a load balancer, only a new connection can reach another member.
+    // If this member is not keeping up, make the client reconnect: behind a load balancer, only a
+    // new connection can reach another member.
     if (error?.code === Code.unavailable && this.#context.open.isStuck) this.connection.retire();
     this.#wire.finish(error);
     this.#onEnded(error);
   }
 
-  /** The client has gone, or has all of the response. */
+  /**
+   * Releases the call's resources, once the client has disconnected or has received the whole
+   * response.
+   */
   cancel(): void {
     if (!this.connection.remove(this)) return;
     if (!this.isEnded) this.#onEnded(CANCELED);
@@ -318,7 +335,10 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     this.#endListeners = null;
   }
 
-  /** A stream counts when it opens. The time of an open-ended call says nothing about the node. */
+  /**
+   * Records the call in the metrics, once. A stream is recorded when it opens. Streams and lock
+   * waits get no duration, because theirs does not reflect the node's latency.
+   */
   #meter(error: EtcdError | undefined): void {
     const { meter, clock } = this.#context;
     if (meter === undefined || this.#isMetered) return;

@@ -1,4 +1,4 @@
-/* What the memory budget is charged for a client of this port. The sizes were measured on Node.js 26. */
+/* The memory budget's charges for clients of the etcd port. The sizes were measured on Node.js 26. */
 import type { MethodName, RequestOp, TxnRequest } from "@quorate/wire/etcd";
 import { METHODS } from "@quorate/wire/etcd";
 import type { MemoryUse } from "../../../../budget/shares.ts";
@@ -28,7 +28,10 @@ export function requestMemoryBytes(messageBytes: number, fields: number): number
 export interface CallCost {
   readonly use: MemoryUse;
   readonly bytes: number;
-  /** Whether it may use the budget's reserve. `maybe` if that depends on the request. */
+  /**
+   * Whether the call may use the memory reserved for lease renewals and deletes. `maybe` if that
+   * depends on the request.
+   */
   readonly essential: "yes" | "maybe" | "no";
 }
 
@@ -53,8 +56,9 @@ const COSTS: { readonly [Name in MethodName]?: CallCost } = {
 };
 
 /**
- * The most streams that a connection may be offered. One caller's open-ended calls get fewer, so its next
- * call does not hang. And a burst of this many does not overdraw the budget, which would close the connection.
+ * The highest limit on concurrent streams that a connection may be offered. The memory budget
+ * admits fewer long-lived calls than this from one caller, so a stream remains for its next call. A
+ * burst of this many calls also stays within the budget; exceeding that would close the connection.
  */
 export function maxStreamsFor(largestBytes: number): number {
   return Math.floor(largestBytes / 6000);

@@ -11,12 +11,16 @@ import { Retries } from "../../sending/retries.ts";
 import type { ApiConnection } from "../api-connection.ts";
 import { checkPermission } from "../../../../service/access/permission-check.ts";
 
-/** These ignore the token. Clients log in again with the expired one in the metadata. */
+/**
+ * Methods that ignore the call's token. Clients still send their expired token when they log in
+ * again.
+ */
 const TOKENLESS: ReadonlySet<MethodName> = new Set(["Authenticate", "HealthCheck", "HealthWatch"]);
 
 /**
- * A caller that is no valid user may start these, with small requests. The two streams refuse each
- * request as etcd does, because that is where its clients look for a reason to log in again.
+ * Methods that an unauthenticated caller may start, with small requests. `Watch` and
+ * `LeaseKeepAlive` then refuse each request inside the stream, as etcd does, because that is where
+ * clients look for a reason to log in again.
  */
 const UNAUTHENTICATED_METHODS: ReadonlySet<MethodName> = new Set([
   ...TOKENLESS,
@@ -42,7 +46,7 @@ const NATIVE_TYPES: readonly (readonly [RegExp, ClientRequest["type"]])[] = [
 export interface GatedCall extends Call {
   readonly name: MethodName;
   readonly connection: ApiConnection;
-  /** Its request may be read now. */
+  /** Called when the credentials are accepted, so that the call's request may be read. */
   onAdmitted(account: Account): void;
   fail(error: unknown): void;
 }
@@ -57,7 +61,10 @@ export class CallGate {
     this.#callers = callers;
   }
 
-  /** It bounds the fields that a transaction may decode to. */
+  /**
+   * The limit on a transaction's operations, which also bounds how many fields its request may
+   * decode to.
+   */
   get maxTxnOps(): number {
     return this.#parts.service.maxTxnOps;
   }
@@ -71,7 +78,8 @@ export class CallGate {
     if (!isCheap && !connection.allows({ resume: () => this.check(call, isCaughtUp) })) return;
     const caller = this.#callers.find(connection, token);
     if (caller === null) {
-      // Its issuer may have just joined, or authentication may have been turned off.
+      // Catch up once before rejecting the token: the member that issued it may have just joined,
+      // or authentication may have been turned off.
       if (isCaughtUp) call.fail(INVALID_TOKEN);
       else this.#parts.service.access.catchUp(() => this.check(call, true));
       return;
@@ -101,13 +109,16 @@ export class CallGate {
   }
 }
 
-/** An audit event names a native request. */
+/** Maps an etcd method to the closest native request type, because audit events name only those. */
 function auditedAs(name: MethodName): ClientRequest["type"] {
   if (name in CLIENT_REQUESTS) return name as ClientRequest["type"];
   return NATIVE_TYPES.find(([names]) => names.test(name))?.[1] ?? "Status";
 }
 
-/** etcd's Lock and Election services lose this code, except in `Observe`. */
+/**
+ * Reports `InvalidArgument` as `Unknown`, as etcd's Lock and Election services do in all methods
+ * but `Observe`.
+ */
 function statusFor(name: MethodName, error: unknown): unknown {
   const isRecipe = /^(?:Lock|Unlock|Campaign|Proclaim|Resign|Leader)$/u.test(name);
   const dropsCode = isRecipe && error instanceof EtcdError && error.code === Code.invalidArgument;

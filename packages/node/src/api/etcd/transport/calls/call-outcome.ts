@@ -8,7 +8,10 @@ import { LOGIN_FAILED, RefusedError } from "../../errors.ts";
 import { ShortfallError } from "../../memory-charge.ts";
 import { STOPPED } from "./open-calls.ts";
 
-/** The nearest of the native codes, which the alerts know. All others count as `invalid`. */
+/**
+ * Maps gRPC codes to the closest native error codes, which the alert rules use. All others count as
+ * `invalid`.
+ */
 const METERED_CODES: Readonly<Record<number, MeteredCode>> = {
   [Code.canceled]: "cancelled",
   [Code.deadlineExceeded]: "cancelled",
@@ -31,7 +34,8 @@ export function toMeteredCode(error: EtcdError | undefined): MeteredCode {
 export function toEtcdError(error: unknown, { log, clock }: { log: Log; clock: Clock }): EtcdError {
   if (error instanceof EtcdError) return error;
   if (error instanceof InvariantError) {
-    // The node's state may be broken, so it must stop, as it does for a request on its own port.
+    // Rethrow outside the call to stop the node, whose state may be corrupt. A request on the
+    // native port has the same effect.
     clock.soon(() => {
       throw error;
     });

@@ -10,7 +10,10 @@ import { GatewayWire, refuseJson } from "./gateway-wire.ts";
 import { GrpcWire, refuseGrpc } from "./grpc-wire.ts";
 import { slicedWire } from "./sliced-wire.ts";
 
-/** Any web page can make a browser post to a port of its user's machine or network. */
+/**
+ * Requests from browsers are refused, because any web page can make a browser post to a port on its
+ * user's machine or network.
+ */
 const FROM_BROWSER = new EtcdError(
   Code.permissionDenied,
   "quorate: requests from web pages are refused (this one has an Origin header)",

@@ -77,7 +77,8 @@ export class GatewayWire implements CallWire {
       this.#respond(200);
       this.output.end();
     } else if (this.#method.kind === "unary") {
-      // After a slice it is too late for a status, and the body must not end as if it were whole.
+      // Once part of the body is sent, it is too late for an error status. Abort the response, so
+      // that it does not look complete.
       if (this.#hasResponded) this.output.destroy(error);
       else refuseJson(this.#exchange, error);
     } else {

@@ -59,7 +59,8 @@ export class GrpcWire implements CallWire {
       stream.sendTrailers(statusTrailers(error));
       if (!stream.readableEnded) closeSoon(stream);
     });
-    // Node.js copies a string, which is cheaper than a buffer that shares its memory with nothing.
+    // Send a small reply as a string: Node.js copies that, which is cheaper than allocating an
+    // unpooled buffer.
     if (reply === undefined) stream.end();
     else if (reply.length < STRING_MAX_BYTES) stream.end(reply.toString("latin1"), "latin1");
     else stream.end(copyIfView(reply));
@@ -71,12 +72,16 @@ export function refuseGrpc(stream: ServerHttp2Stream, error: EtcdError | undefin
   if (isGone(stream)) return;
   stream.respond({ ...HEADERS, ...statusTrailers(error) }, TRAILERS_ONLY);
   stream.resume();
-  // Node.js hides what arrives after a reset, so a body that is in flight would count as a flood.
+  // Delay the reset: Node.js does not report data that arrives after it, so the flood detection
+  // would count a body still in flight as unexplained traffic.
   const timer = setTimeout(() => isGone(stream) || stream.close(), DISCARD_MS).unref();
   stream.once("close", () => clearTimeout(timer));
 }
 
-/** The client may have reset the stream in the read that is being processed, before any event. */
+/**
+ * Whether the stream is closed. The client may have reset it within the current socket read, before
+ * any event reports that.
+ */
 export function isGone(stream: ServerHttp2Stream): boolean {
   return stream.destroyed || stream.closed;
 }

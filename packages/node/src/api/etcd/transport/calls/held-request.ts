@@ -3,7 +3,10 @@ import type { Clock, Timer } from "../../../../ports/clock.ts";
 import { MemoryCharge } from "../../memory-charge.ts";
 import type { Permit } from "../semaphore.ts";
 
-/** An upload is slow if it has not arrived this long after it got its memory. */
+/**
+ * An upload (a large request being received) is slow if it is still incomplete this long after its
+ * memory was granted.
+ */
 const SLOW_MS = 500;
 
 interface Upload {
@@ -13,14 +16,17 @@ interface Upload {
   isSlow: boolean;
 }
 
-/** One request's part of the memory budget, and of its connection's large requests. */
+/**
+ * The resources that one request holds: its charge to the memory budget, and its permit under the
+ * connection's limit on large requests.
+ */
 export class HeldRequest extends MemoryCharge {
   permit: Permit | null = null;
-  /** Its size as protobuf. */
+  /** The request's size in protobuf encoding. */
   messageBytes = 0;
   #upload: Upload | null = null;
 
-  /** Counts what it holds now among the uploads of `user`, or of nobody. */
+  /** Counts the request's current memory towards the uploads of `user`. Null stops counting it. */
   setUploader(user: User | null): void {
     const before = this.#upload;
     if (before !== null) {

@@ -3,16 +3,22 @@ import { Code, EtcdError } from "@quorate/wire/etcd";
 import type { Clock, Timer } from "../../../../ports/clock.ts";
 import { etcdError } from "../../errors.ts";
 
-/** Clients enforce their own deadlines, so ours may be this late. A timer per call would cost more. */
+/**
+ * How often deadlines are checked. Clients enforce their own deadlines, so ours may be this late. A
+ * timer per call would cost more.
+ */
 const SWEEP_MS = 100;
 
-/** An election takes up to twice the minimum timeout, and streams outlast three of them. */
+/**
+ * Streams that require a leader end after this many minimum election timeouts without one. That
+ * allows three elections, each of up to two timeouts.
+ */
 const LEADERLESS_TIMEOUTS = 6;
 
 /**
- * A client reopens these at once when their member dies, and gives up after `no leader`. etcd's
- * followers have not yet detected a dead leader by then. Ours have, so they admit these calls
- * during an election.
+ * Calls that are admitted even during an election. A client reopens them at once when its member
+ * dies, and gives up if it gets `no leader`. etcd's followers have not yet noticed a dead leader at
+ * that point, but Quorate's have, and would otherwise refuse them.
  */
 const REOPENED_METHODS: ReadonlySet<MethodName> = new Set(["Watch", "LeaseKeepAlive"]);
 
@@ -62,7 +68,10 @@ export class OpenCalls {
     return this.#isStuck;
   }
 
-  /** A stuck member ends and refuses the calls that would wait for its store. */
+  /**
+   * While the member is stuck (its store is not keeping up with the cluster), it ends and refuses
+   * the calls that would wait for that store.
+   */
   setStuck(isStuck: boolean): void {
     this.#isStuck = isStuck;
     for (const call of this.#calls) {
@@ -124,7 +133,8 @@ export class OpenCalls {
     let isNeeded = sinceMs !== null;
     for (const call of this.#calls) {
       if (nowMs >= (call.deadlineMs ?? Infinity)) call.end(DEADLINE_EXCEEDED);
-      // Not a write: it may still commit, and this status says that it was not applied.
+      // End only open-ended calls: a write may still commit, and `no leader` would claim that it
+      // was not applied.
       else if (this.#isCutOff && call.requiresLeader && call.isOpenEnded) call.end(NO_LEADER);
       else isNeeded ||= call.deadlineMs !== null || call.requiresLeader;
     }

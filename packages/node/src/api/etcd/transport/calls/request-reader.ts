@@ -31,7 +31,7 @@ export interface RequestReceiver {
   readonly maxTxnOps: number;
   /** Whether the call has any number of requests. */
   readonly isBidirectional: boolean;
-  /** What a request counts as once it has been delivered. */
+  /** The memory budget category of a request once it has been delivered. */
   readonly requestUse: MemoryUse;
   /** The receiver releases `held` when it is done with the request. */
   onRequest(request: unknown, held: HeldRequest): void;
@@ -47,11 +47,11 @@ export class RequestReader implements Job {
   readonly #body: RequestBody;
   readonly #framing: Framing;
   readonly #receiver: RequestReceiver;
-  /** What has arrived, as far as {@link #held} does not cover it. */
+  /** The charge for buffered input that {@link #held} does not already cover. */
   readonly #buffered = new MemoryCharge();
   #held: HeldRequest | null = null;
   #message: Buffer | null = null;
-  /** What the scanned message needs in all, or 0. */
+  /** The total memory that the current message needs, or 0 until it has been scanned. */
   #neededBytes = 0;
   #request: unknown = null;
   #reservation: Reservation | null = null;
@@ -157,7 +157,8 @@ export class RequestReader implements Job {
     const expectedBytes = framing.expectedBytes();
     if (expectedBytes > SMALL_REQUEST_BYTES && held.bytes === 0) {
       held.permit ??= connection.largeRequests.acquire(expectedBytes, () => this.resume());
-      // Enough for the fields of most requests, which then do not wait a second time.
+      // Reserve for 16 fields, which covers most requests, so that they need not wait for memory
+      // again after the scan.
       const bytes = requestMemoryBytes(expectedBytes, 16);
       if (!held.permit.isGranted || !this.#reserve(held, "requests", bytes)) return;
     }
@@ -176,7 +177,7 @@ export class RequestReader implements Job {
     }
   }
 
-  /** It cannot be cancelled, so its memory stays charged even if the client goes. */
+  /** Decompression cannot be cancelled, so its memory stays charged even if the client disconnects. */
   async #awaitInflated(held: HeldRequest, message: Promise<Buffer>): Promise<void> {
     this.#isInflating = true;
     held.set(this.#receiver.account, "pending", held.bytes);
@@ -197,7 +198,10 @@ export class RequestReader implements Job {
     held.permit?.shrink(message.length > SMALL_REQUEST_BYTES ? message.length : 0);
   }
 
-  /** Returns false if it has to wait. */
+  /**
+   * Charges the memory that the decoded message will take. Returns false if the reader must wait
+   * for it.
+   */
   #charge(held: HeldRequest, message: Buffer): boolean {
     const { account, name, requestType, requestUse, isBidirectional } = this.#receiver;
     const bytes = (this.#neededBytes ||= requestMemoryBytes(
@@ -210,7 +214,8 @@ export class RequestReader implements Job {
       held.release();
       held.setUploader(null);
       if (isSmall && !isBidirectional) {
-        // Waiting would free nothing: the open call holds as much as its request.
+        // Fail instead of waiting: a waiting call would hold about as much memory as its small
+        // request needs.
         const shortfall = held.trySet(account, "pending", bytes, isUrgent);
         if (shortfall !== null) throw new ShortfallError(shortfall);
       } else if (!this.#reserve(held, "pending", bytes, isUrgent)) {
@@ -218,12 +223,14 @@ export class RequestReader implements Job {
       }
     }
     if (requestUse === "waiters" && message.length > SMALL_REQUEST_BYTES) {
-      // It may be held for ever, so it must leave room for its user's other requests.
+      // A lock request may be held indefinitely, so check that it leaves memory for its user's
+      // other requests.
       const shortfall = held.trySet(account, requestUse, bytes);
       if (shortfall !== null) throw new ShortfallError(shortfall);
     }
     held.set(account, requestUse, bytes);
-    // The size of a compressed request was only an estimate.
+    // Count the upload again at its real size, because the size of a compressed request was only an
+    // estimate.
     if (held.permit !== null && requestUse === "pending") held.setUploader(account.user);
     return true;
   }
@@ -234,7 +241,8 @@ export class RequestReader implements Job {
    */
   #reserve(held: HeldRequest, use: MemoryUse, bytes: number, isUrgent = false): boolean {
     const { account, connection, isBidirectional, requestUse } = this.#receiver;
-    // A wait for a lock, or a stream's request, may be held for long, and must not keep others waiting.
+    // Lock waits and stream requests do not count towards the user's limit on uploads: they may be
+    // held for long, and would block other requests.
     const isUpload = requestUse === "pending";
     let seen = progress.get(account.user);
     const keepsWaiting = (): boolean => {
@@ -242,7 +250,8 @@ export class RequestReader implements Job {
       seen = progress.get(account.user);
       return (
         seen !== before ||
-        // The uploads before it have arrived, and end by themselves, if only after an election.
+        // Earlier uploads were fully received, and will free their memory when they finish, at
+        // worst after an election.
         (account.user.uploadBytes > 0 && account.user.usage.pending > 0) ||
         // The waiters that were refused just before have freed their buffers.
         account.hasRoom(use, bytes)
@@ -257,7 +266,8 @@ export class RequestReader implements Job {
         if (bytes > 2 * WINDOWS.narrowBytes) connection.limits?.noteLargeRequest(account);
         return;
       }
-      // A stream has backpressure, and its failure would end all of its watches or leases.
+      // On a stream, retry instead of failing: it has backpressure, and a failure would end all of
+      // its watches or lease renewals.
       if (shortfall.code === "overloaded" && isBidirectional && !account.isClosed) return;
       this.#receiver.fail(new ShortfallError(shortfall));
     };

@@ -1,6 +1,9 @@
 import type { CallWire } from "./api-call.ts";
 
-/** A client that reads this much within the budget's stall timeout is slow, and not stalled. */
+/**
+ * A client that reads one slice within the memory budget's stall timeout counts as slow rather than
+ * stalled.
+ */
 export const SLICE_BYTES: number = 128 * 1024;
 
 type Output = Pick<CallWire, "write" | "finish">;

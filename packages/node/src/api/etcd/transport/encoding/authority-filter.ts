@@ -1,6 +1,7 @@
 /*
- * Replaces `:authority`, which nothing here reads, in the frames that a client sends. It overwrites the
- * value in place, so no length changes, and HPACK's table on our side keeps all that the client's has.
+ * Replaces the `:authority` header, which Quorate never reads, in the HTTP/2 frames that a client
+ * sends, because some of etcd's Go clients send an invalid one. The value is overwritten in place,
+ * so no frame length changes, and our HPACK table keeps every entry that the client's table has.
  */
 import { ByteQueue } from "./byte-queue.ts";
 
@@ -25,7 +26,7 @@ const HASH = { plain: 0x23, coded: 0xffa } as const;
 /**
  * - `undecided`: no request has arrived.
  * - `once`: the first request was repaired, and later ones need nothing.
- * - `always`: the client is version 3.5.0, or may be.
+ * - `always`: every request needs repair, because the client is, or may be, etcd's Go client 3.5.0.
  */
 export type RepairNeed = "undecided" | "once" | "always";
 
@@ -34,7 +35,10 @@ export class AuthorityFilter {
   need: RepairNeed = "undecided";
   /** Whether the client's settings have arrived. */
   hasSettings = false;
-  /** The next acknowledgement is for settings that node:http2 has not sent, and is dropped. */
+  /**
+   * The next SETTINGS acknowledgement must be dropped, because it answers settings that we sent
+   * without node:http2.
+   */
   isAckDue = false;
   readonly #queue = new ByteQueue();
   /** The remaining bytes of a frame that is forwarded without inspection. */
@@ -98,7 +102,10 @@ function isFromGo(settings: Buffer): boolean {
   return true;
 }
 
-/** Returns whether the value began with `#`. Go sends it among the first fields, with an indexed name. */
+/**
+ * Overwrites `:authority` in a header block, and returns whether it began with `#`, as in client
+ * 3.5.0. Go sends this header among the first fields, with an indexed name.
+ */
 function replaceAuthority(block: Buffer): boolean {
   let at = 0;
   /** RFC 7541 §5.1. A number of more than three bytes exceeds any frame. */
@@ -113,7 +120,7 @@ function replaceAuthority(block: Buffer): boolean {
     }
     return Infinity;
   };
-  // Two changes of the table's size, and four pseudo-headers.
+  // Scan at most six fields: two dynamic table size updates, and four pseudo-headers.
   for (let fields = 0; fields < 6 && at < block.length; fields += 1) {
     const first = block.readUInt8(at);
     if (first >= 0x80 || first >> 5 === 1) {
@@ -131,7 +138,10 @@ function replaceAuthority(block: Buffer): boolean {
   return false;
 }
 
-/** An encoder uses Huffman's code only if that is no longer, so the new value is no longer than the old. */
+/**
+ * Fills the value with plain `x`s. Encoders use Huffman coding only if it does not lengthen a
+ * value, so the new decoded value is at most as long as the old one.
+ */
 function overwrite(block: Buffer, lengthAt: number, value: Buffer): boolean {
   const lengthByte = block.readUInt8(lengthAt);
   const startsWithHash =

@@ -1,6 +1,9 @@
 const EMPTY: Buffer = Buffer.alloc(0);
 
-/** A call that is not being read buffers less than this, so its buffer grows in small steps. */
+/**
+ * Up to this size the buffer grows in small steps, because a paused call buffers less than this.
+ * Above it, the buffer grows by half.
+ */
 const LARGE_BYTES = 128 * 1024;
 const SLACK_BYTES = 4096;
 
@@ -9,7 +12,10 @@ export class ByteQueue {
   buffer: Buffer = EMPTY;
   start = 0;
   end = 0;
-  /** The buffer is a chunk as it arrived, which keeps a whole read of the socket alive. */
+  /**
+   * Whether `buffer` is an uncopied input chunk, which keeps the memory of a whole socket read
+   * alive.
+   */
   #isBorrowed = false;
 
   get length(): number {

@@ -5,20 +5,23 @@ import { ANONYMOUS_MESSAGE_MAX_BYTES, MESSAGE_MAX_BYTES } from "../limits.ts";
 export interface Framing {
   /** While true, a message can have only {@link ANONYMOUS_MESSAGE_MAX_BYTES}. */
   isAnonymous: boolean;
-  /** It may refer to `chunk` until {@link retain} is called. */
+  /** Adds input. The framing may refer to `chunk` without copying it until {@link retain} is called. */
   push(chunk: Buffer): void;
-  /** Returns the memory that it holds. */
+  /**
+   * Copies any input that still refers to a pushed chunk. Returns the bytes of memory that the
+   * framing holds.
+   */
   retain(): number;
   /** The most that the next message can take in memory, as far as that is known yet. */
   expectedBytes(): number;
-  /** The next message in protobuf, or null if it is incomplete. It shares its memory with nothing. */
+  /** The next message in protobuf, in a buffer of its own, or null if it is incomplete. */
   next(): Buffer | Promise<Buffer> | null;
   /**
    * Call when the body has ended. Returns an empty message if an empty body counts as one, and
    * otherwise null.
    */
   finish(): Buffer | null;
-  /** Frees what it holds. */
+  /** Discards the buffered input. */
   clear(): void;
 }
 

@@ -4,12 +4,12 @@ import { ByteQueue, copyIfView } from "./byte-queue.ts";
 import { type Framing, TOO_LARGE_FOR_ANONYMOUS, tooLarge } from "./framing.ts";
 import { ANONYMOUS_MESSAGE_MAX_BYTES, MESSAGE_MAX_BYTES } from "../limits.ts";
 
-/** Deflate expands no input by more. */
+/** The highest compression ratio that deflate can achieve. */
 const GZIP_RATIO_MAX = 1032;
 /** Crafted gzip takes 45 ms for each MiB, so a longer message is inflated on another thread. */
 const INLINE_GZIP_MAX_BYTES = 128 * 1024;
 
-/** One at a time, because writes to the log need the same thread pool. */
+/** Serializes background decompression, because writes to the Raft log need the same thread pool. */
 let inflating: Promise<unknown> = Promise.resolve();
 const ignore = (): void => undefined;
 

@@ -20,8 +20,8 @@ const RANGES = {
 /** Indexed by the target of a compare. */
 const OPERANDS = ["version", "createRevision", "modRevision", "value", "lease"];
 /**
- * If several members of another `oneof` are given, the first in this list wins. The last member of
- * each never wins, and is not listed.
+ * For every `oneof` except a compare's operand: if several members are given, the first in this
+ * list wins. The last member of each `oneof` never wins, and is not listed.
  */
 const PRECEDENCE = [
   "requestPut",
@@ -88,7 +88,10 @@ function messageFromJson(type: Message<unknown>, json: unknown, name: string): o
   return members > 1 ? withOneMember(type, message) : message;
 }
 
-/** Programs serialize a struct with all of its zero fields. Unlike etcd, released versions accept that. */
+/**
+ * Keeps one member of a `oneof`. Some programs serialize a struct with all of its zero-valued
+ * fields. etcd rejects that, but released versions of Quorate accept it.
+ */
 function withOneMember(type: Message<unknown>, message: Fields): Fields {
   const kept =
     type === Compare

@@ -5,15 +5,16 @@ const [QUOTE, BACKSLASH, COMMA, OPEN, CLOSE, OPEN_LIST, CLOSE_LIST] = Buffer.fro
 const SPACE = 0x20;
 const COLON = 0x3a;
 
-/** By byte: 1 for those that numbers consist of. */
+/** A lookup table by byte value: 1 if the byte can be part of a JSON number. */
 const IN_NUMBER = new Uint8Array(256);
 for (const byte of Buffer.from("0123456789+-.eE")) IN_NUMBER[byte] = 1;
 
-/** Enough for the deepest transaction, and far from the end of the stack. */
+/** Enough for the most deeply nested transaction, and far too shallow to overflow the call stack. */
 const DEPTH_MAX = 512;
 /**
- * Each distinct member name makes `JSON.parse` ten times as slow as a repeated one. No message type
- * has a fifth of `max` names. Small requests are not checked.
+ * Limits the number of distinct member names, because `JSON.parse` is ten times slower on a new
+ * name than on a repeated one. Every message type has fewer than a fifth of `max` names. Small
+ * requests are not checked.
  */
 const NAMES = { max: LIMITS.jsonNames.value, afterValues: 4096 } as const;
 const TOO_MANY_NAMES = invalid(
@@ -55,7 +56,10 @@ export class JsonScan {
     }
   }
 
-  /** Some clients write ids as plain numbers, which a double would round. Here they are quoted. */
+  /**
+   * Returns the object's text with its unsafe integers quoted. Some clients write 64-bit ids as
+   * plain numbers, which a double would round.
+   */
   toText(bytes: Buffer): string {
     const pieces: string[] = [];
     let start = 0;
@@ -95,7 +99,7 @@ export class JsonScan {
   }
 
   #noteLongNumber(bytes: Buffer, start: number, end: number): void {
-    // Without commas between them, the numbers were not counted.
+    // Bound these separately: in malformed input without commas, they are not counted as values.
     if (++this.#longNumbers > this.#valuesMax) throw this.#tooManyValues();
     const fitsDouble = Number.isSafeInteger(Number(bytes.toString("latin1", start, end)));
     if (!fitsDouble) this.#quotePositions.push(start, end);

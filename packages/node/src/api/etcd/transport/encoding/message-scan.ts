@@ -4,7 +4,10 @@ import { Code, EtcdError, FieldReader, Message, TxnRequest } from "@quorate/wire
 import { etcdError } from "../../errors.ts";
 import { FIELDS_MAX } from "../limits.ts";
 
-/** Each transaction is a message in an operation, and so is the innermost request. */
+/**
+ * Each level of nested transactions takes two message levels (an operation and its request), and so
+ * does the innermost request.
+ */
 const DEPTH_MAX: number = 2 * (LIMITS.transactionDepth.value + 1);
 
 const TOO_MANY_OPERATIONS = etcdError(Code.invalidArgument, "too many operations in txn request");
@@ -51,7 +54,8 @@ class Scan {
     if (depth > DEPTH_MAX) throw TOO_MANY_OPERATIONS;
     const reader = this.#reader;
     const { end } = reader;
-    // A transaction is three lists, and no other request has one as long as those together.
+    // Counts the items of repeated fields. A transaction has three lists of at most `maxTxnOps`
+    // items each.
     let items = 0;
     while (reader.at < end) {
       const field = reader.field(type);

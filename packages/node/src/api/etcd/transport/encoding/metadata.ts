@@ -9,7 +9,7 @@ export interface Metadata {
   readonly bytes: number;
 }
 
-/** A header, apart from its text. */
+/** The memory of one header, excluding its name and value. */
 const HEADER_BYTES = 32;
 
 const BEARER = "Bearer ";

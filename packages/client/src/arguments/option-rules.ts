@@ -4,15 +4,18 @@ import { RequestError } from "../runtime/request-error.ts";
 
 export type Fields = Readonly<Record<string, unknown>>;
 
-/** Limits an {@link OptionRule} to the cases in which ignoring the property would do harm. */
+/** Limits a rule ({@link Misreading}) to the cases in which ignoring the property would do harm. */
 interface Scope {
   /** Which values trigger the rule. Default: all truthy ones. */
   readonly when?: (value: unknown) => boolean;
-  /** Options that already say the same. With one of them set, the property is harmless. */
+  /** Supported options with the same meaning. If one of them is also set, the rule does not apply. */
   readonly unless?: readonly string[];
 }
 
-/** Rejects properties that a call would ignore, although the caller clearly expects an effect. */
+/**
+ * A rule that rejects option names which a call would silently ignore, although the caller clearly
+ * expects an effect.
+ */
 export interface Misreading extends Scope {
   /** Normalized with {@link normalizeName}. */
   readonly names: ReadonlySet<string>;

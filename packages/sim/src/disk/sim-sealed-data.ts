@@ -20,11 +20,14 @@ export function snapshotPieces({ disk, snapshots }: Contents): readonly Uint8Arr
   return snapshots.wholeAt(lastIncludedIndex, lastIncludedTerm)?.pieces ?? [];
 }
 
-/** A member's data, as a recovery has set it aside on a simulated volume. */
-export class SimKeptData<Data extends Contents> implements SealedData {
+/** A member's old data, which `quorate recover` has set aside on a simulated volume. */
+export class SimSealedData<Data extends Contents> implements SealedData {
   readonly data: Data;
   seal: Seal;
-  /** Replaced by each new process, so that a crash abandons that process's pending reads and writes. */
+  /**
+   * Waits for a simulated sync. Each new process replaces this function, so that a crash abandons
+   * that process's pending reads and writes.
+   */
   afterSync: () => Promise<void> = () => Promise.resolve();
   readonly #volume: { readonly onWritten: () => void; readonly unseal: () => void };
   #copy: Uint8Array | null = null;
@@ -54,7 +57,10 @@ export class SimKeptData<Data extends Contents> implements SealedData {
     return snapshotPieces(this.data);
   }
 
-  /** Simulated files have no dates, and these hosts have no users. */
+  /**
+   * Always 0: simulated files have no dates. The time matters only for user accounts, which these
+   * hosts do not have.
+   */
   snapshotTimeMs(): number {
     return 0;
   }

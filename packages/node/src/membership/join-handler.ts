@@ -24,12 +24,16 @@ type Blocker = string | { readonly forOperator: string };
 type JoinStep = MembersChange | Blocker | null;
 
 /**
- * The leader's side of Join. Each request moves the node one ordinary membership change further,
- * chosen from the current configuration alone, so any leader can continue what another began.
+ * The leader's side of Join. Each request advances the join by one ordinary membership change. That
+ * change is chosen from the current configuration alone, so any leader can continue what another
+ * began.
  */
 export class JoinHandler {
   readonly #node: Dependencies;
-  /** When this leader began to contact each member. Earlier silence proves nothing. */
+  /**
+   * When this leader began to contact each member. A member counts as unresponsive only from this
+   * time on.
+   */
   #monitoredSinceMs = new Map<NodeId, number>();
   #nextSweepMs = 0;
 
@@ -57,12 +61,13 @@ export class JoinHandler {
   }
 
   /**
-   * Removes a replacement learner that vanished because the original member's volume was mounted
-   * late, and that member is back.
+   * Removes an abandoned replacement learner. This happens when a member's volume is mounted late:
+   * the node first joins as an empty replacement, and then returns as the original member.
    */
   #removeAbandoned(): void {
     const { configuration } = this.#node.driver.view();
-    // An operator's choice stays, unless the member is back at that very address.
+    // A learner that an operator added is kept, unless the original member is back at the learner's
+    // address.
     const displaces = (member: NodeId, learner: NodeId): boolean =>
       this.#hasRecentContact(member) &&
       (isProvisional(learner, configuration) ||
@@ -248,8 +253,9 @@ function membersWithSameName(id: NodeId, { voters, learners }: Configuration): N
 }
 
 /**
- * Only an operator adds a learner that is not meant to vote, and does so under a plain name. A
- * learner with a suffix is its successor, or else has not finished joining.
+ * Whether `id` is a learner that is not meant to vote. Only an operator adds such a learner, under
+ * a name without the suffix that automatic joins append. A learner with a suffix has either
+ * replaced such a learner, or has not finished joining.
  */
 function isPermanentLearner(id: NodeId, { learners, staging, retired }: Configuration): boolean {
   const name = nameOfMember(id);

@@ -73,7 +73,10 @@ function addTxnPermissions(
   return required;
 }
 
-/** A condition reveals the key's revision, as a compare does. */
+/**
+ * A write also needs read permission if it returns the previous record, or has a condition, which
+ * reveals the key's revision.
+ */
 function writePermissions(
   write: Extract<Action, { kind: "put" | "delete" | "deleteRange" }>,
 ): RequiredPermission[] {

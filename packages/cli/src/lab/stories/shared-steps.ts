@@ -1,4 +1,4 @@
-/* Steps shared by several stories. */
+/* Steps shared by several stories (scripted Raft lessons). */
 import type { LogIndex, MembersChange, NodeId } from "@quorate/wire";
 import { type QuorateClient, RequestError } from "@quorate/client/lib";
 
@@ -32,7 +32,8 @@ export async function startIdleCluster(
   if (first !== leader) await handOver(lab, first, leader);
   const client = lab.client(leader);
   await client.put("x", "1");
-  // The leader appends a maintenance entry after writes. Gates match on indexes, so wait for it.
+  // The leader appends a maintenance entry after writes. Wait for it, because stories filter
+  // messages by log index, and must know the next one.
   await lab.poll("the log stops growing", async () => {
     await lab.untilCaughtUp(leader);
     return lab.node(leader).entries.at(-1)?.kind === "maintain";

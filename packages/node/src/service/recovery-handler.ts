@@ -23,7 +23,10 @@ export interface SealOptions {
   /** The node's configured name. */
   readonly name: NodeId;
   readonly store: SealStore;
-  /** The seal is durable and the core has stopped. The owner stops the rest, and starts again. */
+  /**
+   * Called once the seal is durable and the Raft core has stopped. The owner must stop the rest of
+   * the node, and start it again.
+   */
   readonly onSealed: () => void;
 }
 
@@ -43,7 +46,7 @@ export class RecoveryHandler {
 
   handle({ requestId, step, plan }: RecoverRequest, caller: Caller): RecoverReply | Refusal {
     const { nodeId, storageLoss = null } = this.#node.status();
-    // A seal would restart the node from its disk.
+    // Sealing would restart the node from its disk, where files are missing.
     if (storageLoss !== null) return conflict(`${nodeId} has lost its files; ${LOST_FILES_REMEDY}`);
     const refusal = step === "seal" && this.#seal === null ? this.#trySeal(plan, caller) : null;
     return refusal ?? { type: "RecoverReply", requestId, state: this.#state() };
@@ -72,8 +75,8 @@ export class RecoveryHandler {
       lastLogTerm,
       name: this.#sealing?.name ?? nodeId,
       address,
-      // Even if the origin is uncommitted here, the lost members may have reported it to their
-      // clients.
+      // Report the origin (the cluster's unique id) even if it is uncommitted here: the lost
+      // members may have reported it to their clients.
       origin: configuration.origin?.id ?? null,
       replaces: configuration.origin?.replaces ?? [],
       commitIndex,
@@ -129,7 +132,10 @@ export class RecoveryHandler {
   }
 }
 
-/** A sealed node has no users, so anybody else would lock themselves out halfway. */
+/**
+ * A sealed node knows no users, so any caller but the admin would lose access halfway through the
+ * recovery.
+ */
 const NOT_ADMIN: Refusal = {
   code: "permissionDenied",
   message: "only the admin, who holds the cluster key, may apply a recovery",

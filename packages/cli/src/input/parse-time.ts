@@ -67,7 +67,10 @@ export function formatTime(time: Date): string {
   return `${local}${offsetMs < 0 ? "-" : "+"}${offset}`;
 }
 
-/** Other programs read `6M` as six months. Call before the text is put in lower case. */
+/**
+ * Rejects the unit `M`, which is ambiguous: other programs read `6M` as six months. Call before the
+ * text is put in lower case.
+ */
 export function rejectMonthUnit(text: string): void {
   if (!/\d\s*M(?![A-Za-z])/u.test(plainSpelling(text))) return;
   throw new CommandError("usage", `the M in "${text}" could mean minutes or months`, {

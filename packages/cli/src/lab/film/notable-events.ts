@@ -19,9 +19,12 @@ import {
 interface MessageContext {
   readonly event: TraceEvent<MessageFact>;
   readonly arrives: boolean;
-  /** Whether a client reads in this part of the story. Nodes also make internal reads. */
+  /**
+   * Whether a client reads in this batch of events. If not, any read messages come from the nodes'
+   * internal reads.
+   */
   readonly hasRead: boolean;
-  /** Whether the log of the message's sender changes later in this part. */
+  /** Whether the log of the message's sender changes later in this batch of events. */
   readonly leadsToRepair: boolean;
 }
 
@@ -32,9 +35,9 @@ export function isPreVote(event: TraceEvent): boolean {
 }
 
 /**
- * Keeps a message only if it changes its receiver, or is the first with its deduplication key. That
- * leaves out idle heartbeats, and the endless retries of a message that the story drops.
- *
+ * Keeps a message only if it changes its receiver's state, or is the first with its deduplication
+ * key. That leaves out idle heartbeats, and the endless retries of a message that an injected fault
+ * drops.
  * @param seen - the deduplication keys seen so far; new ones are added to it
  */
 export function selectNotable(order: readonly OrderedEvent[], seen: Set<string>): OrderedEvent[] {
@@ -74,7 +77,10 @@ export function selectNotable(order: readonly OrderedEvent[], seen: Set<string>)
   return order.filter((one) => kept.has(one));
 }
 
-/** A rejection or a new term. The message that has caused it is worth a step, even a heartbeat. */
+/**
+ * Whether a node rejects an AppendEntries or learns of a new term. The message that caused that is
+ * worth animating, even if it is a heartbeat.
+ */
 export function isRejectionOrNewTerm({ event }: OrderedEvent): boolean {
   if (!isMessageEvent(event)) return false;
   const { kind, message } = event.fact;
@@ -84,8 +90,9 @@ export function isRejectionOrNewTerm({ event }: OrderedEvent): boolean {
 }
 
 /**
- * The picture shows only the latest message on each link. This drops a heartbeat that would hide
- * entries, and any snapshot chunk that would hide the first.
+ * Filters a wave (the events of one animation step). The diagram shows only the latest message on
+ * each link, so this drops a heartbeat that would hide entries, and any snapshot chunk that would
+ * hide the first chunk.
  */
 export function dropOverlapping(wave: readonly OrderedEvent[]): OrderedEvent[] {
   const busyLinks = new Set<string>();

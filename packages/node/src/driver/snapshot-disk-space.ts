@@ -4,10 +4,13 @@ export interface SnapshotDiskSpace {
   readonly expectedBytes: number;
   /** Whether a snapshot of the current state fits. If so, the caller begins it. */
   tryTake(): boolean;
-  /** The same for the leader's snapshot. */
+  /** Whether a snapshot from the leader fits. If so, the caller begins to receive it. */
   tryReceive(totalBytes: number): boolean;
-  /** A snapshot ran out of space all the same, and its file is deleted. */
+  /** Reports that a snapshot ran out of disk space despite the check, and that its file was deleted. */
   ranOut(): void;
-  /** Whether the log keeps its trailing entries behind a new snapshot. */
+  /**
+   * Whether there is space for the log to keep some entries that a new snapshot covers, for slow
+   * followers.
+   */
   readonly keepsTrailing: boolean;
 }
