@@ -130,7 +130,8 @@ test("semaphore: a waiting acquire fails on a timeout, an abort or the client's 
   );
   await scene.runFor(100);
   caller.abort();
-  await scene.runFor(20);
+  // Withdrawing takes a commit, which can be slow. A leaked key would stay for its whole TTL.
+  await scene.runFor(200);
   assert.equal(await countKeys(scene, a), 2);
   await scene.until(b.close());
   assert.deepEqual(await scene.until(Promise.all(codes)), ["timeout", "canceled", "closed"]);

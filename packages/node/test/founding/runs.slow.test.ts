@@ -35,20 +35,21 @@ test("bootstrap simulation: racing restores end with the data of exactly one bac
 });
 
 test("bootstrap simulation: runs with late volume mounts keep the quorum and leave no learner", async () => {
-  const reports = [];
-  for (let seed = 1; seed <= (IS_LONG ? LAST_SEED : 4); seed++) {
+  const reports: Awaited<ReturnType<typeof simulateLateVolumes>>[] = [];
+  const marks = ["mountsWhileWaiting", "returnsAfterReplacement", "returnsWhileHeld"] as const;
+  const missing = () => marks.filter((mark) => reports.every((report) => report[mark] === 0));
+  // Which seeds reach a rare situation changes with the code, so the search goes on until all are seen.
+  for (
+    let seed = 1;
+    seed <= (IS_LONG ? LAST_SEED : 4) || (seed <= 20 && missing().length > 0);
+    seed++
+  ) {
     const report = await simulateLateVolumes(seed).catch((cause: unknown) => {
       throw new Error(`seed ${seed}: ${String(cause)}`, { cause });
     });
     reports.push(report);
   }
-  const marks = ["mountsWhileWaiting", "returnsAfterReplacement", "returnsWhileHeld"] as const;
-  for (const what of marks) {
-    assert.ok(
-      reports.some((report) => report[what] > 0),
-      `no run has ${what}`,
-    );
-  }
+  assert.deepEqual(missing(), [], "no run has these");
   if (!IS_LONG) return;
   assert.equal((await simulateLateVolumes(1)).digest, reports[0]?.digest, "a seed does not repeat");
 });
