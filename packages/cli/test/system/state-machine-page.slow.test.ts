@@ -125,6 +125,13 @@ test("up --app: a bad module is refused before a node is stopped or data is touc
   // Two nodes lose their quorum if either is stopped.
   await quorate.up("-n", "2", "--app", path);
   const transfer = await openAccounts(quorate);
+  for (const failure of [
+    "exited: process.exit()",
+    'unawaited: Promise.reject(new Error("oops"))',
+  ]) {
+    ledgerWith(quorate, "ledger", failure);
+    assert.match(await refused("up", "--fresh", "-y"), /exited or hung[^]*nothing was started/u);
+  }
   writeFileSync(path, THROWING_MODULE);
   assert.match(await refused("up", "--fresh", "-y"), /failed to load: oops/u);
   assert.match(await refused("restart", "n1"), /failed to load: oops/u);
@@ -178,4 +185,15 @@ test("nodes stay healthy and ready during a rolling upgrade that changes the app
   }
   const status = await quorate.succeed("status", "-o", "json");
   assert.equal(status.match(/"applicationHash": ?"1:/gu)?.length, 3);
+});
+
+test("up --app: a module that knows only the real node names passes the checks of up and restart", async (t) => {
+  const quorate = await LocalQuorate.prepare(t, 2);
+  const lookUp = '({ n1: "a", n2: "b" })[process.argv[process.argv.indexOf("--name") + 1]].length';
+  await quorate.up("-n", "2", "--app", ledgerWith(quorate, "ledger", `setting: ${lookUp}`));
+  const transfer = await openAccounts(quorate);
+  await quorate.succeed("restart", "n2");
+  await transfer();
+  ledgerWith(quorate, "ledger", `setting: ${lookUp}.missing.field`);
+  assert.match((await quorate.fail(2, "up", "--fresh", "-y")).stderr, /has all its data/u);
 });

@@ -5,8 +5,6 @@
 import { rmSync } from "node:fs";
 import type { ArchiveJob, BackupErrorCode, BackupSummary } from "@quorate/wire/backup";
 import { BackupDecoder, BackupError } from "@quorate/wire/backup";
-import { ConfigError } from "../config/config-error.ts";
-import { checkApplicationModule, loadApplication } from "../embedding/application-module.ts";
 import type { DirectoryReport } from "../inspection/directory-report.ts";
 import { inspectDirectory } from "../inspection/inspect-directory.ts";
 import { finishBackupContent } from "../kv/snapshot/backup-content.ts";
@@ -17,6 +15,7 @@ import { runArchiveJob } from "../archive/archive-program.ts";
 import { type PreparedLogs, prepareLogs } from "./prepare-logs.ts";
 import { exportTest } from "./replay/export-test.ts";
 import { recordStory, simulateStory } from "./simulated-stories.ts";
+import { checkApp } from "./check-app.ts";
 
 async function run([
   job,
@@ -29,7 +28,7 @@ async function run([
   if (job === "film") return recordStory(first, second === "with-rule");
   if (job === "export-test") return await exportTest(first, second, third);
   if (job === "check-backup") return await checkBackup(process.stdin);
-  if (job === "check-app") return await checkApp(first, second === "run");
+  if (job === "check-app") return await checkApp(first, second);
   if (job === "archive") return await runArchiveJob(JSON.parse(first) as ArchiveJob);
   if (job === "inspect" || job === "verify") {
     return await examineData(first, second, job === "verify");
@@ -42,21 +41,6 @@ try {
 } catch (error) {
   process.stderr.write(error instanceof Error ? error.message : String(error));
   process.exitCode = 1;
-}
-
-/**
- * Checks the module of `quorate up --app`. The module may print or leave timers running, so this
- * reports any error to the parent process over IPC, and exits explicitly.
- */
-async function checkApp(path: string, mayRun: boolean): Promise<never> {
-  try {
-    await (mayRun ? loadApplication(path) : checkApplicationModule(path));
-  } catch (error) {
-    if (!(error instanceof ConfigError)) throw error;
-    await new Promise((resolve) => process.send?.({ fault: error.faults[0] }, resolve));
-    process.exit(1);
-  }
-  process.exit(0);
 }
 
 /** Implements `quorate snapshot status`: runs the checks of a restore, without keeping the keys. */

@@ -57,10 +57,10 @@ export async function removeOld(
   if (old.keyPath !== null && settings.secure !== true) {
     printer.note(`"${name}" was secure. Without --secure, the new one has no TLS or users.`);
   }
-  const wasAppRunSkipped = safeDepth(old.nodes()) === "link";
+  const wasCheckLimited = safeDepth(old.nodes()) !== "run";
   await stopAll(old, null, "quorate up --fresh");
-  if (wasAppRunSkipped) {
-    const start = "quorate up   (starts the old cluster again)";
+  if (wasCheckLimited) {
+    const start = "quorate up   (starts the old cluster again, once its module loads)";
     await checkApp(
       settings.app,
       "run",

@@ -12,14 +12,12 @@ import { daemonEnvironment } from "./node-process.ts";
 import type { LocalNodeReport } from "./node-report.ts";
 
 const TIMEOUT_MS = 60_000;
-/**
- * The application module may derive file names from the daemon's flags, so the check passes the
- * flags of a node that does not exist.
- */
-const NODE_ARGUMENTS = ["--name", "n0", "--data-dir", "data", "--cluster-id", "check"];
 
-/** `link` checks the syntax and the imports. `run` also creates the application, as a starting node does. */
-type CheckDepth = "link" | "run";
+/**
+ * `link` checks the syntax and the imports. `run` also creates the application, as a starting n1 does.
+ * `runAsExtraNode` does so as n0, which does not exist, because a module may name its files after its node.
+ */
+type CheckDepth = "link" | "run" | "runAsExtraNode";
 
 interface ModuleFault {
   readonly problem: string;
@@ -32,7 +30,8 @@ interface ModuleFault {
  * running node, a second instance might reset a file that the node is using.
  */
 export function safeDepth(nodes: readonly LocalNodeReport[]): CheckDepth {
-  return nodes.length === 1 && nodes[0]?.state !== "down" ? "link" : "run";
+  if (nodes.every(({ state }) => state === "down")) return "run";
+  return nodes.length === 1 ? "link" : "runAsExtraNode";
 }
 
 /**
@@ -56,19 +55,27 @@ async function findFault(app: string, depth: CheckDepth): Promise<ModuleFault | 
   const cwd = withFileErrors(tmpdir(), "written", () =>
     mkdtempSync(join(tmpdir(), "quorate-check-")),
   );
+  const name = depth === "run" ? "n1" : "n0";
+  const flags = `--name ${name} --data-dir data --cluster-id check --initial-cluster ${name}=127.0.0.1:1`;
   try {
-    const child = spawn(process.execPath, [program, "check-app", app, depth, ...NODE_ARGUMENTS], {
+    const child = spawn(process.execPath, [program, "check-app", app, depth, ...flags.split(" ")], {
       cwd,
       env: daemonEnvironment(),
       stdio: ["ignore", "ignore", "ignore", "ipc"],
       timeout: TIMEOUT_MS,
       killSignal: "SIGKILL",
     });
-    let fault = { problem: `${app} could not be checked`, remedy: "run it with node" };
-    child.on("message", (message: { fault?: ModuleFault }) => (fault = message.fault ?? fault));
+    // The exit code is not enough: the module itself may have called process.exit.
+    let fault: ModuleFault | null = {
+      problem: `${app} exited or hung while it was loading`,
+      remedy: "run it with node",
+    };
+    child.on("message", (message: { fault?: ModuleFault | null }) => {
+      if (message.fault !== undefined) fault = message.fault;
+    });
     await once(child, "close");
     if (!child.killed) throwIfInterrupted(child.signalCode);
-    return child.exitCode === 0 ? null : fault;
+    return fault;
   } finally {
     rmSync(cwd, { recursive: true, force: true });
   }

@@ -309,8 +309,9 @@ export class SessionTable {
     input[4] = session.lastActiveIndex;
     input[5] = session.lastActiveMs;
     yield input;
-    if (session.owner !== NO_OWNER)
+    if (session.owner !== NO_OWNER) {
       yield Float64Array.of(OWNER_HASH_TAG, session.id, session.owner);
+    }
     for (const [serial, response] of session.responses.entries()) {
       yield this.#responseHashInputOf(session.id, serial, response);
     }

@@ -1,0 +1,39 @@
+import { setTimeout as delay } from "node:timers/promises";
+import { ConfigError } from "../config/config-error.ts";
+import { checkApplicationModule, loadApplication } from "../embedding/application-module.ts";
+
+/** Work that the module began without awaiting it gets this long to fail. */
+const SETTLE_MS = 100;
+
+/**
+ * Checks the module of `quorate up --app`, to the `depth` that the command has chosen. The module may
+ * print, exit or leave timers running, so this sends the result to the parent process, and exits.
+ */
+export async function checkApp(path: string, depth: string): Promise<never> {
+  const wasNameRead = trackNameArgument();
+  let fault: ConfigError["faults"][number] | null = null;
+  try {
+    await (depth === "link" ? checkApplicationModule(path) : loadApplication(path));
+    await delay(SETTLE_MS);
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error;
+    // A module that looks up its node's settings may have failed only because the name is made up.
+    if (depth !== "runAsExtraNode" || !wasNameRead()) fault = error.faults[0] ?? null;
+  }
+  await new Promise((resolve) => process.send?.({ fault }, resolve));
+  process.exit(0);
+}
+
+/** Returns a function that says whether the value of `--name` has been read since. */
+function trackNameArgument(): () => boolean {
+  const at = process.argv.indexOf("--name") + 1;
+  const name = process.argv[at];
+  let wasRead = false;
+  const restore = (value: unknown): unknown => {
+    wasRead = true;
+    Object.defineProperty(process.argv, at, { value, writable: true });
+    return value;
+  };
+  Object.defineProperty(process.argv, at, { get: () => restore(name), set: restore });
+  return () => wasRead;
+}
