@@ -10,30 +10,14 @@ const SETTLE_MS = 100;
  * print, exit or leave timers running, so this sends the result to the parent process, and exits.
  */
 export async function checkApp(path: string, depth: string): Promise<never> {
-  const wasNameRead = trackNameArgument();
   let fault: ConfigError["faults"][number] | null = null;
   try {
     await (depth === "link" ? checkApplicationModule(path) : loadApplication(path));
     await delay(SETTLE_MS);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
-    // A module that looks up its node's settings may have failed only because the name is made up.
-    if (depth !== "runAsExtraNode" || !wasNameRead()) fault = error.faults[0] ?? null;
+    fault = error.faults[0] ?? null;
   }
   await new Promise((resolve) => process.send?.({ fault }, resolve));
   process.exit(0);
-}
-
-/** Returns a function that says whether the value of `--name` has been read since. */
-function trackNameArgument(): () => boolean {
-  const at = process.argv.indexOf("--name") + 1;
-  const name = process.argv[at];
-  let wasRead = false;
-  const restore = (value: unknown): unknown => {
-    wasRead = true;
-    Object.defineProperty(process.argv, at, { value, writable: true });
-    return value;
-  };
-  Object.defineProperty(process.argv, at, { get: () => restore(name), set: restore });
-  return () => wasRead;
 }

@@ -12,6 +12,8 @@ import { daemonEnvironment } from "./node-process.ts";
 import type { LocalNodeReport } from "./node-report.ts";
 
 const TIMEOUT_MS = 60_000;
+/** With these, a module cannot write files. `node:sqlite` would bypass the permission model. */
+const READ_ONLY_FLAGS = ["--permission", "--allow-fs-read=*", "--no-experimental-sqlite"];
 
 /**
  * `link` checks the syntax and the imports. `run` also creates the application, as a starting n1 does.
@@ -50,21 +52,40 @@ export async function checkApp(
 }
 
 async function findFault(app: string, depth: CheckDepth): Promise<ModuleFault | null> {
+  if (depth !== "runAsExtraNode") return await loadModule(app, depth, "n1");
+  const fault = await loadModule(app, "run", "n0");
+  if (fault === null) return null;
+  // A module may accept only real node names. Trying one is safe only where it cannot touch that node's files.
+  const [madeUp, real] = await Promise.all(
+    ["n0", "n1"].map((name) => loadModule(app, "run", name, READ_ONLY_FLAGS)),
+  );
+  return madeUp?.problem === real?.problem ? fault : null;
+}
+
+async function loadModule(
+  app: string,
+  depth: "link" | "run",
+  name: string,
+  nodeFlags: readonly string[] = [],
+): Promise<ModuleFault | null> {
   const program = fileURLToPath(import.meta.resolve("#lab"));
   // Like each node, the check has a working directory of its own.
   const cwd = withFileErrors(tmpdir(), "written", () =>
     mkdtempSync(join(tmpdir(), "quorate-check-")),
   );
-  const name = depth === "run" ? "n1" : "n0";
   const flags = `--name ${name} --data-dir data --cluster-id check --initial-cluster ${name}=127.0.0.1:1`;
   try {
-    const child = spawn(process.execPath, [program, "check-app", app, depth, ...flags.split(" ")], {
-      cwd,
-      env: daemonEnvironment(),
-      stdio: ["ignore", "ignore", "ignore", "ipc"],
-      timeout: TIMEOUT_MS,
-      killSignal: "SIGKILL",
-    });
+    const child = spawn(
+      process.execPath,
+      [...nodeFlags, program, "check-app", app, depth, ...flags.split(" ")],
+      {
+        cwd,
+        env: daemonEnvironment(),
+        stdio: ["ignore", "ignore", "ignore", "ipc"],
+        timeout: TIMEOUT_MS,
+        killSignal: "SIGKILL",
+      },
+    );
     // The exit code is not enough: the module itself may have called process.exit.
     let fault: ModuleFault | null = {
       problem: `${app} exited or hung while it was loading`,
