@@ -52,6 +52,9 @@ const HEADER = t.map("segment header", {
   groupStamps: t.optional<StampRange>(STAMP_RANGE),
   /** In a head: `timeMs` is from the leader's clock. */
   isLeaderTime: t.optional(t.boolean),
+  /** In a segment: the cluster's epoch (leadership period) when the last entry was read. */
+  seenEpochNumber: t.optional(t.integer),
+  seenEpochId: t.optional(t.integer),
 });
 
 export interface Segment {

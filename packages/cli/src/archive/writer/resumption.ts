@@ -61,9 +61,9 @@ export async function findResumption(
 }
 
 /**
- * Combines the end of the archive with the epoch in `seen`, by which the cluster detects a diverged
- * log. Nothing archived has a later epoch than `seen`, so the higher of the two revisions belongs
- * to that epoch.
+ * Combines the end of the archive with the newest known epoch, by which the cluster detects a diverged
+ * log. That is usually the one in `seen`. But an upload of the claim that timed out can arrive late and
+ * overwrite a newer one, so segments record their epoch too.
  */
 function resumePosition(
   end: SegmentHeader | BackupHeader,
@@ -71,7 +71,11 @@ function resumePosition(
 ): LineagePosition {
   const { epochNumber = 0, epochId = 0, revision = 0 } = seen ?? {};
   const { index, term } = end;
-  return { index, term, revision: Math.max(revision, end.revision), epochNumber, epochId };
+  const { seenEpochNumber = 0, seenEpochId = 0 } = "seenEpochId" in end ? end : {};
+  const position = { index, term, revision: Math.max(revision, end.revision) };
+  return seenEpochNumber > epochNumber
+    ? { ...position, epochNumber: seenEpochNumber, epochId: seenEpochId }
+    : { ...position, epochNumber, epochId };
 }
 
 /** Reads only the start of the file. Null if that is damaged. */

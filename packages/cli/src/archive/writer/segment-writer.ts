@@ -112,7 +112,12 @@ export class SegmentWriter {
     const header = { ...identity, ...last.position, previousIndex: this.#previousIndex };
     const written = batches.findLast(({ entries }) => entries.length > 0);
     if (written !== undefined) {
-      await this.#writeSegment({ ...header, timeMs: written.timeMs }, batches, signal);
+      const { epochNumber: seenEpochNumber, epochId: seenEpochId } = last.applied;
+      await this.#writeSegment(
+        { ...header, timeMs: written.timeMs, seenEpochNumber, seenEpochId },
+        batches,
+        signal,
+      );
     }
     this.#position = last.position;
     // After a gap in the log, a position that is in no segment counts as archived only once there

@@ -290,3 +290,24 @@ test("archiver: a fresh backup from a node whose clock is behind is not treated 
   await world.write(5000);
   assert.equal(world.names(/\.snap$/u).length, 1);
 });
+
+for (const isRolledBack of [false, true]) {
+  const result = isRolledBack
+    ? "does not hide a rollback of all disks"
+    : "is not mistaken for a rollback";
+  test(`archiver: a delayed upload that overwrites the writer's lock with an older version ${result}`, async () => {
+    const [world, archiver] = await startArchiver();
+    await world.write(6000);
+    const delayed = [...world.objects].filter(([name]) => name.includes("/writer/"));
+    world.cluster.elect();
+    await world.write(3000);
+    archiver.isKilled = true;
+    for (const [name, bytes] of delayed) world.store(name, bytes);
+    const { log, epochs } = world.cluster.branch;
+    if (isRolledBack) world.cluster.revert(log.length - (epochs.at(-1)?.revision ?? 0));
+    await world.write(4000);
+    world.start();
+    await assertCatchesUp(world, 3000);
+    assert.deepEqual(folders(world), isRolledBack ? ["o0", "o0.1"] : ["o0"]);
+  });
+}
