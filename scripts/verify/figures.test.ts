@@ -2,8 +2,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { mismatchedFigures } from "./figures.ts";
 
-const README = `With 256 clients: 30,400 writes per second, and 83,700 linearizable
-reads per second. Writes resume 30 ms after the leader is killed.`;
+const README = `## Figures
+
+| workload | per second |
+| --- | --: |
+| put, 256 clients | 30,400 |
+| get, 256 clients | 83,700 |
+`;
 
 const PERFORMANCE = `
 | workload               | p99 | per second |
@@ -17,21 +22,22 @@ const PERFORMANCE = `
 | the leader is killed | 30 ms |
 `;
 
-test("README figures: the check passes if the README's numbers match the performance page, however the lines are wrapped", () => {
+test("README figures: a selection of the performance page's rows and columns passes", () => {
   assert.deepEqual(mismatchedFigures(README, PERFORMANCE), []);
 });
 
-test("README figures: a figure that differs from the performance page is reported with both values", () => {
+test("README figures: a figure from another row is reported with both values", () => {
   assert.deepEqual(mismatchedFigures(README.replace("83,700", "102,800"), PERFORMANCE), [
-    "README.md: claims 102,800 linearizable reads per second, but docs/reference/performance.md has 83,700",
+    'README.md: claims 102,800 for "get, 256 clients" in "per second", but docs/reference/performance.md has 83,700',
   ]);
 });
 
-test("README figures: rewording the README or the performance page fails the check instead of disabling it", () => {
-  assert.deepEqual(mismatchedFigures(README.replace("writes per", "puts per"), PERFORMANCE), [
-    'README.md: no figure for "writes per second"',
+test("README figures: rewording either page does not disable the check", () => {
+  assert.deepEqual(mismatchedFigures(README.replace("Figures", "Speed"), PERFORMANCE), [
+    'README.md: no table under "Figures"',
   ]);
-  assert.deepEqual(mismatchedFigures(README, PERFORMANCE.replace("p50", "median")), [
-    'docs/reference/performance.md: no figure for "the leader is killed" in "p50"',
-  ]);
+  assert.match(
+    mismatchedFigures(README, PERFORMANCE.replace("put,", "write,")).join(),
+    /no such figure/u,
+  );
 });

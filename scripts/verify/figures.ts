@@ -4,48 +4,38 @@ import { readFileSync } from "node:fs";
 const README = "README.md";
 const PERFORMANCE = "docs/reference/performance.md";
 
-interface Figure {
-  /** The words that follow the number in the README. */
-  readonly words: string;
-  /** The first cell of its row in the performance page. */
-  readonly row: string;
-  /** The heading of its column. */
-  readonly column: string;
-}
-
-const FIGURES: readonly Figure[] = [
-  { words: "writes per second", row: "put, 256 clients", column: "per second" },
-  { words: "linearizable reads per second", row: "get, 256 clients", column: "per second" },
-  { words: "ms after the leader is killed", row: "the leader is killed", column: "p50" },
-];
-
-const NUMBER = String.raw`\d[\d,]*(?:\.\d+)?`;
-
 export function checkFigures(): string {
   const faults = mismatchedFigures(readFileSync(README, "utf8"), readFileSync(PERFORMANCE, "utf8"));
   return faults.join("\n");
 }
 
-/** One message for each figure that differs between the two texts, or is missing from either. */
+/** One message for each cell in the README's "Figures" that the performance page does not have in the same row and column. */
 export function mismatchedFigures(readme: string, performance: string): string[] {
-  const prose = readme.replace(/\s+/gu, " ");
-  return FIGURES.flatMap(({ words, row, column }) => {
-    const claimed = new RegExp(`(${NUMBER}) ${words}`, "u").exec(prose)?.[1];
-    const measured = new RegExp(NUMBER, "u").exec(findCell(performance, row, column) ?? "")?.[0];
-    if (claimed === undefined) return [`${README}: no figure for "${words}"`];
-    if (measured === undefined) return [`${PERFORMANCE}: no figure for "${row}" in "${column}"`];
-    if (claimed === measured) return [];
-    return [`${README}: claims ${claimed} ${words}, but ${PERFORMANCE} has ${measured}`];
-  });
+  const claimed = readCells(
+    readme.split(/^## /mu).find((part) => part.startsWith("Figures")) ?? "",
+  );
+  if (claimed.size === 0) return [`${README}: no table under "Figures"`];
+  const measured = readCells(performance);
+  return [...claimed]
+    .filter(([place, cell]) => measured.get(place) !== cell)
+    .map(
+      ([place, cell]) =>
+        `${README}: claims ${cell} for ${place}, but ${PERFORMANCE} has ${measured.get(place) ?? "no such figure"}`,
+    );
 }
 
-function findCell(markdown: string, row: string, column: string): string | undefined {
+/** The cells of all tables, by the names of their row and column. */
+function readCells(markdown: string): Map<string, string> {
+  const cells = new Map<string, string>();
   for (const [table] of markdown.matchAll(/(?:^\|.*\n?)+/gmu)) {
-    const [heading = [], ...rows] = table.split("\n").map(splitCells);
-    const cell = rows.find(([first]) => first === row)?.[heading.indexOf(column)];
-    if (cell !== undefined) return cell;
+    const [heading = [], , ...rows] = table.split("\n").map(splitCells);
+    for (const [row, ...values] of rows) {
+      for (const [at, value] of values.entries()) {
+        cells.set(`"${row}" in "${heading[at + 1]}"`, value);
+      }
+    }
   }
-  return undefined;
+  return cells;
 }
 
 function splitCells(line: string): string[] {
