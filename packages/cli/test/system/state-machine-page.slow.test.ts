@@ -196,9 +196,11 @@ test("up --app: a module that knows only the real node names passes the checks o
   await transfer();
   const written = join(quorate.stateHome, "written");
   const write = `process.getBuiltinModule("fs").appendFileSync(${JSON.stringify(written)}, process.argv.join())`;
-  ledgerWith(quorate, "ledger", `broken: ${write}.missing`);
-  assert.match((await quorate.fail(2, "restart", "n2")).stderr, /missing[^]*nothing was started/u);
+  ledgerWith(quorate, "ledger", `written: ${write}, setting: ${lookUp}`);
+  await quorate.succeed("restart", "n2");
   assert.doesNotMatch(readFileSync(written, "utf8"), /--name,n1/u);
   ledgerWith(quorate, "ledger", `setting: ${lookUp}.missing.field`);
+  assert.match((await quorate.fail(2, "restart", "n2")).stderr, /field[^]*nothing was started/u);
+  ledgerWith(quorate, "ledger", `broken: ${write}.missing`);
   assert.match((await quorate.fail(2, "up", "--fresh", "-y")).stderr, /has all its data/u);
 });

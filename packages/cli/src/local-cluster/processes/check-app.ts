@@ -14,6 +14,8 @@ import type { LocalNodeReport } from "./node-report.ts";
 const TIMEOUT_MS = 60_000;
 /** With these, a module cannot write files. `node:sqlite` would bypass the permission model. */
 const READ_ONLY_FLAGS = ["--permission", "--allow-fs-read=*", "--no-experimental-sqlite"];
+/** An error that those flags cause says nothing about the module. */
+const READ_ONLY_DENIAL = /has been restricted|ERR_ACCESS_DENIED|addons is disabled|node:sqlite/u;
 
 /**
  * `link` checks the syntax and the imports. `run` also creates the application, as a starting n1 does.
@@ -53,13 +55,10 @@ export async function checkApp(
 
 async function findFault(app: string, depth: CheckDepth): Promise<ModuleFault | null> {
   if (depth !== "runAsExtraNode") return await loadModule(app, depth, "n1");
-  const fault = await loadModule(app, "run", "n0");
-  if (fault === null) return null;
+  if ((await loadModule(app, "run", "n0")) === null) return null;
   // A module may accept only real node names. Trying one is safe only where it cannot touch that node's files.
-  const [madeUp, real] = await Promise.all(
-    ["n0", "n1"].map((name) => loadModule(app, "run", name, READ_ONLY_FLAGS)),
-  );
-  return madeUp?.problem === real?.problem ? fault : null;
+  const fault = await loadModule(app, "run", "n1", READ_ONLY_FLAGS);
+  return fault === null || READ_ONLY_DENIAL.test(fault.problem) ? null : fault;
 }
 
 async function loadModule(
