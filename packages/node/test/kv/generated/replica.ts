@@ -136,7 +136,8 @@ export class Replica {
     const parts: unknown[] = [this.store.readRange({ ...selection, countOnly: true })];
     for (let rest: KeyRange | null = EVERYTHING; rest !== null;) {
       const part = this.store.readRange({ ...selection, ...rest });
-      parts.push(part);
+      // The cursor may point at a deleted key that is not freed yet, so only what it leads to is compared.
+      parts.push({ ...part, rest: null });
       rest = "code" in part ? null : part.rest;
     }
     return parts;
