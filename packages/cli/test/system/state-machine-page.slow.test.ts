@@ -204,3 +204,18 @@ test("up --app: a module that knows only the real node names passes the checks o
   ledgerWith(quorate, "ledger", `broken: ${write}.missing`);
   assert.match((await quorate.fail(2, "up", "--fresh", "-y")).stderr, /has all its data/u);
 });
+
+test("member replace: removes a member only if the module loads under the new member's name", async (t) => {
+  const quorate = await LocalQuorate.prepare(t, 4);
+  await quorate.up("--app", ledgerWith(quorate, "ledger", ""));
+  const transfer = await openAccounts(quorate);
+  const write = 'process.getBuiltinModule("fs").writeFileSync("scratch", "")';
+  const acceptOnly = (names: RegExp): string =>
+    ledgerWith(quorate, "ledger", `written: ${write}, name: ${names}.exec(process.argv.join())[0]`);
+  acceptOnly(/--name,n[1-3]/u);
+  const { stderr } = await quorate.fail(2, "member", "replace", "n1");
+  assert.match(stderr, /failed to load[^]*nothing was started/u);
+  acceptOnly(/--name,n[1-4]/u);
+  assert.match(await quorate.succeed("member", "replace", "n1"), /n4 became a voter/u);
+  await transfer();
+});

@@ -19,7 +19,7 @@ import { jsonCount, type JsonValue } from "../../output/json.ts";
 import type { Table } from "../../output/table.ts";
 import { requireLocalCluster, resolveTarget } from "../../target/resolve-target.ts";
 import { DEFAULT_RULE, noReplyError } from "../../target/unreachable.ts";
-import { ADD_AND_WAIT, addLocalNode } from "./add-node.ts";
+import { ADD_AND_WAIT, addLocalNode, nextFreeId } from "./add-node.ts";
 import { lock } from "../../target/local-nodes.ts";
 import { MEMBER_HELP, resolveMember } from "../../target/observed-cluster.ts";
 import type { ChangeFlags } from "./member-request.ts";
@@ -123,7 +123,7 @@ async function replaceLocal(
   using _lock = await lock(context, cluster.name, null);
   cluster.reload();
   cluster.node(id);
-  await checkApp(cluster.file.app, safeDepth(cluster.nodes()));
+  await checkApp(cluster.file.app, safeDepth(cluster.nodes(), nextFreeId(cluster)));
   await removeLocalNode(context, cluster, id, { ...KEEP_DATA, force: flags.force });
   const added = await addLocalNode(context, cluster, null, ADD_AND_WAIT);
   context.printer.document("ReplaceResult", { id, withId: added.id });

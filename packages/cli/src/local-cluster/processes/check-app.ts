@@ -20,8 +20,9 @@ const READ_ONLY_DENIAL = /has been restricted|ERR_ACCESS_DENIED|addons is disabl
 /**
  * `link` checks the syntax and the imports. `run` also creates the application, as a starting n1 does.
  * `runAsExtraNode` does so as n0, which does not exist, because a module may name its files after its node.
+ * `runAs` does so under the name of a node that is about to be created.
  */
-type CheckDepth = "link" | "run" | "runAsExtraNode";
+type CheckDepth = "link" | "run" | "runAsExtraNode" | { readonly runAs: string };
 
 interface ModuleFault {
   readonly problem: string;
@@ -32,10 +33,12 @@ interface ModuleFault {
  * The most thorough check of an application module that is safe while these nodes exist. Several
  * local nodes already run the module side by side, so one more instance is harmless. With a single
  * running node, a second instance might reset a file that the node is using.
+ * @param newId The node that the command will create, if any. No files are in use under that name.
  */
-export function safeDepth(nodes: readonly LocalNodeReport[]): CheckDepth {
+export function safeDepth(nodes: readonly LocalNodeReport[], newId?: string): CheckDepth {
   if (nodes.every(({ state }) => state === "down")) return "run";
-  return nodes.length === 1 ? "link" : "runAsExtraNode";
+  if (nodes.length === 1) return "link";
+  return newId === undefined ? "runAsExtraNode" : { runAs: newId };
 }
 
 /**
@@ -54,6 +57,7 @@ export async function checkApp(
 }
 
 async function findFault(app: string, depth: CheckDepth): Promise<ModuleFault | null> {
+  if (typeof depth === "object") return await loadModule(app, "run", depth.runAs);
   if (depth !== "runAsExtraNode") return await loadModule(app, depth, "n1");
   if ((await loadModule(app, "run", "n0")) === null) return null;
   // A module may accept only real node names. Trying one is safe only where it cannot touch that node's files.
