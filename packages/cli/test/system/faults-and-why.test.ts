@@ -36,6 +36,11 @@ test("'quorate why' and 'quorate doctor' diagnose faults injected into a five-no
       await says(/n1 has a degraded link.*n3 has a slow disk.*heal/u, "status", "-o", "table");
       await says(/has a slow disk \(\+60 ms\), on purpose/u, "logs", "n3");
       assert.match((await quorate.fail(8, "doctor")).stdout, /! broadcastTime .* is over a tenth/u);
+      const { nodes } = JSON.parse((await quorate.fail(8, "doctor", "-o", "json")).stdout);
+      assert.equal(
+        Object.keys(nodes[0]).join(" "),
+        "id syncP50Ms syncMaxMs roundTripMs loopDelayMaxMs clock rememberedMs elections",
+      );
       await says(/the disk of n3 took .*\n.*heal/u, "why", "slow");
       assert.equal(await quorate.succeed("ls"), "");
       await healed();

@@ -184,9 +184,10 @@ async function doctor(context: CommandContext): Promise<number> {
     );
   }
   printer.document("DoctorResult", {
-    nodes: nodes.map(({ status, elections, ...figures }) => ({
+    nodes: nodes.map(({ status, elections, eventSpanMs, ...figures }) => ({
       id: status.nodeId,
       ...figures,
+      rememberedMs: eventSpanMs,
       elections: elections.map((one) => ({ ...one })),
     })),
     checks: checks.map((check) => ({ ...check })),
