@@ -9,20 +9,33 @@ const PRIMITIVE_DEFAULT = /^[\p{ID_Continue}$]+=[!+-]*(?:true|false|NaN|Infinity
  * Whether an application's `apply` can be passed the command's context as its second argument. Up
  * to version 0.3 it got only one, so a program could use the second parameter itself, as in
  * `apply(command, dryRun = false)`. Passing the context there would silently change its state. Such
- * use is detected only if the parameter's default is a boolean, a number or a string.
+ * use is detected only if the parameter's default is a boolean, a number or a string, and the
+ * function reads neither `index` nor `timeMs` from it.
  */
 export function takesContext(apply: object): boolean {
-  const [, second = ""] = readParameters(Function.prototype.toString.call(apply));
-  return !PRIMITIVE_DEFAULT.test(second);
+  const tokens = [...Function.prototype.toString.call(apply).matchAll(TOKEN)]
+    .map(([token]) => token)
+    .filter((token) => !/^\/[/*]/u.test(token));
+  const [, second = ""] = readParameters(tokens);
+  const [name = ""] = second.split("=");
+  return !PRIMITIVE_DEFAULT.test(second) || readsContextField(tokens, name);
+}
+
+/** Whether the source has `name.index`, `name?.index` or `{ index } = name`, or the same with `timeMs`. */
+function readsContextField(tokens: readonly string[], name: string): boolean {
+  const variable = String.raw`(?<![\p{ID_Continue}$]|\. ?)${name.replaceAll("$", "[$]")}`;
+  const field = String.raw`\b(?:index|timeMs)\b`;
+  const access = String.raw`${variable}[ ?]*\. ?${field}`;
+  const destructuring = String.raw`\{[^{}]*${field}[^{}]*\} = ${variable} (?!\? [^?])`;
+  return new RegExp(`${access}|${destructuring}`, "u").test(tokens.join(" "));
 }
 
 /** The parameters in a function's source, without spaces, and with each literal reduced to `0` or `""`. */
-function readParameters(source: string): string[] {
+function readParameters(tokens: readonly string[]): string[] {
   const parameters: string[] = [];
   let current = "";
   let depth = 0;
-  for (const [token] of source.matchAll(TOKEN)) {
-    if (/^\/[/*]/u.test(token)) continue;
+  for (const token of tokens) {
     if (depth === 0 && token === "=>") break;
     if (depth === 1 && token === ")") return [...parameters, current];
     if (/^[([{]/u.test(token)) depth += 1;

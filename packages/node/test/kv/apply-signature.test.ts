@@ -6,14 +6,14 @@ import { HostedApplication } from "../../src/kv/hosted-application.ts";
 const FORMS = ["apply(#) {@}", "['apply'](#) {@}", "apply: function /* (a, b) */ named(#) {@}"];
 const FIRST = ["command", "[kind, size = 1]", "c = f(1, ')')", "c /* , x = 1) */", "c // it's\n"];
 
-function countArguments(second: string): Set<number | undefined> {
+function countArguments(second: string, body = ""): Set<number | undefined> {
   const sources = FORMS.flatMap((form) =>
     FIRST.map((first) => form.replace("#", `${first}, ${second}`)),
   );
   return new Set(
     sources.map((source) => {
       const application = runInNewContext(
-        `({${source.replace("@", "return Uint8Array.of(arguments.length)")}})`,
+        `({${source.replace("@", () => `return Uint8Array.of(arguments.length); ${body}`)}})`,
       );
       return new HostedApplication(application).apply(Uint8Array.of(1), {
         index: 1,
@@ -60,5 +60,28 @@ test("application: apply() is passed the context if its second parameter has no 
   ];
   for (const second of [...defaults.map((value) => `context = ${value}`), ...others]) {
     assert.deepEqual(countArguments(second), new Set([2]), second);
+  }
+});
+
+test("application: apply(command, x = false) is passed the context only if it reads x.index or x.timeMs", () => {
+  for (const body of [
+    "x ? x.index : 0",
+    "x?.timeMs",
+    "`job-${x.index}`",
+    "const { index: id } = x",
+    "const { timeMs = 0 } = x || {}",
+    "const { index } = x ?? {}",
+  ]) {
+    assert.deepEqual(countArguments("x = false", body), new Set([2]), body);
+  }
+  for (const body of [
+    "x.indexOf('a')",
+    "box.index",
+    "this.x.index",
+    "/* x.index */",
+    "const { index } = xs",
+    "const { index } = x ? draft : state",
+  ]) {
+    assert.deepEqual(countArguments("x = false", body), new Set([1]), body);
   }
 });
