@@ -139,7 +139,14 @@ function collectionMethods(
     },
   };
   if (target instanceof Set) return Object.assign(methods, { add: (key: unknown) => set(key) });
+  // Provided on every version of Node.js, so that members with different versions agree.
+  const getOrInsertComputed = (key: unknown, create: (key: unknown) => unknown): unknown => {
+    if (!target.has(key)) set(key, create(key));
+    return access.view(target.get(key));
+  };
   return Object.assign(methods, {
+    getOrInsertComputed,
+    getOrInsert: (key: unknown, value: unknown) => getOrInsertComputed(key, () => value),
     get: (key: unknown) => access.view(target.get(key)),
     set,
     entries,

@@ -297,3 +297,23 @@ test("typed state machine: deleting a property of a frozen constant fails the co
   });
   assert.match(String(reason), /read only/u);
 });
+
+test("typed state machine: a Map's getOrInsert methods insert only a missing key, and a refusal undoes them", () => {
+  // The project's types are those of Node.js 24, which lacks these methods.
+  type NewerMap = Map<string, string[]> & {
+    getOrInsert(key: string, value: string[]): string[];
+    getOrInsertComputed(key: string, create: (key: string) => string[]): string[];
+  };
+  const { run } = createMember({ map: new Map() as NewerMap });
+  run(({ map }) => map.getOrInsert("a", []).push("first"));
+  run(({ map }) => map.getOrInsertComputed("a", () => assert.fail()).push("second"));
+  run(({ map }) => map.getOrInsertComputed("b", (key) => [key]));
+  run(({ map }) => {
+    for (const key of ["a", "c"]) map.getOrInsert(key, []).push("refused");
+    throw new RefusalError("no");
+  });
+  assert.deepEqual(
+    run(({ map }) => Object.fromEntries(map), "query"),
+    ["ok", { a: ["first", "second"], b: ["b"] }],
+  );
+});
