@@ -125,13 +125,12 @@ test("up --app: a bad module is refused before a node is stopped or data is touc
   // Two nodes lose their quorum if either is stopped.
   await quorate.up("-n", "2", "--app", path);
   const transfer = await openAccounts(quorate);
-  for (const failure of [
-    "exited: process.exit()",
-    'unawaited: Promise.reject(new Error("oops"))',
-  ]) {
-    ledgerWith(quorate, "ledger", failure);
-    assert.match(await refused("up", "--fresh", "-y"), /exited or hung[^]*nothing was started/u);
-  }
+  ledgerWith(quorate, "ledger", "exited: process.exit()");
+  assert.match(await refused("up", "--fresh", "-y"), /exited or hung[^]*nothing was started/u);
+  ledgerWith(quorate, "ledger", 'unawaited: Promise.reject(new Error("oops"))');
+  assert.match(await refused("up", "--fresh", "-y"), /Error: oops[^]*nothing was started/u);
+  writeFileSync(path, 'import "node:sqlite"; import { typo } from "node:fs"; export default {};');
+  assert.match(await refused("restart", "n1"), /typo[^]*nothing was started/u);
   writeFileSync(path, THROWING_MODULE);
   assert.match(await refused("up", "--fresh", "-y"), /failed to load: oops/u);
   assert.match(await refused("restart", "n1"), /failed to load: oops/u);
@@ -199,6 +198,13 @@ test("up --app: a module that knows only the real node names passes the checks o
   ledgerWith(quorate, "ledger", `written: ${write}, setting: ${lookUp}`);
   await quorate.succeed("restart", "n2");
   assert.doesNotMatch(readFileSync(written, "utf8"), /--name,n1/u);
+  for (const denied of [
+    'process.getBuiltinModule("fs").createWriteStream("log")',
+    `(() => { try { ${write} } catch (cause) { throw new Error("no file", { cause }); } })()`,
+  ]) {
+    ledgerWith(quorate, "ledger", `setting: ${lookUp}, written: ${denied}`);
+    await quorate.succeed("restart", "n2");
+  }
   ledgerWith(quorate, "ledger", `setting: ${lookUp}.missing.field`);
   assert.match((await quorate.fail(2, "restart", "n2")).stderr, /field[^]*nothing was started/u);
   ledgerWith(quorate, "ledger", `broken: ${write}.missing`);
@@ -218,4 +224,15 @@ test("member replace: removes a member only if the module loads under the new me
   acceptOnly(/--name,n[1-4]/u);
   assert.match(await quorate.succeed("member", "replace", "n1"), /n4 became a voter/u);
   await transfer();
+});
+
+test("restart: the module check does not run under the name of a node that is called n0", async (t) => {
+  const quorate = await LocalQuorate.prepare(t, 2);
+  await quorate.up("-n", "1", "--app", ledgerWith(quorate, "ledger", ""));
+  await quorate.succeed("add-node", "n0");
+  const runs = join(quorate.stateHome, "runs");
+  const write = `process.getBuiltinModule("fs").appendFileSync(${JSON.stringify(runs)}, process.argv.join())`;
+  ledgerWith(quorate, "ledger", `written: ${write}`);
+  await quorate.succeed("restart", "n1");
+  assert.deepEqual(readFileSync(runs, "utf8").match(/(?<=--name,)\w+/gu), ["n00", "n1"]);
 });

@@ -1,4 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
+import { inspect } from "node:util";
 import { ConfigError } from "../config/config-error.ts";
 import { checkApplicationModule, loadApplication } from "../embedding/application-module.ts";
 
@@ -10,14 +11,22 @@ const SETTLE_MS = 100;
  * print, exit or leave timers running, so this sends the result to the parent process, and exits.
  */
 export async function checkApp(path: string, depth: string): Promise<never> {
-  let fault: ConfigError["faults"][number] | null = null;
+  process.on("uncaughtExceptionMonitor", (error) => {
+    const problem = `${path} failed to load: ${String(error)}`;
+    process.send?.({ fault: { problem, remedy: "run it with node", details: describe(error) } });
+  });
+  let fault: object | null = null;
   try {
     await (depth === "link" ? checkApplicationModule(path) : loadApplication(path));
     await delay(SETTLE_MS);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
-    fault = error.faults[0] ?? null;
+    fault = { ...error.faults[0], details: describe(error) };
   }
   await new Promise((resolve) => process.send?.({ fault }, resolve));
   process.exit(0);
+}
+
+function describe(error: unknown): string {
+  return inspect(error, { depth: 10 });
 }

@@ -19,14 +19,16 @@ const READ_ONLY_DENIAL = /has been restricted|ERR_ACCESS_DENIED|addons is disabl
 
 /**
  * `link` checks the syntax and the imports. `run` also creates the application, as a starting n1 does.
- * `runAsExtraNode` does so as n0, which does not exist, because a module may name its files after its node.
- * `runAs` does so under the name of a node that is about to be created.
+ * A module may name its files after its node, so `runAs` does so under a name that no node has:
+ * that of a node that is about to be created, or a made-up one.
  */
-type CheckDepth = "link" | "run" | "runAsExtraNode" | { readonly runAs: string };
+type CheckDepth = "link" | "run" | { readonly runAs: string; readonly isMadeUp: boolean };
 
 interface ModuleFault {
   readonly problem: string;
   readonly remedy: string;
+  /** The error in full, with its causes. */
+  readonly details?: string;
 }
 
 /**
@@ -38,7 +40,11 @@ interface ModuleFault {
 export function safeDepth(nodes: readonly LocalNodeReport[], newId?: string): CheckDepth {
   if (nodes.every(({ state }) => state === "down")) return "run";
   if (nodes.length === 1) return "link";
-  return newId === undefined ? "runAsExtraNode" : { runAs: newId };
+  if (newId !== undefined) return { runAs: newId, isMadeUp: false };
+  const ids = new Set(nodes.map(({ id }) => id));
+  let runAs = "n0";
+  while (ids.has(runAs)) runAs += "0";
+  return { runAs, isMadeUp: true };
 }
 
 /**
@@ -57,12 +63,12 @@ export async function checkApp(
 }
 
 async function findFault(app: string, depth: CheckDepth): Promise<ModuleFault | null> {
-  if (typeof depth === "object") return await loadModule(app, "run", depth.runAs);
-  if (depth !== "runAsExtraNode") return await loadModule(app, depth, "n1");
-  if ((await loadModule(app, "run", "n0")) === null) return null;
+  if (typeof depth === "string") return await loadModule(app, depth, "n1");
+  const firstFault = await loadModule(app, "run", depth.runAs);
+  if (firstFault === null || !depth.isMadeUp) return firstFault;
   // A module may accept only real node names. Trying one is safe only where it cannot touch that node's files.
   const fault = await loadModule(app, "run", "n1", READ_ONLY_FLAGS);
-  return fault === null || READ_ONLY_DENIAL.test(fault.problem) ? null : fault;
+  return READ_ONLY_DENIAL.test(fault?.details ?? "") ? await loadModule(app, "link", "n1") : fault;
 }
 
 async function loadModule(
