@@ -51,7 +51,10 @@ export const DIFFERENCES = {
     "A new leader does not reset the TTL of leases, but their clock [stops for outages](store.md#leases).",
   ],
   // The lock's key also contains a slash and the lease's id.
-  lockNames: ["Locks", "The name of a lock or an election has at most 4,079 bytes."],
+  lockNames: [
+    "Locks",
+    "The name of a lock or an election has at most 4,079 bytes, which leaves room in its key for a lease id.",
+  ],
   // An earlier call that is cancelled late cannot delete the key.
   lockAgain: [
     "Locks",

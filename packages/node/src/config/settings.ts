@@ -332,7 +332,7 @@ const SPECS: SettingSpecs = {
   },
   historyRevisions: {
     flag: "history-revisions",
-    help: "keep at least this many revisions of history (default %s)",
+    help: "keep this many revisions, if they have room (default %s)",
     ...wholeNumber("revisions", 1, 100_000_000),
     default: STORE_LIMITS.historyRevisions,
     group: "storeLimits",
