@@ -41,7 +41,7 @@ class Tree {
 const read = (...path: string[]): string => readFileSync(join(...path), "utf8");
 
 test(
-  "FailureRecord: a failed run saves a diff that reproduces the source files as they were when the run started",
+  "FailureRecord: when a run fails, the saved diff reproduces the source files as they were at the start of the run",
   { skip },
   (t) => {
     const tree = new Tree(t);
@@ -81,7 +81,7 @@ test(
 );
 
 test(
-  "FailureRecord: copies the source files if the project is not a git checkout, even if it is inside another repository",
+  "FailureRecord: when the project is not itself a git checkout, the source files are copied, even inside another repository",
   { skip },
   (t) => {
     const [alone, outer] = [new Tree(t), new Tree(t)];

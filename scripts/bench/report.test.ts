@@ -76,7 +76,7 @@ test("bench: one table compares both of Quorate's APIs with etcd", () => {
   ]);
 });
 
-test("bench: comparing the CPU cost of two followers corrects for their position in the cluster and for machine speed", () => {
+test("bench: when two followers' CPU costs are compared, the effects of node order and of varying machine speed cancel out", () => {
   // The second place costs a fifth more, and the machine is half as fast in the second round.
   const judged = (ourCost: number) =>
     summarizeFollowers(
@@ -94,7 +94,7 @@ test("bench: comparing the CPU cost of two followers corrects for their position
   );
 });
 
-test("bench: at a fixed request rate, higher tail latency counts as a regression, and resource use is reported per second", () => {
+test("bench: when the request rate is fixed, higher tail latency counts as a regression", () => {
   const steady = (system: string, p999Ms: number): Measurement => {
     const one = measured(system, 1, 30_000);
     const get = { p50Ms: 1, p99Ms: 2, p999Ms: 3, maxMs: 99 };

@@ -37,7 +37,7 @@ test("build lock: a second run waits until the first run releases the lock", asy
   assert.deepEqual(order, ["second waits", "first ends", "second runs"]);
 });
 
-test("build lock: an exited process's lock is taken over, even if its process id has been reused", async (t) => {
+test("build lock: when the lock's holder has exited, the lock is taken over, even if the holder's process id has been reused", async (t) => {
   if (process.platform !== "linux") {
     t.skip("only Linux tells when a process was started");
     return;
@@ -51,7 +51,7 @@ test("build lock: an exited process's lock is taken over, even if its process id
   release();
 });
 
-test("build lock: a lock whose holder cannot be checked is taken over after a period of inactivity", async (t) => {
+test("build lock: when it is unknown whether the holder is alive, the lock is taken over after a period of inactivity", async (t) => {
   const path = lockPath(t);
   for (const text of ["", "1", JSON.stringify({ pid: 1, start: "1", place: "elsewhere" })]) {
     writeFileSync(path, text);

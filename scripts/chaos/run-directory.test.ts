@@ -8,7 +8,7 @@ import { test } from "node:test";
 import { keepRunDirectory, makeRunDirectory, sweepLeftovers } from "./run-directory.ts";
 
 test(
-  "chaos cleanup: leftover folders and node processes are removed only if their test run was killed",
+  "chaos cleanup: removes the folders and node processes of a killed run, but leaves other runs alone",
   { skip: process.platform === "linux" ? false : "looks into /proc" },
   async (t) => {
     const parent = mkdtempSync(join(tmpdir(), "quorate-leftovers-"));

@@ -6,7 +6,7 @@ import { readRuleTests } from "../rules/rule-tests.ts";
 import { MUTANTS } from "./catalogue/index.ts";
 import { ROOT } from "./environment.ts";
 
-test("mutation testing: the code that each mutant replaces occurs exactly once in its file, and the mutant's test file exists", () => {
+test("mutation testing: each mutant matches exactly one place in the source file and names an existing test file", () => {
   const unfit = MUTANTS.flatMap(({ name, file, find, replace, test: own }) => {
     assert.notEqual(find, replace, name);
     assert.ok(own === undefined || existsSync(join(ROOT, own)), name);

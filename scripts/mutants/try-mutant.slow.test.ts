@@ -39,7 +39,7 @@ test("mutation testing: a test that also fails without the mutation does not cou
   assert.ok(attempt.kind === "unfit" && attempt.why.endsWith("is red anyway"));
 });
 
-test("mutation testing: a test file's nonzero exit code kills a mutant only if the file passes without the mutation", async () => {
+test("mutation testing: when a test file exits nonzero, the mutant counts as caught only if that file passes without the mutation", async () => {
   const anyway = await tryMutant(MUTANT, testThat("anyway", "process.exitCode = 3;"));
   assert.equal(anyway.kind, "unfit");
   const leaves = testThat("broken", `if (${IS_BROKEN}) process.exitCode = 3;`);
@@ -51,7 +51,7 @@ test("mutation testing: a mutant is reported as unusable if the code that it rep
   assert.ok(attempt.kind === "unfit" && attempt.why.includes("0 times"), JSON.stringify(attempt));
 });
 
-test("mutation testing: titlePattern matches a templated test title whatever values fill its placeholders", () => {
+test("mutation testing: titlePattern matches a templated test title, regardless of the placeholder values", () => {
   const pattern = new RegExp(titlePattern("Vote: a log of [${a.join(`, `)}] is (${b}) read"), "u");
   assert.match("Vote: a log of [1, 2] is (never) read", pattern);
   assert.doesNotMatch("Vote: a log of [1, 2] is never read", pattern);

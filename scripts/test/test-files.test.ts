@@ -28,7 +28,7 @@ test("every path filter of the verification suites matches at least one test fil
   }
 });
 
-test("test durations: test files are ordered slowest first, by their last recorded duration or, without one, by their kind", () => {
+test("test durations: test files are ordered slowest first, and a file with no recorded duration gets an estimate based on its kind", () => {
   const files = [FAST, MAIN, SYSTEM, SLOW];
   assert.deepEqual(longestFirst(files, new Map()), [SLOW, SYSTEM, MAIN, FAST]);
   assert.deepEqual(longestFirst(files, new Map([[FAST, 99]])), [FAST, SLOW, SYSTEM, MAIN]);

@@ -22,17 +22,17 @@ const PERFORMANCE = `
 | the leader is killed | 30 ms |
 `;
 
-test("README figures: a selection of the performance page's rows and columns passes", () => {
+test("README figures: the check passes when the README quotes only some rows and columns of the performance page", () => {
   assert.deepEqual(mismatchedFigures(README, PERFORMANCE), []);
 });
 
-test("README figures: a figure from another row is reported with both values", () => {
+test("README figures: when a number differs between the README and the performance page, the error shows both values", () => {
   assert.deepEqual(mismatchedFigures(README.replace("83,700", "102,800"), PERFORMANCE), [
     'README.md: claims 102,800 for "get, 256 clients" in "per second", but docs/reference/performance.md has 83,700',
   ]);
 });
 
-test("README figures: rewording either page does not disable the check", () => {
+test("README figures: rewording the README or the performance page does not silently disable the comparison of their numbers", () => {
   assert.deepEqual(mismatchedFigures(README.replace("Figures", "Speed"), PERFORMANCE), [
     'README.md: no table under "Figures"',
   ]);

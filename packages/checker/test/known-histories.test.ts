@@ -446,7 +446,7 @@ test("the linearizability checker reports log indexes that contradict the real-t
   assert.equal(kind, "linearizable");
 });
 
-test("the linearizability checker falls back to another algorithm if ordering operations by log index gives no valid order", () => {
+test("linearizability checker: when the order given by log indexes is not valid, another algorithm is tried", () => {
   const operations = read("A 0 20 put x 1\nB 1 20 put x 2\nC 21 25 get x 1").map(
     (operation, at) => ({ ...operation, index: [1, 2, 2][at] }) as Operation,
   );
@@ -476,7 +476,7 @@ test("the checker's time budget is measured with the injected clock", () => {
   assert.ok(verdict.kind === "unknown" && verdict.why === "time", formatVerdict(verdict));
 });
 
-test("the linearizability checker orders operations by revision if a retried write reports the log index of its retry", () => {
+test("linearizability checker: when a retried write reports the retry's log index, operations are ordered by revision instead", () => {
   const operations = read(`
     A 0 9 [{"kind":"put","key":"x","value":"1"},{"revision":1}]
     B 10 19 [{"kind":"delete","key":"x"},{"revision":2,"deleted":true}]

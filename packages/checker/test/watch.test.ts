@@ -118,7 +118,7 @@ test("watch: two streams that deliver different changes for one revision are a v
   assert.equal(problemOf(check(...unknown, one, other)), "watchPhantom");
 });
 
-test("watch checker: base64 and text forms of a key match, but the key 'a=1' does not match key a with value 1", () => {
+test("watch checker: a key is recognized in both base64 and text form, and is never confused with a key=value pair", () => {
   const bytes = { b64: "YQ==" };
   const told = watch({ events: [put(1, "a", "1")], throughRevision: 1 });
   const operations = [

@@ -42,7 +42,7 @@ function newestPut({ nodes }: Fixture): Extract<ClientRequest, { type: "Put" }> 
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
 
-test("put sends only the viewed bytes of a typed array or DataView, and all bytes of an ArrayBuffer", async (t) => {
+test("put: for a typed array or DataView, only the bytes in the view are sent, not the whole underlying buffer", async (t) => {
   const group = await setUp(t);
   const memory = Uint8Array.from([9, 1, 2, 3, 4, 5, 6, 7]).buffer;
   const shared = new SharedArrayBuffer(2);
@@ -275,7 +275,7 @@ test("endpoints are trimmed, and a malformed endpoint is rejected with a hint", 
   }
 });
 
-test("a client created without endpoints rejects puts until it learns a node's address from a status(address) call", async (t) => {
+test("client: when created without endpoints, rejects puts until a status(address) call supplies a node's address", async (t) => {
   const { nodes } = await setUp(t);
   const client = new QuorateClient({ endpoints: [] });
   t.after(() => client.close());

@@ -38,7 +38,7 @@ test("after the cluster is rolled back to older data, the client accepts the new
   assert.equal(next.count("Put"), 1);
 });
 
-test("a put succeeds if a node sends the client a newer and then an older description of the cluster's history", async (t) => {
+test("client: when a node sends updates about the cluster's history out of order, a put still succeeds", async (t) => {
   const { nodes, client } = await setUp(t);
   const node = nodes.node(0);
   const relayed = [FIRST, { ...SECOND, revision: nodes.revision }];

@@ -20,7 +20,7 @@ function callAt(...timesMs: readonly number[]): TimedCall & { readonly wokenMs: 
   };
 }
 
-test("InFlightCalls: one timer wakes each call when it is due, and is never set below 1 ms", () => {
+test("in-flight calls: a single shared timer, never shorter than 1 ms, wakes each call on time", () => {
   let nowMs = 0;
   const waits: { readonly atMs: number; readonly fn: () => void; isCanceled: boolean }[] = [];
   const after: NetworkStack["after"] = (delayMs, fn) => {

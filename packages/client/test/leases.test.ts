@@ -76,7 +76,7 @@ test("lease: counts as lost after its TTL if keep-alives get no reply", async (t
   assert.ok(group.node(0).count("LeaseKeepAlive") > 0);
 });
 
-test("lease: after a process pause longer than the TTL, the lease's signal is aborted as soon as it is checked", async (t) => {
+test("lease: after a process pause longer than the TTL, the first check of the lease's AbortSignal shows it as aborted", async (t) => {
   const { client, stop } = await setUp(t, TTL_MS);
   const lease = await client.grantLease(TTL_MS);
   stop(TTL_MS / 2);
@@ -109,7 +109,7 @@ test("lease: a revoke that failed can be repeated", async (t) => {
   assert.equal(group.node(0).count("LeaseRevoke"), 1);
 });
 
-test("lease: revoke aborts the lease's signal, and a later dispose sends no second request", async (t) => {
+test("lease: once a lease is revoked, the AbortSignal fires, and disposing of the lease sends no second request", async (t) => {
   const { client, group } = await setUp(t, TTL_MS);
   const lease = await client.grantLease(TTL_MS);
   const revoked = lease.revoke();
@@ -127,7 +127,7 @@ test("lease: revoke aborts the lease's signal, and a later dispose sends no seco
   await assert.rejects(client.revokeLease("0x1"), { code: "invalid" });
 });
 
-test("lease: is lost when the client closes, and is not renewed with keepAlive: false", async (t) => {
+test("lease: is reported as lost when the client closes, or when the TTL runs out with keep-alives disabled", async (t) => {
   const { client, group } = await setUp(t, 150);
   const lease = await client.grantLease(150, { keepAlive: false });
   assert.equal(await awaitLoss(lease), "leaseNotFound");

@@ -21,7 +21,7 @@ async function fastPollingClient(t: TestContext) {
 }
 
 for (const former of ["ends", "runs on"]) {
-  test(`an idle client keeps up as every member is replaced, when each old node ${former === "ends" ? "stops" : "keeps running"}`, async (t) => {
+  test(`an idle client tracks the membership while all members are replaced and each old node ${former === "ends" ? "stops" : "keeps running"}`, async (t) => {
     const { group, client } = await fastPollingClient(t);
     await client.put("a", "1");
 

@@ -163,7 +163,7 @@ test("get: the returned value has its own buffer and does not retain the receive
   assert.equal(found.value.buffer.byteLength, 1, "it does not hold what was read with it");
 });
 
-test("the client drops a silent connection, fails its pending write with an unknown outcome, and reconnects", async (t) => {
+test("client: when a connection goes silent, the pending write fails with an unknown outcome and the client reconnects", async (t) => {
   const group = await cluster(t, 2);
   const client = clientOf(t, group, 6000);
   await client.get("k");

@@ -102,7 +102,7 @@ test(
 );
 
 test(
-  "password login: a plaintext node or a node with another CA gets no password and no request",
+  "password login: nothing is sent to a node that uses plaintext or a different CA",
   LIMITED,
   async (t) => {
     for (const key of [null, FOREIGN]) {
@@ -114,7 +114,7 @@ test(
 );
 
 test(
-  "password login: the password is not sent to a node of another cluster with the same CA",
+  "password login: the password is not sent to another cluster's node, even if both clusters share a CA",
   LIMITED,
   async (t) => {
     const cluster = await clusterOf(t, OURS);
@@ -156,7 +156,7 @@ test(
 );
 
 test(
-  "one node with an untrusted certificate does not fail a put, even while the other nodes are down",
+  "a put does not fail just because one node has an untrusted certificate, even while the other nodes are down",
   LIMITED,
   async (t) => {
     const cluster = await clusterOf(t, OURS, OURS, FOREIGN);
@@ -172,7 +172,7 @@ test(
 );
 
 test(
-  "a write that is denied on retry has an unknown outcome if its first attempt got no reply",
+  "when a write's first attempt gets no reply and the retry is denied, the outcome is reported as unknown",
   LIMITED,
   async (t) => {
     const cluster = await clusterOf(t, OURS);

@@ -107,7 +107,7 @@ test("session: a write is not resent while a slow leader still reports that it l
   assert.deepEqual([slow.count("Put"), group.node(1).count("Put")], [1, 0]);
 });
 
-test("session: a pending write moves to the new leader even if the old leader confirmed its role earlier", async (t) => {
+test("session: while a write is pending, the client keeps rechecking who leads, and resends the write to a new leader", async (t) => {
   const group = await cluster(t);
   const client = new QuorateClient(
     { endpoints: group.endpoints, timeoutMs: Infinity },
@@ -144,7 +144,7 @@ test("session: if a write's first attempt finds the session expired, the write i
   ]);
 });
 
-test("session: a write fails with an unknown outcome if its session expires after an attempt that may have been applied", async (t) => {
+test("session: when the session expires after a write may have been applied, the write fails with an unknown outcome", async (t) => {
   const { group, client } = await start(t);
   group.node(0).react = (request) => {
     if (request.type !== "Put") return group.answer(group.node(0), request);
@@ -230,7 +230,7 @@ test("session: if an extra session cannot be opened, writes continue in the firs
   );
 });
 
-test("session: opening an extra session is abandoned when the write that needs it is cancelled", async (t) => {
+test("session: when a write is cancelled, the client stops opening the extra session that the write needed", async (t) => {
   const { group, client, leader } = await start(t, 1);
   await client.put("k", "v");
   holdPuts(group, (node, request) =>
@@ -295,7 +295,7 @@ test("session: no keep-alive is scheduled for a session that opens just as the c
   assert.equal(delaysMs.includes(7777), false);
 });
 
-test("session: writes queued for a session that expires are sent in other sessions", async (t) => {
+test("session: when a session expires, its queued writes are sent in other sessions", async (t) => {
   const { group, client, leader } = await start(t);
   leader.react = (request) =>
     request.type === "Put" && request.session?.sessionId === 1
@@ -333,7 +333,7 @@ test("session: cancelling one write while the session opens does not fail the ot
   assert.equal(leader.count("OpenSession"), 1);
 });
 
-test("session: the client stops opening a session once no write is waiting for it, and starts again at the next write", async (t) => {
+test("session: when no write is waiting any more, the client stops trying to open a session until the next write", async (t) => {
   const { group, client, leader } = await start(t, 1);
   leader.react = (request) =>
     request.type === "OpenSession" ? "silence" : group.answer(leader, request);

@@ -43,7 +43,7 @@ for (const [title, isSlow, ofClient, ofCall, seconds] of [
   });
 }
 
-test("a client with a short timeout sends OpenSession only once to a cluster that is slowed down with --slow", async (t) => {
+test("session: when the cluster runs with --slow, the client sends OpenSession only once, even with a short timeout", async (t) => {
   const group = await cluster(t, 1);
   const node = group.node(0);
   node.hello = { isSlow: true };

@@ -57,7 +57,7 @@ function clientOf(
 }
 
 test(
-  "tracing: a request's start, retries and end share one object and the caller's context",
+  "tracing: the start, retry and end events of a request share one trace object and run in the caller's async context",
   asCaller(async (t) => {
     const group = await cluster(t);
     const client = clientOf(t, group);
@@ -104,7 +104,7 @@ test(
 );
 
 test(
-  "tracing: an unsent write publishes its error code, and each connection state change is published once",
+  "tracing: when a write fails before being sent, the error code and each connection state change are published",
   asCaller(async (t) => {
     const group = await cluster(t, 1);
     const client = clientOf(t, group, { clientName: "billing" });

@@ -123,7 +123,7 @@ test("txn: a reply that does not match the request's steps fails the call with a
   await assert.rejects(client.txn(transaction, { timeoutMs: 300 }), { outcome: "unknown" });
 });
 
-test("put: is sent as a Txn request with lease or prevKv, and as a plain Put otherwise", async (t) => {
+test("put: uses a Txn request when the lease or prevKv option is set, and a plain Put request otherwise", async (t) => {
   const leased = await setUp(t, {
     succeeded: true,
     responses: [
@@ -224,7 +224,7 @@ test("a request that an older node does not support is not sent, and fails with 
   assert.deepEqual(await waiting, { revision: 8 });
 });
 
-test("a read that only an upgraded follower supports is sent to that follower, even with a member down", async (t) => {
+test("client: when only an upgraded follower supports a read, the read goes to that follower, even while another member is down", async (t) => {
   const group = await cluster(t);
   const upgraded = group.node(2);
   await Promise.all([group.node(1).stop(), upgraded.stop()]);

@@ -100,7 +100,7 @@ test("watch: yields one result per revision, even if the revision spans several 
   assert.equal(await nextChange(watch), "20:k");
 });
 
-test("watch: resumes on another node after the last complete revision or progress notification", async (t) => {
+test("watch: after moving to another node, continues from the last complete revision or progress notification", async (t) => {
   const { watch, stream, group } = await openWatch(t, { prevKv: true, noDelete: true });
   const first = await stream();
   first.events(12, [event(12)]);
@@ -203,7 +203,7 @@ test("watch: disposing ends the iteration without an error, and cancels the stre
   assert.equal(await nextChange(watch), "end");
 });
 
-test("watch: fails when its signal aborts, when it times out without a node, or when the client closes", async (t) => {
+test("watch: fails when the caller aborts, when no node is reachable within the timeout, or when the client closes", async (t) => {
   const caller = new AbortController();
   const { watch, client, group, stream } = await openWatch(t, { signal: caller.signal });
   await stream();

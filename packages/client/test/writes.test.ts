@@ -415,7 +415,7 @@ test("moveLeader: is sent to the leader, and returns the new leader and term", a
   assert.equal(group.node(0).count("MoveLeader"), 1);
 });
 
-test("put: large writes that time out while queued in the client by backpressure are reported as not applied", async (t) => {
+test("put: when backpressure keeps large writes queued in the client until they time out, they are reported as not applied", async (t) => {
   const group = await cluster(t, 1);
   const client = clientOf(t, group, { timeoutMs: 1500 });
   await client.put("k", "v");

@@ -51,7 +51,7 @@ for (const [kind, run] of Object.entries(KINDS)) {
   });
 }
 
-test("the simulator lets a node restored from a backup rewrite later log indexes, but not entries committed before the backup", async () => {
+test("simulator: after a restore, entries newer than the backup may be replaced, but changing older committed entries is a violation", async () => {
   let Core = RaftCore;
   const stage = new Testbed(new SeededRandom("fork"), null, {
     createCore: (...given) => new Core(...given),

@@ -37,7 +37,7 @@ function isFrameError(code: string, bodyBytes: number): (error: unknown) => bool
     error instanceof FrameError && error.code === code && error.bodyBytes === bodyBytes;
 }
 
-test("FrameDecoder: decodes the same messages wherever the input is split into three chunks", () => {
+test("FrameDecoder: every way of splitting the input into three chunks yields the same messages", () => {
   const messages = [PING, READ_INDEX, PUT];
   const stream = Buffer.concat(messages.map(encodeFrame));
   for (let first = 0; first <= stream.length; first += 1) {
@@ -99,7 +99,7 @@ test("FrameDecoder: a body that spans several chunks stays intact when the chunk
 });
 
 // Rules: 25
-test("FrameDecoder: refuses a 4 GiB length prefix at once, and all input after it", () => {
+test("FrameDecoder: when a length prefix announces 4 GiB, that frame is refused at once, and so is all later input", () => {
   const decoder = new FrameDecoder(FRAME_BODY_MAX_BYTES);
   const refused = isFrameError("bodyTooLarge", 0xff_ff_ff_ff);
   const bodies: Uint8Array[] = [];
@@ -134,7 +134,7 @@ test("FrameDecoder: delivers the frames that precede an invalid length prefix in
   assert.deepEqual(messages, [PING]);
 });
 
-test("FrameDecoder: a size limit raised while one frame is being handled applies to the next frame", () => {
+test("FrameDecoder: when a frame's handler raises the size limit, the new limit applies to the next frame", () => {
   const decoder = new FrameDecoder(20);
   const large = encodeFrame({ ...PUT, value: new Uint8Array(1000) });
   const chunk = Buffer.concat([encodeFrame(PING), large]);
@@ -146,7 +146,7 @@ test("FrameDecoder: a size limit raised while one frame is being handled applies
   assert.deepEqual(sizes, [encodeFrame(PING).length - 4, large.length - 4]);
 });
 
-test("FrameDecoder: 1,000 length prefixes that each announce 8 MiB allocate less than 8 MiB until the data arrives", () => {
+test("FrameDecoder: when 1,000 frames each announce 8 MiB but their bodies have not arrived, less than 8 MiB is allocated", () => {
   const before = process.memoryUsage().arrayBuffers;
   const decoders = Array.from({ length: 1000 }, () => new FrameDecoder(FRAME_BODY_MAX_BYTES));
   for (const decoder of decoders) {

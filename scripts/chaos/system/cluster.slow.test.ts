@@ -51,7 +51,7 @@ test(
   },
 );
 
-test("chaos on loopback: with two network faults active, a restarted node gets its own fault injected again", async (t) => {
+test("chaos on loopback: when a node restarts during two network faults, it gets back only the fault that affects its own link", async (t) => {
   const network = new LoopbackNetwork("a test");
   const clusters: ChaosCluster[] = [];
   const cluster = await start(makeFolder(t, clusters), network);

@@ -9,7 +9,7 @@ function namesOf(name: MethodName, message: Fields, theirs: string, ours: string
   return "names" in result ? result.names : null;
 }
 
-test("etcd comparison: refusing an overlong key is an allowed difference from etcd only for a put or a single-key permission", () => {
+test("etcd comparison: Quorate may refuse an overlong key that etcd accepts, but only in a put or a single-key permission grant", () => {
   const key = Buffer.alloc(4097, "k");
   const open = { key, rangeEnd: Buffer.of(0) };
   const limits = REFUSALS.find(({ differs }) => differs === "limits");
@@ -26,7 +26,7 @@ test("etcd comparison: refusing an overlong key is an allowed difference from et
   }
 });
 
-test("etcd comparison: sorted results may differ from etcd's only among ties", () => {
+test("etcd comparison: sorted results may differ from etcd's only among items that compare equal", () => {
   /** Each record is a letter for its key, and a digit for its version. */
   const range = (records: string, more = false): string => {
     const kvs = records.split(" ").map(([key, version]) => ({ key, version }));
@@ -48,7 +48,7 @@ test("etcd comparison: sorted results may differ from etcd's only among ties", (
   }
 });
 
-test("etcd comparison: watch events may be batched differently, unless a revision is split or is newer than its response header", () => {
+test("etcd comparison: watch events may be batched differently from etcd if no revision is split and no event is newer than its header", () => {
   const response = (revision: number, ...revisions: number[]): string => {
     const events = revisions.map((one) => ({ kv: { mod_revision: `${one}` } }));
     return `${JSON.stringify({ header: { revision: `${revision}` }, events })}\n`;

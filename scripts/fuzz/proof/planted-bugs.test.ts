@@ -29,7 +29,7 @@ async function firstFinding(target: Target): Promise<Finding> {
   return assert.fail(`the bug went unnoticed through ${EXECUTIONS_MAX} inputs`);
 }
 
-test("fuzz: an input of a few bytes exposes a decoder that trusts a length prefix", async () => {
+test("fuzz: finds a decoder that trusts a length prefix, using an input of only a few bytes", async () => {
   class TrustingDecoder extends FrameDecoder {
     override push(chunk: Uint8Array, onBody: (body: Uint8Array) => void): void {
       if (chunk.length >= 4) {

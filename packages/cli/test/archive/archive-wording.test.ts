@@ -6,7 +6,7 @@ import { restoreRefusedError } from "../../src/restore/archive-wording.ts";
 const BEFORE = { revision: 3, timeMs: 3000 };
 const AFTER = { revision: 8, timeMs: 8000 };
 
-test("a restore to a point that is missing from the archive reports the gap and suggests restore points before and after it", () => {
+test("restore: when the target falls in a gap in the archive, the error suggests restore points on both sides of the gap", () => {
   const error = restoreRefusedError("a", {
     kind: "broken",
     problems: [{ name: "c/h/log", what: "never archived", index: 4, isGap: true }],

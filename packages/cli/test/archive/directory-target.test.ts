@@ -16,7 +16,7 @@ test("DirectoryTarget satisfies the archive target contract", async (t) => {
   await checkTargetContract(new DirectoryTarget(join(folder, "new/archive")), folder);
 });
 
-test("DirectoryTarget creates owner-only files and folders, and removes a folder with its last file", async (t) => {
+test("archive directory: files and folders are owner-only, and deleting a folder's last file removes the folder", async (t) => {
   const root = join(temporaryFolder(t), "archive");
   const target = new DirectoryTarget(root);
   await target.put("a/b/c", BYTES);
@@ -52,7 +52,7 @@ test("DirectoryTarget refuses a put if its root path is a regular file", async (
   await assert.rejects(new DirectoryTarget(root).put("a", BYTES), { failure: "denied" });
 });
 
-test("DirectoryTarget lists no dangling symlink, and does not clean up old unrelated files", async (t) => {
+test("archive directory: dangling symlinks are not listed, and old unrelated files are not deleted", async (t) => {
   const root = temporaryFolder(t);
   await fs.symlink("gone", join(root, "link"));
   writeFileSync(join(root, "notes"), "");
@@ -65,7 +65,7 @@ test("DirectoryTarget lists no dangling symlink, and does not clean up old unrel
   );
 });
 
-test("DirectoryTarget.create does not overwrite when hard links are unsupported, and fails on EIO", async (t) => {
+test("archive directory: when hard links are unsupported, create() still never overwrites a file", async (t) => {
   const root = temporaryFolder(t);
   const target = new DirectoryTarget(root);
   let code = "ENOTSUP";

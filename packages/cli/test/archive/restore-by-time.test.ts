@@ -92,7 +92,7 @@ for (let seed = 1; seed <= scaled(sampled(6), 60); seed++) {
   });
 }
 
-test("archive: a point-in-time restore does not use a full backup that includes a delete made after the target time", async () => {
+test("point-in-time restore: when a full backup includes a delete made after the target time, that backup is not used", async () => {
   const { cluster, clock, kill, restart, outcomeAt } = setUp("no log");
   cluster.followerErrorMs = -40_000;
   for (const refusal of ["outside", "broken"]) {
@@ -109,7 +109,7 @@ test("archive: a point-in-time restore does not use a full backup that includes 
   }
 });
 
-test("archive: a point-in-time restore suggests --to-rev if the clock went back before the first backup", async () => {
+test("point-in-time restore: when the clock jumped back before the first backup, the error suggests restoring by revision", async () => {
   const { cluster, archive, restart } = setUp("before");
   for (const errorMs of [40_000, 0]) {
     cluster.clockErrorMs = errorMs;
@@ -147,7 +147,7 @@ test("archive: a leader whose clock was briefly ahead does not extend the restor
   assert.equal(await outcomeAt(cluster.wallMs() + 1), "outside");
 });
 
-test("archive: after the clock jumps on an idle cluster, a restore to a time that the archive does not cover is still refused", async () => {
+test("point-in-time restore: a time that the archive does not cover is refused, even after an idle cluster's clock jumps", async () => {
   const { cluster, clock, archive, kill, restart, outcomeAt } = setUp("quiet jump");
   await restart();
   cluster.write();
@@ -199,7 +199,7 @@ test("archive: a point-in-time restore warns of missing changes if the clock may
   }
 });
 
-test("archive: a restore warns that leases may be newer than the target time, even if the backup came from a node with a slow clock", async () => {
+test("point-in-time restore: a slow clock on the backed-up node does not hide the warning that leases may be too recent", async () => {
   const { cluster, clock, kill, restart, warningsAt } = setUp("slow sender");
   cluster.followerErrorMs = -40_000;
   // Before the first full backup, and then in a gap.
@@ -231,7 +231,7 @@ test("archive: a restore to an early point in time does not read all of the late
   assert.ok(unread.size >= 10, `${unread.size} were not read`);
 });
 
-test("archive: lease renewals are archived minutes later in a batch, but lease grants, expiries and new users are archived promptly", async () => {
+test("archiver: lease renewals are batched for minutes, while other changes are archived within seconds", async () => {
   const { cluster, clock, archive, archivers, restart, outcomeAt } = setUp("lease");
   const assertArchived = async (): Promise<void> => {
     await clock.pass(2000);
@@ -261,7 +261,7 @@ test("archive: lease renewals are archived minutes later in a batch, but lease g
   await assertArchived();
 });
 
-test("archive: a lease expiry is archived promptly even if the node is polled while that log entry is only partly applied", async () => {
+test("archiver: when a poll arrives while the node is still applying a lease expiry, the expiry is archived promptly anyway", async () => {
   const { cluster, clock, archive, restart } = setUp("partly applied");
   cluster.apply({ kind: "leaseGrant", leaseId: "1", ttlMs: 5000 });
   await restart();

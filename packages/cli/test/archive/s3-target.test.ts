@@ -250,7 +250,7 @@ test("S3: a multipart upload survives an outage, but aborts if its final 200 rep
   );
 });
 
-test("S3: a download for a restore retries through an outage, unless the server has never replied", async (t) => {
+test("S3: during an outage, a restore keeps retrying a download only if the server has replied before", async (t) => {
   const { target } = await scriptedTarget(t, [...OUTAGE, reply(200, "value")], {
     failsFast: false,
   });
@@ -359,7 +359,7 @@ test("S3: an empty object streams no bytes, and a delete ignores NoSuchKey but n
   await assert.rejects(target.delete("a"), { failure: "denied" });
 });
 
-test("S3: a multipart upload is aborted if its file shrinks, and a small file needs one request", async (t) => {
+test("S3: when a file shrinks during a multipart upload, the upload is aborted", async (t) => {
   const file = join(temporaryFolder(t), "large");
   writeFileSync(file, Buffer.alloc(9 * 1024 * 1024));
   const shrink: Reply = (response) => {

@@ -54,7 +54,7 @@ test("scratch folder: cleanup keeps an operator's folders and files, including s
   for (const file of files) assert.ok(fs.existsSync(file), file);
 });
 
-test("scratch folder: cleanup keeps a folder of another host or container while its mtime is recent", async (t) => {
+test("scratch folder: cleanup keeps a recently modified folder that belongs to another host or container", async (t) => {
   t.mock.timers.enable({ apis: ["setInterval"] });
   const nameOf = await prepare(t);
   const live = [DEAD_PID, process.pid].map((pid) => createFolder(nameOf(pid, OTHER_PID_SPACE)));

@@ -31,7 +31,7 @@ function roundRobin(...turns: ("n1" | "n2" | "closed" | "silent" | "refused")[])
   };
 }
 
-test("a status request through a load balancer retries past dead or paused nodes a limited number of times", async (t) => {
+test("status through a load balancer: when a request hits a dead or paused node, it is retried a limited number of times", async (t) => {
   t.mock.method(performance, "now", () => 0);
   const found = await findMatchingStatus(
     roundRobin("closed", "silent", "n1"),

@@ -73,7 +73,7 @@ test("cluster status: the text shows the leader's term, while the JSON has the h
   assert.equal(reportCluster([unresponsive("n1", "down"), answered("n2"), candidate]).term, 9);
 });
 
-test("cluster status: a cluster with a member one entry behind is healthy, but does not yet count as converged", () => {
+test("cluster status: when a member is one entry behind, the cluster is healthy but not yet converged", () => {
   const report = reportCluster([LEADER, answered("n2", { commitIndex: 3 }), answered("n3")]);
   assert.equal(report.nodes[1]?.behind, 1);
   assert.equal(report.health, "healthy");
@@ -279,7 +279,7 @@ test("cluster status: flags a node with a full disk or lost data, and suggests t
   assert.equal(report.health, "noQuorum");
 });
 
-test("cluster status: on a full disk, compaction is advised only if it can commit and old revisions exist", () => {
+test("cluster status: when a disk is full, compaction is advised only if old revisions exist and the cluster can still commit", () => {
   const short = { storageState: "full", storageShortage: NO_SNAPSHOT_ROOM } as const;
   const assess = (
     own: Partial<NodeStatus>,
@@ -301,7 +301,7 @@ test("cluster status: on a full disk, compaction is advised only if it can commi
   assert.match(assess({}, 100, ["n2"]), /^noQuorum/u);
 });
 
-test("cluster status: names the exhausted resource, both when writes fail and when only a snapshot is postponed", () => {
+test("cluster status: when a resource shortage blocks writes or postpones a snapshot, the resource is named", () => {
   const storageShortage = "the user's disk quota is exhausted";
   const [, full, short] = reportCluster([
     LEADER,
@@ -399,7 +399,7 @@ test("cluster status: a link counts as cut even if only one of its ends reports 
   assert.equal(report.health, "degraded");
 });
 
-test("cluster status: a node counts as caught up once it applies everything committed when the wait began, despite later writes", () => {
+test("waiting for catch-up: a node only has to apply the entries that were committed when the wait began", () => {
   const catchUp = new CatchUpTracker();
   const isDone = (committed: number, lastApplied: number): boolean => {
     const log = { commitIndex: committed, lastLogIndex: committed, lastApplied: committed };
@@ -428,7 +428,7 @@ test("cluster status: a node that is loading its data is shown as starting, with
   assert.equal(describeHealth(all).text, "no node answers yet: the nodes are starting.");
 });
 
-test("stall detection: startup and catch-up progress count as progress, but new writes and new terms do not", () => {
+test("stall detection: a node's startup or catch-up counts as progress, but new writes and new terms do not", () => {
   const moves = (...nodes: readonly NodeObservation[]): string =>
     progressFingerprint(reportCluster(nodes));
   assert.notEqual(moves(LEADER, starting("n3", 43, 9)), moves(LEADER, starting("n3", 43, 10)));

@@ -50,7 +50,7 @@ test("link cuts: one-way cuts are described as directed links, not as a partitio
   assert.equal(describeCuts(["n1", "n2", "n3"], cuts), "n1→n2, n1→n3");
 });
 
-test("injected partitions: a link counts as cut once either end drops its traffic, and the exit code reflects a failed injection", () => {
+test("partition injection: a link counts as cut when at least one of the two nodes confirms the cut", () => {
   const outcome = (id: string, error: RequestError | null): CutOutcome => ({
     id,
     address: `${id}:1`,

@@ -61,7 +61,7 @@ test("lost quorum: 'quorate recover' is not suggested if a quorum is up or can b
   }
 });
 
-test("lost quorum: 'quorate recover' is suggested instead of 'member replace', whether members are down or rejected by their peers", () => {
+test("lost quorum: whether members are down or rejected by peers, the advice is 'quorate recover', not 'member replace'", () => {
   const wiped = reportCluster([SURVIVOR, down("n2", WIPED), down("n3", WIPED)]);
   assert.deepEqual(repairCommands(wiped.nodes), ["quorate recover"]);
   const refusal = "n2 has lost its data; replace it with a new node: quorate member replace n2";
@@ -90,7 +90,7 @@ test("after a recovery from quorum loss, status suggests removing the lost local
   assert.equal(report.nodes[2]?.note, "not a member: quorate remove-node n3");
 });
 
-test("if endpoints reach both a restored cluster and its original, status shows the restored one, even if the original is larger", () => {
+test("cluster status: when the endpoints reach both a restored cluster and the larger original, the restored cluster is shown", () => {
   const old = { origin: "old", currentTerm: 90, leaderId: "n2" };
   const lineage = { origin: "new", replaces: ["old"] };
   const report = reportCluster([
@@ -123,7 +123,7 @@ test("if the endpoints reach two unrelated clusters, status names both and advis
   assert.doesNotMatch(adviceOf(report), /member replace|quorate recover/u);
 });
 
-test("lost quorum: status marks a node as refused only if the node itself reports that it is banned from the cluster", () => {
+test("lost quorum: nodes that report being banned from the cluster are marked as refused, but the surviving node is not", () => {
   const exclusion = "it is a copy; run quorate member replace";
   const copies = ["n2", "n3"].map((id) => answered(id, IDS, { ...LEADERLESS, exclusion }));
   const report = reportCluster([SURVIVOR, ...copies]);
@@ -132,7 +132,7 @@ test("lost quorum: status marks a node as refused only if the node itself report
   assert.match(adviceOf(report), /quorate recover/u);
 });
 
-test("mixed clusters: a stray node that lists another cluster's nodes as peers is reported separately", () => {
+test("cluster status: when a stray node lists this cluster's members as peers, the node is reported as a separate cluster", () => {
   const status = statusOf("n1", IDS);
   const members = status.members.map((one) =>
     one.id === "n1" ? { ...one, address: "stray:1" } : one,
@@ -149,7 +149,7 @@ test("mixed clusters: a stray node that lists another cluster's nodes as peers i
   assert.doesNotMatch(adviceOf(report), /member replace|quorate recover/u);
 });
 
-test("cluster status: a majority of re-created nodes counts as a different cluster, but a single wiped node does not", () => {
+test("cluster status: two re-created nodes out of three are reported as a different cluster, but one wiped node is not", () => {
   const refusal = { refusal: "other; quorate member replace n1", refusalCode: "otherHistory" };
   const peers = statusOf("n3", IDS).peers.map((peer) => ({ ...peer, ...refusal }));
   const old = answered("n3", IDS, { ...LEADERLESS, origin: "old", peers });

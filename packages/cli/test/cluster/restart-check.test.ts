@@ -30,7 +30,7 @@ test("rolling restart check: warnings mark the cluster as degraded, but do not b
   }
 });
 
-test("rolling restart check: mixed versions, an unconfirmed replacement member or a postponed snapshot do not block a restart", () => {
+test("a rolling restart is not blocked by mixed versions, an unconfirmed replacement member or a postponed snapshot", () => {
   const members = statusOf("n2", IDS).members.map((one) =>
     one.id === "n3" ? { ...one, provisional: true as const } : one,
   );

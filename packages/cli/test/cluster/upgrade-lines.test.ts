@@ -37,7 +37,7 @@ test("upgrade status: lists the nodes' differing versions, and says whether the 
   assert.match(linesOf(patched, FINISHED, FINISHED), /^! Mixed versions: 0\.2\.1 [^\n]*$/u);
 });
 
-test("upgrade status: does not claim that a node can be downgraded if it is unreachable or has begun finalizing the upgrade", () => {
+test("upgrade status: when a node is unreachable or has begun finalizing the upgrade, the node is not reported as downgradable", () => {
   const begun = { ...HELD, format: 8 };
   assert.match(linesOf(HELD, begun, HELD), /^[^\n]*begun, so n2 cannot go back.*finish-upgrade$/u);
   assert.equal(linesOf(FINISHED, begun, HELD), "");

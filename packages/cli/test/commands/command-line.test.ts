@@ -160,7 +160,7 @@ test("QUORATE_ENDPOINTS tolerates a BOM, CRLF line ends and a trailing comma", a
   assert.doesNotMatch(stderr, /is not host:port/u);
 });
 
-test("arguments: badly encoded keys are rejected, and errors escape terminal control characters", async (context) => {
+test("arguments: a badly encoded key is rejected, and control characters are escaped in error messages", async (context) => {
   const args = ["get", "--endpoints", CLOSED_ENDPOINT, "--timeout", "100ms"];
   assert.equal((await runIsolated(context, [...args, "t\udcfcr"])).code, 4);
   const lost = await runIsolated(context, [...args, "t\udc00r"]);
@@ -224,7 +224,7 @@ test("status --wait exits 8 when it times out", async (context) => {
   assert.match(stderr, /the cluster has no leader with a quorum after 200 ms/u);
 });
 
-test("the error for an unknown local cluster does not suggest that same name just because its folder still exists", async (context) => {
+test("when only the folder of a local cluster is left, the 'no local cluster' error does not list that cluster as existing", async (context) => {
   const home = temporaryFolder(context);
   mkdirSync(join(home, "quorate", "gone", "nodes", "n1"), { recursive: true });
   const { stderr } = await runIsolated(context, ["logs", "--name", "gone"], {
@@ -234,7 +234,7 @@ test("the error for an unknown local cluster does not suggest that same name jus
   assert.doesNotMatch(stderr, /there is "gone"/u);
 });
 
-test("without a local cluster, commands on nodes exit 3 and suggest 'quorate up', while 'down' and 'ps' exit 0", async (context) => {
+test("when no local cluster exists, commands that act on nodes exit 3 and suggest 'quorate up', but 'down' and 'ps' exit 0", async (context) => {
   for (const args of [["kill", "n1"], ["start"], ["stop", "all"], ["pause", "n1"], ["logs"]]) {
     const { code, stderr } = await runIsolated(context, args);
     assert.equal(code, 3, args.join(" "));

@@ -80,7 +80,7 @@ test("'key rotate' and 'key retire' are idempotent, and 'key retire' needs a rea
   assert.equal((await json("retire", file)).isChanged, false);
 });
 
-test("key rotate: exactly one of two concurrent runs succeeds, and the file has that run's CA", async (t) => {
+test("key rotate: when run twice concurrently, exactly one command succeeds, and the key file holds the winner's CA", async (t) => {
   const { file, run, json, text } = prepare(t);
   await json("create", file, "--cluster-id", "prod");
   const both = await Promise.all([run("rotate", file), run("rotate", file)]);

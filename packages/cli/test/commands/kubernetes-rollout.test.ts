@@ -53,7 +53,7 @@ function runRollout(status: object, node: object = {}, variables: object = {}): 
   return spawnSync("sh", ["-c", script, "rollout.sh", "0"], { env, encoding: "utf8" }).stdout;
 }
 
-test("rollout.sh: proceeds if version 0.2.0 only warns of a nearly full store, but stops for any other fault", () => {
+test("Kubernetes rollout script: when a version 0.2.0 cluster is degraded, proceeds only if the sole cause is a nearly full store", () => {
   assert.match(runRollout({}), /evicted/u);
   for (const [status, node] of [
     [{ reasons: ["prod-1 is paused", NEARLY_FULL] }, {}],
@@ -67,7 +67,7 @@ test("rollout.sh: proceeds if version 0.2.0 only warns of a nearly full store, b
   }
 });
 
-test("rollout.sh: deletes an unready pod despite the disruption budget only if the quorum survives", () => {
+test("Kubernetes rollout script: bypasses the disruption budget for an unready pod only if a quorum would remain", () => {
   const unready = { READY: "False" };
   assert.match(
     runRollout({ lossesSafe: 0 }, { health: "down", role: null }, unready),
@@ -80,7 +80,7 @@ test("rollout.sh: deletes an unready pod despite the disruption budget only if t
   }
 });
 
-test("rollout.sh: evicts an unready pod only if the quorum survives, even when the disruption budget allows more", () => {
+test("Kubernetes rollout script: does not evict an unready pod that the quorum needs, even if the disruption budget allows it", () => {
   const unready = { READY: "False", HAS_BUDGET: "yes" };
   assert.match(runRollout({ lossesSafe: 1 }, {}, unready), /evicted/u);
   assert.doesNotMatch(runRollout({ lossesSafe: 0 }, {}, unready), /evicted/u);

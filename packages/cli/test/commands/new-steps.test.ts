@@ -70,7 +70,7 @@ test("quorate new --update: new nodes are added before old nodes are removed, ev
   assert.deepEqual(paste(ended, { members: "n2:voter n3:voter" }), ["10.0.0.4 enable quorate"]);
 });
 
-test("quorate new --update: restarts nodes with changed addresses one at a time, or warns of an outage", async (t) => {
+test("quorate new --update: when addresses change, the printed steps restart nodes one at a time or warn of an outage", async (t) => {
   const named = await (await createFolder(t, THREE)).update("n1=a n2=b n3=10.0.0.3:7002");
   const hosts = ["a", "b", "10.0.0.3"];
   assert.deepEqual(paste(named), [
@@ -104,7 +104,7 @@ test("quorate new --update: refuses to rename a node's systemd unit or to reassi
   }
 });
 
-test("quorate new --update: a node keeps its systemd unit when it no longer shares its host", async (t) => {
+test("quorate new --update: when one of two nodes on a host is removed, the other keeps the same systemd unit", async (t) => {
   const folder = await createFolder(t, "a a:7002 b b:7002");
   const unit = folder.read("quorate-n1.service");
   assert.deepEqual(paste(await folder.update("a b"), { members: "n2:voter" }), [

@@ -193,7 +193,7 @@ test("quorate new --update: reports a conflict if a manual edit would override a
   }
 });
 
-test("quorate new --update: warns of an --image or -n that may have no effect", async (t) => {
+test("quorate new --update: warns when the --image or -n flag may have no effect", async (t) => {
   const folder = new Folder(t);
   await folder.succeed("--kubernetes", "--image", "q:a");
   const warnings = async (image: string): Promise<string> =>
@@ -205,7 +205,7 @@ test("quorate new --update: warns of an --image or -n that may have no effect", 
   assert.match(await warnings("q:c"), /overrides --image.*overrides -n/u);
 });
 
-test("quorate new --kubernetes: prints manual actions before the commands, and ends an update with rollout.sh", async (t) => {
+test("quorate new --kubernetes: the printed update steps list manual actions first and rollout.sh last", async (t) => {
   const folder = new Folder(t);
   const { stdout } = await folder.run("--kubernetes");
   assert.match(stdout, /storage class.*load quorate:.*\nNext:\n[^#]*$/su);
@@ -223,7 +223,7 @@ test("quorate new --update: rerunning a failed update gives the same files and s
   assert.deepEqual(folder.files(), whole.files());
 });
 
-test("quorate new: only --update replaces the package tarball, and it keeps the previous tarball", async (t) => {
+test("quorate new: the package tarball is replaced only with --update, and a copy of the old tarball is kept", async (t) => {
   const folder = new Folder(t);
   await folder.succeed("--compose");
   folder.write("image/quorate.tgz", "previous");
@@ -277,7 +277,7 @@ test("quorate new --update: Compose restarts one node at a time, and stops at th
   assert.doesNotMatch(ended.stdout, /exec n1 quorate status/u);
 });
 
-test("quorate new --update: the printed steps remove a dropped node only if it is still a member, and then stop it", async (t) => {
+test("quorate new --update: when a node is dropped, the printed steps remove it from the membership if needed, then stop it", async (t) => {
   const ended = await (await Folder.released(t, "compose")).run("--update", "-n", "3");
   const calls = (members: string, failing?: string): string[] =>
     dockerCalls(ended, members, failing).flatMap((call) => /remove n\d|^up/u.exec(call) ?? []);

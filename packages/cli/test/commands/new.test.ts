@@ -82,7 +82,7 @@ test("quorate new: a second run recreates missing files, and keeps the key and e
   assert.deepEqual([folder.read("cluster.key"), folder.read("quorate.service")], [key, "edited"]);
 });
 
-test("quorate new: refuses a folder with other nodes, another cluster, or a missing or damaged key", async (t) => {
+test("quorate new: refuses an existing folder if the node list or cluster differs, or if the key is missing or damaged", async (t) => {
   const folder = new Folder(t);
   await folder.write(...THREE);
   const before = [folder.read("cluster.key"), folder.read("quorate.json")];
@@ -192,7 +192,7 @@ test("quorate new: invalid arguments are refused before anything is written", as
   assert.ok(!existsSync(folder.path));
 });
 
-test("quorate new: generated node names avoid explicit names, and 2 or 4 nodes cause a warning", () => {
+test("quorate new: generated node names do not collide with names that the user chose", () => {
   const nodes = parseHosts(["a,n1=b", "c", "d"]);
   assert.deepEqual(
     nodes.map(({ name }) => name),

@@ -100,7 +100,7 @@ describe("the dashboard shows events in causal order", () => {
     }
   });
 
-  it("a node's crash is listed before its peers' disconnect events, even if the dashboard learns of it later", () => {
+  it("dashboard: when a crash is reported late, it is still listed before the disconnect events that it caused", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.events("n1", [eventOf(1, "lost n3", { kind: "peerRefused", details: { peer: "n3" } })]);
     cluster.refuse("n3");
@@ -122,7 +122,7 @@ describe("the dashboard shows events in causal order", () => {
     assert.deepEqual(cluster.feed().slice(-2), ["cluster is no longer partitioned", "n2 found n1"]);
   });
 
-  it("dashboard: a much earlier disconnect event stays listed before a node's crash", () => {
+  it("dashboard: when a disconnect happened long before a node's crash, the two events are not reordered", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.events("n1", [eventOf(1, "lost n3", { kind: "peerRefused", details: { peer: "n3" } })]);
     cluster.pass(5_000);
@@ -130,7 +130,7 @@ describe("the dashboard shows events in causal order", () => {
     assert.deepEqual(cluster.feed(), ["n1 lost n3", "n3 is down (connection refused)"]);
   });
 
-  it("dashboard: if a pre-vote was requested twice, its rejection is listed after the second request", () => {
+  it("dashboard: when a node requests pre-votes twice, a recent rejection is listed after the second request, not the first", () => {
     const cluster = new SyntheticCluster(THREE);
     const request = { kind: "roleChanged", details: { to: "preCandidate", term: 8 } } as const;
     const details = { candidateId: "n3", term: 8, preVote: true };
@@ -142,7 +142,7 @@ describe("the dashboard shows events in causal order", () => {
     assert.deepEqual(cluster.feed(), ["n3 asked", "n3 asked again", "n1 refused"]);
   });
 
-  it("dashboard: a new leader's commits are not merged into an event line that precedes its election", () => {
+  it("dashboard: commits made after an election are not merged into an event line from before the election", () => {
     const cluster = new SyntheticCluster(THREE);
     const commit = (sequence: number, lastIndex: number): NodeEvent =>
       eventOf(sequence, "", { kind: "committed", details: { firstIndex: lastIndex, lastIndex } });
@@ -164,7 +164,7 @@ describe("the dashboard shows events in causal order", () => {
     assert.deepEqual(cluster.feed(), ["n1 lost n2", "n1 found n2", "n1 lost n2"]);
   });
 
-  it("dash --plain: briefly delays an event until the event that caused it arrives, then prints a summary", () => {
+  it("dash --plain: when an event's cause has not been reported yet, the event is printed only after a short delay", () => {
     const cluster = new SyntheticCluster(THREE);
     const printed: string[] = [];
     const plain = new PlainLog({ ascii: false, hint: String, write: (line) => printed.push(line) });

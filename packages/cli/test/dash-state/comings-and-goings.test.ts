@@ -24,7 +24,7 @@ function stopped(): SyntheticCluster {
   return cluster;
 }
 
-test("dashboard: a removed node disappears once it has no process and does not reply", () => {
+test("dashboard: a removed node is hidden once it is neither running nor replying", () => {
   const cluster = new SyntheticCluster([...THREE, "n4"]);
   const view = () => cluster.view();
   const shown = (): string[] => view().rows.map(({ id }) => id);
@@ -125,7 +125,7 @@ test("dashboard: after a full restart, the regained quorum is listed before the 
   ]);
 });
 
-test("dashboard: a role change that happened before the dashboard opened is shown at the time that the node recorded", () => {
+test("dashboard: a role change from before the dashboard opened keeps the node's original timestamp", () => {
   const cluster = new SyntheticCluster(THREE);
   const wallMs = cluster.atMs - 43_000;
   cluster.report(["n1"]);

@@ -83,7 +83,7 @@ describe("dashboard view: node rows", () => {
     assert.deepEqual(ids, ["n1", "n9", "n10"]);
   });
 
-  it("a follower's lag uses the higher of its reported last index and the leader's matchIndex", () => {
+  it("dashboard: a follower's lag is computed from the follower's last index or the leader's matchIndex, whichever is higher", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     change(cluster, "n2", { lastLogIndex: 1100 });
     assert.equal(rowOf(cluster, "n1").lag, 53);
@@ -93,7 +93,7 @@ describe("dashboard view: node rows", () => {
     assert.equal(rowOf(cluster, "n2").lag, 0);
   });
 
-  it("a node is shown as paused or down as soon as its local process is seen paused or stopped", () => {
+  it("dashboard: when a local node's process is paused or stopped, the node is shown as paused or down at once", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     const local = (state: "paused" | "stopped") =>
       cluster.input({

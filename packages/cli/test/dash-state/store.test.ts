@@ -34,7 +34,7 @@ describe("dashboard state: events from before the dashboard connected", () => {
     assert.equal(cluster.state.feed[0]?.atMs, NOON - 8_000);
   });
 
-  it("dashboard: when loading past events, skips commits and events older than 12 hours, and merges duplicates", () => {
+  it("dashboard: when past events are loaded, anything older than 12 hours is skipped, and so is every commit event", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     const details = { firstIndex: 1, lastIndex: 9 };
     cluster.events(
@@ -51,7 +51,7 @@ describe("dashboard state: events from before the dashboard connected", () => {
     assert.equal(cluster.state.feed[0]?.times, 2);
   });
 
-  it("a past event from a node whose clock is ahead is not dated in the future", () => {
+  it("dashboard: when a node's clock is ahead, the node's past events are not shown with future timestamps", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.events("n1", [eventOf(1, "started", { wallMs: NOON + 60_000 })], true);
     assert.equal(cluster.state.feed[0]?.atMs, NOON);
@@ -133,7 +133,7 @@ describe("dashboard state: the status and connection of a node", () => {
     assert.equal(said, "n3 is unreachable (no answer in time); n1 last heard from it 4.1 s ago");
   });
 
-  it("a new bootId is reported as a restart, with the number of entries that the node is behind", () => {
+  it("dashboard: when a node's boot ID changes, a restart is reported along with the node's lag in entries", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.refuse("n3");
     cluster.pass(12_000);
@@ -179,7 +179,7 @@ describe("dashboard state: the event feed", () => {
     assert.equal(cluster.feed().at(-1), "cluster committed entry 1045");
   });
 
-  it("commits that a slower node reports again are not counted twice in the event feed", () => {
+  it("dashboard: when a slower node reports commits that are already shown, they are not counted twice", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     const commit = (id: string, firstIndex: number, lastIndex: number) => {
       const details = { firstIndex, lastIndex };
@@ -225,7 +225,7 @@ describe("dashboard state: the event feed", () => {
 });
 
 describe("dashboard state: quorum, leader and rates", () => {
-  it("the dashboard reports a lost and a regained quorum, but not while it is still connecting", () => {
+  it("dashboard: losing or regaining the quorum is reported, except while the dashboard is still connecting", () => {
     const cluster = new SyntheticCluster(THREE);
     for (const id of THREE) {
       cluster.report([id]);
@@ -342,7 +342,7 @@ describe("dashboard state: properties of random input sequences", () => {
     | { readonly kind: "gap"; readonly lost: number }
     | { readonly kind: "wait"; readonly ms: number };
 
-  it("dashboard: after missed updates, a full status message gives the same node state regardless of earlier messages", () => {
+  it("dashboard: after missed updates, one full status message is enough to bring a node's displayed state up to date", () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 30 }), (trace) => {
         const cluster = replay(trace);

@@ -58,7 +58,7 @@ describe("keymap", () => {
 });
 
 describe("dashboard actions triggered by key presses", () => {
-  it("dashboard: the preview of losing a node reports the remaining nodes and how many more failures they tolerate", () => {
+  it("dashboard: before an action takes a node down, a preview shows the remaining nodes and their failure tolerance", () => {
     const effects = (ids: readonly string[], stopped: readonly string[]) => {
       const view = viewOf(ids, stopped);
       const row = view.rows[0];
@@ -80,7 +80,7 @@ describe("dashboard actions triggered by key presses", () => {
     assert.equal(plan(0).kind, "ask");
   });
 
-  it("dashboard: explains why it will not kill a node if the node is stopped or remote, or the dashboard is frozen or read-only", () => {
+  it("dashboard: a kill is refused with a reason when the node is stopped or remote, or when the dashboard is frozen or read-only", () => {
     const view = viewOf(["n1", "n2", "n3"], ["n3"]);
     const [running = null, , stopped = null] = view.rows;
     const why = (changes: Partial<typeof UNRESTRICTED>) =>

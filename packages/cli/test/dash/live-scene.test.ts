@@ -102,7 +102,7 @@ describe("the dashboard's live cluster diagram", () => {
     assert.deepEqual(nodes[0]?.votes, { from: ["n1"], needed: 3, granted: 2 });
   });
 
-  it("the diagram shows a quorum in a joint configuration only with both majorities (§6)", () => {
+  it("dashboard diagram: during joint consensus, a quorum is shown only if both the old and new voters have a majority (§6)", () => {
     const cluster = SyntheticCluster.healthy(FIVE);
     const roles: readonly Partial<MemberStatus>[] = [
       { role: "leaving" },

@@ -132,7 +132,7 @@ test("live view: shows a write being replicated, committed and applied, step by 
   ]);
 });
 
-test("dashboard: on an 80x24 terminal, switches from the node diagram to the Raft logs during a write, then switches back only once", async () => {
+test("dashboard: on an 80x24 terminal, a write switches the view from the diagram to the Raft logs and back, only once", async () => {
   const watched = new LiveViewFixture(1);
   let pictures = "";
   for (let frame = 0; frame < 28; frame++) {
@@ -196,7 +196,7 @@ test("live view: a deposed leader's write is never shown as committed", async ()
   assert.doesNotMatch(JSON.stringify(nodes), /x=1/u);
 });
 
-test("live view: shows two leaders in a partition, and the old leader's write and read as blocked", async () => {
+test("live view: when a partition leaves two leaders, both are shown, and the old leader's write and read appear blocked", async () => {
   const watched = await LiveViewFixture.led();
   const { real } = watched;
   real.cluster.isolate("n1");

@@ -64,7 +64,7 @@ test("dashboard: a command shows its effect before it runs, and is refused when 
   }
 });
 
-test("dashboard: an action's preview counts only usable voters, and removing a member is refused without a quorum", () => {
+test("dashboard: when an action is checked against the quorum, only usable voters are counted", () => {
   const { press, cluster, screen, commands } = driven();
   cluster.report(["n4", "n5"], { storageState: "full" });
   press("d");

@@ -19,7 +19,7 @@ function leaderLines(follower: Partial<NodeStatus>): string[] {
   ].map((lines) => lines.find((line) => /^\W+n2 /u.test(line)) ?? "");
 }
 
-test("dashboard: the leader's log includes current-term entries that so far only a follower has reported", () => {
+test("dashboard: when a follower reports current-term entries before the leader does, they are shown in the leader's log too", () => {
   const lines = leaderLines({ commitIndex: 1048, logTail: [{ term: 7, count: 19 }] });
   for (const line of lines) assert.match(line, /│7┃7│7│ /u);
 });
@@ -33,7 +33,7 @@ test("dashboard: the leader's log does not include a follower's extra entries fr
   for (const line of lines) assert.match(line, /┃7 │7 │ {9}/u);
 });
 
-test("dashboard: a follower's more recent status updates the indexes shown for the leader, but only if both are in the same term", () => {
+test("dashboard: when a follower in the leader's term reports higher log indexes, the leader's displayed indexes are raised to match", () => {
   const figuresWith = (follower: Partial<NodeStatus>, leader: Partial<NodeStatus> = {}) => {
     const cluster = new SyntheticCluster(["n1", "n2", "n3"]);
     cluster.report(cluster.ids, leader);

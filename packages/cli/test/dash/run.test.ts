@@ -209,7 +209,7 @@ describe("dash: on a terminal", () => {
     await terminal.shows(/△ n1 {2}dropped 3 events before the dashboard could read them/u);
   });
 
-  it("a stopped node is shown as down, and its event stream resumes from the last event when it returns", async (t) => {
+  it("dashboard: when a stopped node comes back, the node's event stream resumes after the last event received", async (t) => {
     const { terminal, nodes } = await start(t);
     await terminal.shows(/3\/3 up/u);
     const node = nodes[2];

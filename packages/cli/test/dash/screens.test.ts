@@ -153,7 +153,7 @@ describe("dashboard screens: a cluster under load", () => {
     assert.match(draw(press("4"), SIZES[0]).join("\n"), /n1 +- .*\n.*n2 +\d/u);
   });
 
-  it("the latency graph is empty for an idle cluster, although the leader still reports its last value", () => {
+  it("dashboard: when the cluster is idle, the latency graph is empty, even though the leader still reports an old latency", () => {
     const { cluster, press } = SITUATIONS.healthy();
     assert.doesNotMatch(draw(press("4"), SIZES[1]).join("\n"), /no commits/u);
     cluster.pass(31_000);

@@ -58,7 +58,7 @@ test("dashboard: the selection stays on its node when a new node is inserted abo
   assert.deepEqual([press().view.rows[0]?.id, press().selected?.id], ["n0", "n1"]);
 });
 
-test("dashboard: removing a node clears its selection and pending prompt, and drops its address", () => {
+test("dashboard: when a node is removed, the node's address, selection and pending prompt are discarded", () => {
   const { cluster, press } = driven();
   const rest = cluster.ids.slice(1);
   assert.equal(press("enter", "d").ui.mode, "confirm");

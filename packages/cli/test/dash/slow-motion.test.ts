@@ -39,7 +39,7 @@ function withEpisodes(
   return { ...all, after, stepAfter, at };
 }
 
-test("dashboard: offers to replay each new election until the user views it, but not the election of the initial leader", async () => {
+test("dashboard: when a new leader is elected, a replay of the election is offered until the user views it", async () => {
   assert.doesNotMatch(driven().screen(), /won term/u);
   const { after } = withEpisodes();
   assert.match(await after(), /n4 won term 8: e replays the election/u);
@@ -62,7 +62,7 @@ test("slow motion plays, pauses, steps, changes speed, ends and restarts", async
   assert.match(await after("W"), /client[^]*Step 1 of 4/u);
 });
 
-test("a rewound dashboard replays the last election before the selected time, or says that there is none", async () => {
+test("dashboard: after rewinding to an earlier time, the replay shows the last election before that time, if any", async () => {
   const { after } = withEpisodes(undefined, { readOnly: true });
   assert.match(await after("home", "e"), /No election yet/u);
   assert.match(await after("6"), /Sequence[^]*No election yet/u);
@@ -83,7 +83,7 @@ test("a replay that loads late does not interrupt an open prompt or switch the p
   );
 });
 
-test("election replay: a node's state changes only when a message arrives, and is shown as unknown if the node has no trace", () => {
+test("election replay: a node's displayed role changes when a message arrives, not while the message is in flight", () => {
   const nodeAt = (progress: number, id: string) =>
     episodeScene(ELECTION, 6, progress).nodes.find((node) => node.id === id);
   assert.deepEqual([nodeAt(0.5, "n4")?.role, nodeAt(1, "n4")?.role], ["candidate", "leader"]);

@@ -45,7 +45,7 @@ test("Raft demo: without the current-term commit rule, Figure 8 shows an old-ter
   );
 });
 
-test("Raft demo: without the current-term commit rule, Figure 8's captions say that entries commit by counting replicas", () => {
+test("Raft demo: when the current-term commit rule is off, the Figure 8 captions say that counting replicas commits an entry", () => {
   const moments = figure8.steps.map(({ momentAt }) => momentAt(1));
   const sentences = moments.map(({ sentence }) => sentence).join();
   assert.doesNotMatch(sentences, /may not commit|must first/u);
@@ -95,7 +95,7 @@ test("Raft demo: vote requests are shown in one step, and the replies in the nex
   assert.match(labels.join("\n"), /^(?:RequestVote,?){3}\n(?:vote granted,?){3}$/u);
 });
 
-test("Raft demo: each scenario's explanation of its Raft rule is split into captions of at most three lines", () => {
+test("Raft demo: the explanation of each Raft rule is split into captions of at most three lines", () => {
   const film = new FilmEditor("rules", "The rule");
   for (const { rule } of STORIES) film.caption(rule);
   const texts = film.steps.flatMap(({ caption }) => caption.texts);
@@ -174,7 +174,7 @@ test("the lab player and the course menu fit terminals from 1x1 to 200x60 in ASC
   }
 });
 
-test("Raft demo menu: every scenario can be selected, and the question that introduces it is shown in full", async () => {
+test("Raft demo menu: selecting any scenario shows that scenario's introductory question in full", async () => {
   const chosen = new Set();
   for (const at of STORIES.keys()) {
     const menu = new CourseMenu(COURSE, 0);

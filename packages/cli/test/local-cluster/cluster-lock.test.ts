@@ -32,7 +32,7 @@ test("cluster lock: a command that times out waiting for the lock fails with a '
   held.release();
 });
 
-test("cluster lock: a dead holder's lock is taken over, even if its pid was reused", async (context) => {
+test("cluster lock: when the holder has died, the lock is taken over, even if the holder's pid was reused", async (context) => {
   const stateRoot = temporaryFolder(context);
   mkdirSync(join(stateRoot, ".locks"));
   const dead = { pid: process.pid, startTime: "an earlier process" };

@@ -98,7 +98,7 @@ for (const [writer, asWritten] of WRITERS) {
   });
 }
 
-test("a renamed cluster folder is still recognized as the original when a copy of it also exists", (context) => {
+test("when a cluster folder has been both copied and renamed, the renamed folder is recognized as the original", (context) => {
   const stateRoot = stateRootIn(context);
   const { directory } = storeCluster(stateRoot, "demo");
   cpSync(directory, join(stateRoot, "a-copy"), { recursive: true });
@@ -135,7 +135,7 @@ test("a symlink to a cluster folder opens that cluster under its real name", (co
   assert.deepEqual(readdirSync(stateRoot), ["alias"]);
 });
 
-test("a data directory outside the CLI's state folder is found whether it stayed in place or was moved together with that folder", (context) => {
+test("when the CLI's state folder is moved, an external data directory is still found, whether or not it moved too", (context) => {
   const home = temporaryFolder(context);
   const stateRoot = join(home, "state", "quorate");
   storeCluster(stateRoot, "demo", { directory: join(home, "data") });

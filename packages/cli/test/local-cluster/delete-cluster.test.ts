@@ -108,7 +108,7 @@ test("deleting a cluster: nodes with damaged databases are deleted if they are i
   assert.deepEqual(readdirSync(stateRoot), []);
 });
 
-test("deleting a cluster: data outside its folder is kept if nothing identifies the owner", (context) => {
+test("deleting a cluster: an external data directory is kept if nothing shows which cluster owns the data", (context) => {
   const stateRoot = temporaryFolder(context);
   const directory = temporaryFolder(context);
   storeCluster(stateRoot, "demo", { directory });
@@ -142,7 +142,7 @@ for (const moved of ["nodes", "nodes/n1", "nodes/n1/data"]) {
   });
 }
 
-test("deleting a cluster: is refused through a second symlink to the cluster's folder", (context) => {
+test("deleting a cluster: when the given name is only a symlink to another cluster's folder, the deletion is refused", (context) => {
   const stateRoot = temporaryFolder(context);
   const { directory } = storeCluster(stateRoot, "demo");
   const disk = join(temporaryFolder(context), "disk");

@@ -138,7 +138,7 @@ test("cluster.json in format version 1 can still be read", async (context) => {
   assert.deepEqual(readClusterFile(cluster.stateRoot, "demo"), cluster.file);
 });
 
-test("an open dashboard follows the nodes that another command adds and removes", async (context) => {
+test("dashboard: when another command adds or removes nodes, the open dashboard's node list is updated", async (context) => {
   const cluster = await clusterOf(context);
   const actions = createLocalActions(new LocalCluster(cluster.stateRoot, cluster.file), String);
   const { port } = cluster.node("n3");

@@ -27,7 +27,7 @@ function readNewLines(follower: LogFollower): string[] {
   return lines;
 }
 
-test("node log: the tail contains only complete lines, and following resumes where the tail ended", (context) => {
+test("node log: tailing returns only complete lines, and follow mode continues from the last of them", (context) => {
   const path = join(temporaryFolder(context), "node.log");
   writeFileSync(path, "one\ntwo\nthree\nhalf");
   const follower = new LogFollower(path);

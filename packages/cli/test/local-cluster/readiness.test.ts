@@ -31,7 +31,7 @@ async function waitFor(
   );
 }
 
-test("readiness: a stalled start is reported with its progress, and the node is left running", async (context) => {
+test("node startup: when a node stalls, the CLI reports how far the node got and leaves it running", async (context) => {
   const error = await waitFor(context, { stallMs: 100 });
   assert.ok(error instanceof UnfinishedStart);
   assert.equal(error.message, "n1 stalled while starting: it is at 43 %");
@@ -39,7 +39,7 @@ test("readiness: a stalled start is reported with its progress, and the node is 
   assert.match(error.why.join("\n"), /it was left running/u);
 });
 
-test("readiness: a start that stalls because the process is paused suggests quorate resume", async (context) => {
+test("node startup: when a node stalls because its process is paused, the CLI suggests 'quorate resume'", async (context) => {
   const error = await waitFor(context, { stallMs: 100 }, "paused");
   assert.ok(error instanceof UnfinishedStart);
   assert.match(error.why.join("\n"), /its process is paused/u);

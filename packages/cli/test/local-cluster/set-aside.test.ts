@@ -48,7 +48,7 @@ function asideCluster(t: TestContext, isOutside: boolean, prepare?: (directory: 
 for (const isOutside of [false, true]) {
   const where = isOutside ? "with --dir" : "in the default folder";
 
-  test(`local restore ${where}: the old cluster is put back after a crash while moving its files aside`, async (t) => {
+  test(`local restore ${where}: after a crash while the old cluster's files are being moved aside, the files are put back`, async (t) => {
     for (const unmoved of [[], ["cluster.key"], ["nodes"], ["nodes", "cluster.key"]]) {
       const { root, directory, before, settle } = asideCluster(t, isOutside);
       for (const name of unmoved) {
@@ -80,7 +80,7 @@ for (const isOutside of [false, true]) {
     }
   });
 
-  test(`local restore ${where}: old data behind a relative symlink is deleted too`, async (t) => {
+  test(`local restore ${where}: when the restore finishes, the old data is deleted, even behind a relative symlink`, async (t) => {
     for (const name of ["nodes", "nodes/n1", "nodes/n1/data"]) {
       const { root, directory, storeNew, settle } = asideCluster(t, isOutside, (folder) => {
         const [link, target] = [join(folder, name), join(folder, "..", "elsewhere")];

@@ -117,7 +117,7 @@ test("election replay: gives a reason for every role change and refused vote und
   assert.ok(refusals > 0);
 });
 
-test("election replay: a refusal found only in the receiver's trace is shown without a reason", () => {
+test("election replay: when a node that refused a vote has no trace, the refusal is shown without a reason", () => {
   const real = new TracedCluster({ seed: 1, size: 3 });
   const leader = real.settle();
   const [behind = "", ahead = ""] = real.running.filter((id) => id !== leader);
@@ -164,7 +164,7 @@ test("election replay: if re-executing a trace gives different outputs, the reco
   assert.doesNotMatch(transcript(disputed), /refuses .* because|timer|no longer waiting/u);
 });
 
-test("election replay: an election win computed by re-executing a trace is discarded if the recorded outputs contradict it", () => {
+test("election replay: when re-executing a trace yields a win that the recorded outputs contradict, the win is not shown", () => {
   const real = new TracedCluster({ seed: 1, size: 3 });
   const leader = real.settle();
   real.drops = ({ type }) => type === "RequestVoteReply";

@@ -110,7 +110,7 @@ test("the dashboard fetches traces when an election happens, and not while the l
   assert.match((await watched.find("election")).title, new RegExp(`^${real.leader} wins`, "u"));
 });
 
-test("election replay: a dead leader is drawn with its last status, and marked as killed once that is known", async () => {
+test("election replay: a dead leader is shown as 'down' at first, and as 'killed' once the dashboard learns of the kill", async () => {
   const real = new TracedCluster({ seed: 1, size: 5 });
   const leader = real.settle();
   const watched = new EpisodesFixture(real);
@@ -142,7 +142,7 @@ test("election replay: a dead leader is drawn with its last status, and marked a
   assert.deepEqual(await drawn(later), ["follower", currentTerm, lastLogIndex]);
 });
 
-test("busy nodes keep the traces of their last election and last write for a dashboard that opens later", async () => {
+test("when the dashboard opens later, busy nodes still have the traces of their last election and last write", async () => {
   const real = new TracedCluster({ seed: 2, size: 3, segmentCells: 3000 });
   real.kill(real.settle());
   const leader = real.settle();
@@ -185,7 +185,7 @@ test("election replay: shows the unfinished election when there is no quorum", a
   assert.equal(gaps.length, 2);
 });
 
-test("a trace is reported as missing if its node refuses the request or another node answers instead", async () => {
+test("dashboard: when a node refuses a trace request or the wrong node answers, the trace is reported as missing", async () => {
   const real = new TracedCluster({ seed: 4, size: 3 });
   const leader = real.settle();
   const [refusing = "", balanced = ""] = real.running.filter((id) => id !== leader);
@@ -244,7 +244,7 @@ test("the dashboard discards captured elections when the cluster is rebuilt", as
   assert.equal((await watched.find("election")).title, `${leader} wins term 1`);
 });
 
-test("election replay: an election after a long outage is dated by the time of the win", async () => {
+test("election replay: when an election follows a long outage, the timestamp shows when the election was won", async () => {
   const real = new TracedCluster({ seed: 8, size: 3 });
   real.settle();
   const watched = new EpisodesFixture(real);
@@ -257,7 +257,7 @@ test("election replay: an election after a long outage is dated by the time of t
   assert.ok(wonAtMs > restartMs && wonAtMs < real.nowMs);
 });
 
-test("the dashboard refetches an election's traces if the new leader's first commit came later", async () => {
+test("dashboard: when election traces were fetched before the new leader's first commit, they are fetched again", async () => {
   const real = new TracedCluster({ seed: 9, size: 3 });
   const first = real.settle();
   const watched = new EpisodesFixture(real);
@@ -283,7 +283,7 @@ test("a trace request does not time out when a busy node takes four seconds to r
   assert.deepEqual((await watched.find("election")).gaps, []);
 });
 
-test("election replay: an election timer that expires early after the leader exits is described as shortened", async () => {
+test("election replay: when the leader's exit makes an election timer expire early, the caption says 'shortened timer'", async () => {
   const real = new TracedCluster({ seed: 3, size: 3 });
   const leader = real.settle();
   const watched = new EpisodesFixture(real);
@@ -295,7 +295,7 @@ test("election replay: an election timer that expires early after the leader exi
   assert.doesNotMatch(text, /its timer expires/u);
 });
 
-test("election replay: a lost message is attributed to a cut link only if nodes reported the cut at the time", async () => {
+test("election replay: a lost message is blamed on a cut link only if the link was reported as cut when the message was lost", async () => {
   const real = new TracedCluster({ seed: 3, size: 3 });
   const leader = real.settle();
   const watched = new EpisodesFixture(real);

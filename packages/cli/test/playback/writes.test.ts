@@ -114,7 +114,7 @@ test("write replay: picks the last client write, ignoring later internal entries
   }
 });
 
-test("write replay: does not pick an entry that is newer than the leader's trace", () => {
+test("write replay: when the leader's trace ends before the latest write, the previous write is replayed", () => {
   const real = new TracedCluster({ seed: 1, size: 3 });
   const leader = real.settle();
   real.write(leader);

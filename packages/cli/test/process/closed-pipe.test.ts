@@ -29,7 +29,7 @@ const ACTIONS: Readonly<Record<string, ClosedPipeAction>> = {
   "get a": "exit",
 };
 
-test("a closed pipe fails a command that writes its file to standard output", async () => {
+test("when a command writes a file to standard output and the pipe is closed, the command fails", async () => {
   const around = { environment: {}, commandPrefix: "quorate", script: "" };
   for (const [words, action] of Object.entries(ACTIONS)) {
     assert.equal((await runHere(printAction, words.split(" "), around)).stdout, action, words);

@@ -56,7 +56,7 @@ test("restore progress: shows the progress of the slowest node", () => {
   }
 });
 
-test("quorum recovery report: says how old the user accounts are, and does not advise replacing a node whose name is still in use", () => {
+test("quorum recovery report: warns that the recovered user accounts may be outdated, so revocations must be repeated", () => {
   const copy = simBackup({}, { users: 1, accessKnownUntilMs: 1e12 });
   const result = {
     plan: { id: "p", survivors: [{}], lost: ["n1.0a1b2c"] },

@@ -43,7 +43,7 @@ test("command hints start with quorate only if PATH resolves to this program", (
   );
 });
 
-test("command hints start with npx quorate when run through npx or inside a project that installs it", (context) => {
+test("suggested commands start with 'npx quorate' when the CLI runs through npx or in a project that has Quorate installed", (context) => {
   const { script, local, within, elsewhere } = installed(temporaryFolder(context));
   const typed = { environment: { npm_command: "exec", PATH: local }, script };
   assert.equal(detectCommandPrefix({ ...typed, workingDirectory: elsewhere }), "npx quorate");

@@ -18,7 +18,7 @@ test("hints: a suggested command uses the prefix with which the CLI was invoked,
   );
 });
 
-test("suggested commands include --name for the selected cluster, unless they do not need it or already have it", () => {
+test("hints: --name is added to a suggested command only if the command needs the flag and lacks it", () => {
   const named = hints();
   named.setCluster("ux");
   assert.equal(named.rewrite("Back again: quorate up"), "Back again: npx quorate --name ux up");

@@ -12,7 +12,7 @@ import { LocalQuorate } from "./local-quorate.ts";
 
 const LONG_TIMEOUT = ["--timeout", "60s"];
 
-test("quorate archive runs with the backup role, serves metrics, and cannot read entries without a quorum", async (t) => {
+test("quorate archive: on a secure cluster, a user with the 'backup' role can archive the log while a quorum is up", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 2);
   const inHome = (name: string): string => join(quorate.stateHome, name);
   await quorate.up("-n", "2", "--secure");

@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import { LocalQuorate } from "./local-quorate.ts";
 
-test("bench failover: partitions the leader or kills a follower, then leaves a healthy cluster and no keys", async (context) => {
+test("'bench failover': after partitioning the leader or killing a follower, the cluster is healthy and no benchmark keys remain", async (context) => {
   const quorate = await LocalQuorate.prepare(context);
   await quorate.up();
   const failOver = async (flag: string) => {

@@ -199,7 +199,7 @@ test("the txn, lease, watch, lock and elect commands work against a real node", 
   );
 
   await context.test(
-    "'elect --listen' prints the elected leader, and interrupting that leader deletes its election key",
+    "quorate elect: --listen prints the winner, and the winner's election key is deleted when the winner is interrupted",
     async () => {
       const leader = quorate.spawn(["elect", "boss", "me"]);
       const lines = linesOf(leader);

@@ -138,7 +138,7 @@ test("dash: end-to-end tests against a real three-node cluster", async (context)
   );
 
   await context.test(
-    "dash: the key bindings for kill, start, pause and write act on real nodes, which outlive the dashboard",
+    "dashboard: the kill, start, pause and write shortcuts act on real nodes",
     { skip },
     async (inner) => {
       const terminal = await startDash(inner, quorate);

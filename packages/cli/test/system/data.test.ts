@@ -6,7 +6,7 @@ import { test } from "node:test";
 
 import { LocalQuorate } from "./local-quorate.ts";
 
-test("quorate data: refuses a running node's directory, inspects a stopped node's, and exits 8 on damage", async (context) => {
+test("quorate data: inspects a data directory only while the node is stopped, and exits 8 if the data is damaged", async (context) => {
   const quorate = await LocalQuorate.prepare(context, 1);
   await quorate.up("-n", "1", "--secure");
   await quorate.succeed("put", "a", "1");

@@ -11,7 +11,7 @@ import { HAS_TMUX, Tmux } from "./tmux.ts";
 const skip = HAS_TMUX ? false : "tmux is not installed: no terminal to draw on";
 
 test(
-  "dash: the demo load survives a failover, and its keys are deleted when it stops or the dashboard quits",
+  "dashboard: the demo workload survives a failover, and stopping the workload or quitting deletes the workload's keys",
   { skip },
   async (context) => {
     const quorate = await LocalQuorate.prepare(context);

@@ -54,7 +54,7 @@ test("a local cluster serves the etcd API", async (t) => {
   );
 
   await t.test(
-    "quorate up: --max-txn-ops applies to the nodes, and can be changed only while they are down",
+    "quorate up: the nodes enforce --max-txn-ops, which can be changed only while the cluster is down",
     async () => {
       assert.equal((await target.call("Txn", { success })).responses.length, 200);
       const { stderr } = await quorate.fail(9, "up", "--max-txn-ops", "300");

@@ -119,7 +119,7 @@ test("'quorate why' and 'quorate doctor' diagnose faults injected into a five-no
   });
 
   await t.test(
-    "'quorate why no-leader': names the three of five nodes that are down as the cause",
+    "'quorate why no-leader': when three of five nodes are down, those nodes are named as the cause",
     async () => {
       await quorate.succeed("kill", "n3");
       await says(

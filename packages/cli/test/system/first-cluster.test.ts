@@ -171,7 +171,7 @@ test("a local cluster loses no acknowledged write through leader kills and resta
   );
 
   await context.test(
-    "'move-leader' transfers leadership to the given node, and the 'restart' and 'stop' commands preserve the data",
+    "the 'move-leader', 'restart' and 'stop' commands work without losing data",
     async () => {
       const before = await quorate.status();
       const follower = before.members.find(({ id }) => id !== before.leader)?.id ?? "";

@@ -29,7 +29,7 @@ test("commands on a copy of a running cluster's folder do not affect the origina
   assert.deepEqual(quorate.livingProcesses(), [original]);
 });
 
-test("a cluster whose folder is renamed while it runs can be listed, stopped and restarted", async (context) => {
+test("when a running cluster's folder is renamed, the cluster can still be listed, stopped and restarted", async (context) => {
   const quorate = await LocalQuorate.prepare(context, 1);
   await quorate.up("-n", "1");
   await quorate.succeed("put", "a", "1");
@@ -44,7 +44,7 @@ test("a cluster whose folder is renamed while it runs can be listed, stopped and
 const RELEASED = releasedPrograms();
 
 test(
-  "a cluster from the first release runs under the current CLI, after which the old CLI refuses it",
+  "the current release can start a cluster created by the first release, which then refuses the upgraded data",
   { skip: typeof RELEASED === "string" ? RELEASED : false },
   async (context) => {
     assert.ok(typeof RELEASED !== "string");

@@ -30,7 +30,7 @@ function writeArchive(root: string, identity?: Identity): string[] {
   return archive.names(/seg$/u).map((name) => join(root, name));
 }
 
-test("--from ARCHIVE: reports a damaged segment, and the suggested --to-rev restores the last intact state", async (t) => {
+test("restore from an archive: when a segment is damaged, the error suggests a --to-rev that restores the last intact state", async (t) => {
   const quorate = await LocalQuorate.prepare(t);
   const root = join(quorate.stateHome, "archive");
   const [, , , last = ""] = writeArchive(root);

@@ -151,7 +151,7 @@ test("the history, del and revert commands work against a real node", async (con
   );
 
   await context.test(
-    "quorate revert: reports keys that have leases, and explains how to restore a skipped key by hand",
+    "quorate revert: when keys have leases, the output lists them and explains how to restore a skipped key by hand",
     async () => {
       const lease = await client.grantLease(600_000);
       await client.put("ttl/gone", "", { lease });
@@ -207,7 +207,7 @@ test("the history, del and revert commands work against a real node", async (con
   );
 
   await context.test(
-    "quorate revert: prints no undo command if its own writes caused the preceding revision to be compacted",
+    "quorate revert: when the revert triggers compaction of the pre-revert revision, no undo command is printed",
     async () => {
       const isTold = async (): Promise<true | null> => {
         await client.deleteRange({ prefix: "" });

@@ -78,7 +78,7 @@ test("import: reads .env and JSON input from files and pipes", async (context) =
   );
 
   await context.test(
-    "export expands a ~ that the shell left unexpanded to the home directory",
+    "export: a literal ~ in the output path is expanded to the home directory",
     async () => {
       const child = quorate.spawn(["export", "~/keys"], { HOME: quorate.stateHome });
       assert.deepEqual(await once(child, "exit"), [0, null]);

@@ -109,7 +109,7 @@ process.stdout.write(JSON.stringify({ pid: process.pid, word: words.at(-2) }) + 
   assert.deepEqual([code, JSON.parse(told)], [2, { pid: child.pid, word }]);
 });
 
-test("installed package: the daemon runs with the same Node.js flags as under 'quorate up', and the CLI runs with none", () => {
+test("installed package: the daemon gets the same Node.js flags as with 'quorate up', while the CLI gets no flags", () => {
   const hook = writeProgram("tell-flags.mjs", "console.log(...process.execArgv); process.exit();");
   const env = { PATH: SYSTEM_PATH, NODE_OPTIONS: `--import ${hook}`, node_flags: "--nonsense" };
   const flagsOf = (program: string): string => execFileSync(program, { env, encoding: "utf8" });
@@ -210,7 +210,7 @@ test("installed package: features that need Node.js 24 fail with a clear error o
   }
 });
 
-test("installed package: an application's command and query types are inferred with tsc --init settings", () => {
+test("installed package: with default TypeScript settings, an application's command and query types are inferred", () => {
   writeProgram(
     "counter.ts",
     `import { defineApplication, type StandardSchema } from "quorate/client";

@@ -12,7 +12,7 @@ import { RecordingStoryRunner } from "../../src/lab/film/recording-story-runner.
 import { STORIES } from "../../src/lab/stories/index.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 
-test("Raft demo: scenarios end as the Raft paper predicts, and print the logs and the rule that they show", async (t) => {
+test("Raft demo: each scenario ends as the Raft paper predicts, and prints the logs and the rule being demonstrated", async (t) => {
   const quorate = await LocalQuorate.prepare(t);
   const isLong = scaled(0, 1) === 1;
   const { code, stdout, stderr } = await quorate.runApart([
@@ -34,7 +34,7 @@ test("Raft demo: scenarios end as the Raft paper predicts, and print the logs an
 });
 
 for (const story of STORIES.filter(({ name }) => scaled(0, 1) === 1 || name === "leader-crash-2")) {
-  test(`Raft demo: the animation of ${story.name} shows messages, with PreVote only if that is its topic`, async (t) => {
+  test(`Raft demo: the animation of ${story.name} includes PreVote messages only if the scenario is about pre-voting`, async (t) => {
     await using daemons = await Daemons.reserve();
     const film = new FilmEditor(story.name, story.question);
     await new RecordingStoryRunner(daemons, film, t.signal).run(story);

@@ -86,7 +86,7 @@ test("with one of three nodes down, membership changes that would lose the quoru
   );
 
   await context.test(
-    "a membership change reports an unknown outcome and suggests 'member list' if the leader dies midway",
+    "membership change: when the leader dies midway, the command reports an unknown outcome and suggests 'member list'",
     async () => {
       const { leader: present } = await quorate.status();
       assert.ok(present !== null);

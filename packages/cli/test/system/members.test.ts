@@ -95,7 +95,7 @@ test("members: a cluster grows to five nodes, removes its leader, and replaces a
   );
 
   await context.test(
-    "put and del exit 7 when their condition fails, and get --max-staleness reports the value's age",
+    "conditional put and del commands exit 7 when their condition fails",
     async () => {
       assert.equal(await quorate.succeed("put", "lock", "me", "--if-absent"), "OK\n");
       const { stderr } = await quorate.fail(7, "put", "lock", "you", "--if-absent");

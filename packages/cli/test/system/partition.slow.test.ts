@@ -12,7 +12,7 @@ test("the partition and heal commands work against a real three-node cluster", a
   await quorate.up();
 
   await context.test(
-    "partition: an isolated leader is replaced and shown as a minority, and 'quorate heal' reconnects it",
+    "quorate partition: an isolated leader is deposed and shown in the minority until 'quorate heal' is run",
     async () => {
       const { leader, term } = await quorate.status();
       assert.ok(leader !== null && term !== null);
@@ -61,7 +61,7 @@ test("the partition and heal commands work against a real three-node cluster", a
   );
 
   await context.test(
-    "'quorate heal' fails if an unresponsive node may stay cut off, and 'quorate partition' fails if both ends of a link are down",
+    "the 'heal' and 'partition' commands fail when unresponsive nodes prevent a link from being restored or cut",
     async () => {
       await quorate.succeed("start");
       await quorate.succeed("status", "--wait", "healthy", "--timeout", "20s");

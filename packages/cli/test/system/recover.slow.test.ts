@@ -10,7 +10,7 @@ import { shellExamplesOf } from "./manual.ts";
 
 const PLAN = /(?<=--apply )[\da-f]{12}/u;
 
-test("docs/guides/recovery.md: the commands recover a local cluster, and invalid variants change nothing", async (t) => {
+test("docs/guides/recovery.md: the documented commands recover a local cluster, and change nothing when given wrong flags", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 5);
   const shell = new ManualShell(t, quorate);
   const refused = async (code: number, ...flags: string[]): Promise<string> =>

@@ -89,7 +89,7 @@ class Site {
   }
 }
 
-test("restore.md: a secure cluster is restored under a running application", async (t) => {
+test("restore.md: a secure cluster is restored from a backup while an application keeps running", async (t) => {
   const site = await Site.found(t);
   await site.type(`${ADMIN} user add shop --readwrite shop/ --out shop.creds`);
   await using shop = new QuorateClient({
@@ -144,7 +144,7 @@ const STEPS: Readonly<Record<string, (node: Daemon) => Promise<unknown>>> = {
 };
 
 test(
-  "restore.md: a restore can be completed after kill -9 of the command and all nodes at each step",
+  "restore.md: when the restore command and all nodes are killed at any step, the restore can still be completed",
   { skip: !IS_LONG },
   async (t) => {
     const site = await Site.found(t);

@@ -27,7 +27,7 @@ function withFakeTty(shell: ManualShell): ManualShell {
   return shell;
 }
 
-test("quorate revert: asks to confirm a preview, skips keys changed since the preview, and prints a working undo command", async (t) => {
+test("quorate revert: when keys change between the preview and the user's confirmation, those keys are skipped", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 1);
   const shell = withFakeTty(new ManualShell(t, quorate));
   await quorate.up("-n", "1");

@@ -135,7 +135,7 @@ test("up --secure: local commands run as the admin, and other clients need crede
   );
 
   await context.test(
-    "a secure cluster stays secure after cluster.json is rebuilt, and a missing key file is reported",
+    "when a secure local cluster's cluster.json is lost and rebuilt, the cluster stays secure",
     async () => {
       await quorate.succeed("kill", "n1");
       rmSync(join(folder, "cluster.json"));
@@ -151,7 +151,7 @@ test("up --secure: local commands run as the admin, and other clients need crede
   );
 
   await context.test(
-    "a secure local cluster can add a node, and down --purge deletes its key",
+    "secure local cluster: a node can be added, and 'down --purge' deletes the cluster key",
     async () => {
       await quorate.succeed("add-node");
       assert.equal(await asAdmin("get", "secret/a"), "1\n");

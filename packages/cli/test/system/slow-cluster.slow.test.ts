@@ -27,7 +27,7 @@ test("up --slow: messages are delayed, and a killed leader is detected only by t
   assert.equal(await quorate.succeed("get", "x"), "1\n");
 });
 
-test("up --slow: the cluster keeps the setting until --no-slow", async (t) => {
+test("up --slow: the cluster stays slowed down until it is started with --no-slow", async (t) => {
   const quorate = await LocalQuorate.prepare(t);
   const address = `127.0.0.1:${quorate.basePort}`;
   const isSlowAfterUp = async (...flags: string[]): Promise<boolean> => {

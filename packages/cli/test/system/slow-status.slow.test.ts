@@ -10,7 +10,7 @@ import { LocalQuorate } from "./local-quorate.ts";
 /** Longer than the first attempt at a status. */
 const DELAY_MS = 1100;
 
-test("member list: waits longer than a second if no node has replied by then", async (t) => {
+test("'member list' still succeeds when the first reply takes longer than a second", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 1);
   await quorate.up("-n", "1");
   const proxy = createServer((socket) => {

@@ -24,7 +24,7 @@ function folderIn({ stateHome }: LocalQuorate): string {
   return folder;
 }
 
-test("snapshot save continues from another node if its source dies, and needs --stale without a quorum", async (t) => {
+test("'snapshot save': when the node sending the snapshot dies, the command continues from another node", async (t) => {
   const quorate = await LocalQuorate.prepare(t);
   await quorate.up();
   const endpoints = [`127.0.0.1:${quorate.basePort}`];

@@ -143,7 +143,7 @@ test("up --app: a bad module is refused before a node is stopped or data is touc
   await transfer();
 });
 
-test("up --app: restarting a single-node cluster runs the application module only once, and a module that throws causes no data loss", async (t) => {
+test("single-node cluster: validating the application module at a restart neither runs the module twice nor loses data", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 1);
   const runs = join(quorate.stateHome, "runs");
   const count = `process.getBuiltinModule("fs").appendFileSync(${JSON.stringify(runs)}, "x")`;
@@ -163,7 +163,7 @@ test("up --app: restarting a single-node cluster runs the application module onl
   await transfer();
 });
 
-test("nodes stay healthy and ready during a rolling upgrade that changes the application's hash function and its hashVersion", async (t) => {
+test("when a rolling upgrade changes the application's hash function and hashVersion, the nodes stay healthy and ready", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 6);
   const first = ledgerWith(quorate, "v1", "hash() { return this.save(); }");
   await quorate.up("--app", first, "--http-listen", String(quorate.basePort + 3));
@@ -186,7 +186,7 @@ test("nodes stay healthy and ready during a rolling upgrade that changes the app
   assert.equal(status.match(/"applicationHash": ?"1:/gu)?.length, 3);
 });
 
-test("up --app: a module that knows only the real node names passes the checks of up and restart", async (t) => {
+test("the 'up' and 'restart' commands use real node names when they check that the application module loads", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 2);
   const lookUp = '({ n1: "a", n2: "b" })[process.argv[process.argv.indexOf("--name") + 1]].length';
   await quorate.up("-n", "2", "--app", ledgerWith(quorate, "ledger", `setting: ${lookUp}`));
@@ -211,7 +211,7 @@ test("up --app: a module that knows only the real node names passes the checks o
   assert.match((await quorate.fail(2, "up", "--fresh", "-y")).stderr, /has all its data/u);
 });
 
-test("member replace: removes a member only if the module loads under the new member's name", async (t) => {
+test("member replace: when the application module fails to load for the new member, the old member is not removed", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 4);
   await quorate.up("--app", ledgerWith(quorate, "ledger", ""));
   const transfer = await openAccounts(quorate);

@@ -234,7 +234,7 @@ test(`export and import of ${KEYS} keys can both be interrupted and resumed`, as
   );
 
   await context.test(
-    "importing an export into another cluster copies the same bytes, and a repeat writes nothing",
+    "importing an export into another cluster copies the data exactly, and importing it again writes nothing",
     async () => {
       const port = String(quorate.basePort + 3);
       await quorate.succeed("up", "--name", "other", "-n", "1", "--base-port", port);

@@ -17,7 +17,7 @@ function write(quorate: LocalQuorate, name: string, content: Uint8Array): string
   return path;
 }
 
-test("up --from: an interrupted restore must be completed first, and an invalid backup deletes no data", async (t) => {
+test("up --from: after a restore is interrupted, the cluster cannot start until the restore is completed", async (t) => {
   const quorate = await LocalQuorate.prepare(t);
   const good = write(quorate, "good.backup", bytes);
   const description = join(quorate.stateHome, "quorate", "demo", "cluster.json");
@@ -55,7 +55,7 @@ test("up --from: an interrupted restore must be completed first, and an invalid 
   assert.equal((await quorate.succeed("get", "day")).trim(), "tuesday");
 });
 
-test("up --from: a backup that the nodes refuse leaves no cluster behind", async (t) => {
+test("up --from: when the nodes reject the backup, no partly created cluster is left behind", async (t) => {
   const quorate = await LocalQuorate.prepare(t);
   const path = write(quorate, "wrong.backup", simBackup({}, { stateHash: "0".repeat(16) }).bytes);
   const port = String(quorate.basePort);

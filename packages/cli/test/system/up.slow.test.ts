@@ -17,7 +17,7 @@ test("the 'up', 'kill' and 'start' commands handle conflicts and failures on a t
   const quorate = await LocalQuorate.prepare(context);
 
   await context.test(
-    "quorate up: two concurrent runs both succeed and create a single cluster",
+    "quorate up: when run twice concurrently, both commands succeed and only one cluster is created",
     async () => {
       const arguments_ = ["up", "--base-port", String(quorate.basePort), "-o", "json"];
       const [one, other] = await Promise.all([
@@ -50,7 +50,7 @@ test("the 'up', 'kill' and 'start' commands handle conflicts and failures on a t
   );
 
   await context.test(
-    "quorate up: a repeated run leaves running nodes alone and starts the nodes that are down",
+    "quorate up: when run again, starts only the nodes that are down",
     async () => {
       const pids = quorate.livingProcesses().map(({ pid }) => pid);
       assert.match(await quorate.up("-n", "3"), /^Cluster "demo" is already running\./u);
@@ -66,7 +66,7 @@ test("the 'up', 'kill' and 'start' commands handle conflicts and failures on a t
   );
 
   await context.test(
-    "quorate up: a different node count for an existing cluster exits 9 and changes nothing",
+    "quorate up: when the requested node count differs from the existing cluster's, exits 9 and changes nothing",
     async () => {
       const { stderr } = await quorate.fail(9, "up", "-n", "5");
       assert.match(
@@ -243,7 +243,7 @@ test("up --dir stores node files in the given folder, and down --purge keeps unr
   assert.deepEqual(readdirSync(folder), ["mine.txt"]);
 });
 
-test("the 'ps' and 'start' commands find a running node whose run.json is lost, and the file is recreated", async (context) => {
+test("when a running node's run.json is lost, the 'ps' and 'start' commands still find the node, and the file is recreated", async (context) => {
   const quorate = await LocalQuorate.prepare(context);
   await quorate.up("-n", "2");
   const before = quorate.runFile("n2");

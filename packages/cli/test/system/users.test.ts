@@ -80,7 +80,7 @@ test("the user and role commands manage access on a secure cluster", async (cont
   );
 
   await context.test(
-    "user credentials: the old certificate keeps working beside the new certificate until it is revoked",
+    "user credentials: when a new certificate is issued, the old certificate stays valid until revoked",
     async () => {
       writeFileSync(file("old.creds"), readFileSync(file("shop.creds")));
       const [{ serial }] = (await json("user", "get", "shop")).certificates;
@@ -114,7 +114,7 @@ test("the user and role commands manage access on a secure cluster", async (cont
   );
 
   await context.test(
-    "user passwd: a password piped in with a BOM and CRLF works until it is changed",
+    "user passwd: when a password is piped in with a BOM and CRLF, the user can log in with that password",
     async () => {
       const added = await quorate.run(
         ["user", "add", "alice", "--password-stdin"],

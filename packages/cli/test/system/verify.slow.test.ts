@@ -137,7 +137,7 @@ test("quorate verify runs against a real three-node cluster", async (context) =>
   );
 
   await context.test(
-    "quorate verify: refuses to kill the nodes of a remote cluster, and suggests the faults that it can inject",
+    "quorate verify: on a remote cluster, kill faults are refused and the supported faults are suggested",
     async () => {
       const endpoints = [0, 1, 2].map((at) => `127.0.0.1:${quorate.basePort + at}`).join(",");
       const args = ["--endpoints", endpoints, "verify", "--clients", "4", "--rate", "100"];
@@ -175,7 +175,7 @@ test("quorate verify runs against a real three-node cluster", async (context) =>
   );
 });
 
-test("quorate verify: a fault that never took effect fails the run, and history and logs are kept", async (context) => {
+test("quorate verify: when an injected fault never takes effect, verification fails and the history and logs are kept", async (context) => {
   const quorate = await LocalQuorate.prepare(context, 1);
   await quorate.up("-n", "1");
   const words = "verify --duration 150ms --faults kill --clients 2 --min-rate 0 -o json".split(" ");

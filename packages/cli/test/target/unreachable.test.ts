@@ -24,7 +24,7 @@ test("when no node replies, quorate up is suggested only if the default endpoint
   assert.deepEqual(named.remedies, ["check the addresses, and that the nodes are running"]);
 });
 
-test("a request with no running cluster reports the refused connection once, and suggests quorate up", async () => {
+test("when no cluster is running, a command reports the refused connection once and suggests 'quorate up'", async () => {
   const [port] = await freePorts(1);
   const target = targetAt(port, DEFAULT_RULE);
   const client = new QuorateClient(

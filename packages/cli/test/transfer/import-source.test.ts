@@ -81,7 +81,7 @@ test("import: incomplete etcd output, as from --limit or --keys-only, causes a w
   ]);
 });
 
-test("import: single-line etcd output may exceed the line length limit for exports", async () => {
+test("import: the line length limit for Quorate exports does not apply to single-line etcd output", async () => {
   const value = Buffer.alloc(1024 * 1024, "v").toString("base64");
   const kvs = ["YQ==", "Yg==", "Yw==", "ZA==", "ZQ=="].map((key) => ({ key, value }));
   const { keys } = await read(etcd(`,"kvs":${JSON.stringify(kvs)}`).trimEnd());
@@ -122,7 +122,7 @@ test("import: JSON strings are stored as text, and other values as JSON with the
   ]);
 });
 
-test("import: .env parsing matches Node.js for export, quotes, comments and multi-line values", async () => {
+test("import: .env files are parsed as in Node.js, including the 'export' keyword, quotes, comments and multi-line values", async () => {
   const file = [
     "# a comment",
     "export A=1",

@@ -30,7 +30,7 @@ function reachableFrom(id: string, size: number, cuts: readonly LinkCut[]): stri
   );
 }
 
-test("partitions: every shape cuts at least one of the leader's links, and never a node from itself", () => {
+test("partitions: every partition pattern cuts at least one of the leader's links, and never cuts a node off from itself", () => {
   for (const shape of PARTITION_SHAPES) {
     for (const size of [4, 5, 7]) {
       for (const { leader, cuts } of partitions(shape, size)) {

@@ -13,7 +13,7 @@ import { HistoryFile } from "../../src/verify/history-file.ts";
 import { OperationClock } from "../../src/verify/operation-runner.ts";
 import { CHAIN_LENGTH_MAX, KeySpace } from "../../src/verify/workload.ts";
 
-test("the workload's random generator repeats for the same seed, and differs for other seeds and for derived generators", () => {
+test("workload random generator: the same seed gives the same sequence, while other seeds and child generators give different ones", () => {
   const throws = (dice: Dice): number[] => Array.from({ length: 8 }, () => dice.below(1_000));
   assert.deepEqual(throws(new Dice("7").fork("a")), throws(new Dice("7").fork("a")));
   assert.notDeepEqual(throws(new Dice("7").fork("a")), throws(new Dice("7").fork("b")));
@@ -23,7 +23,7 @@ test("the workload's random generator repeats for the same seed, and differs for
   assert.ok(mean > 0.48 && mean < 0.52, String(mean));
 });
 
-test("Rotation: returns every item before repeating any, and an item that is put back is returned again in the same round", () => {
+test("round-robin picker: every item is returned once per round, unless the caller puts the item back", () => {
   const dice = new Dice("1");
   const rotation = new Rotation(["a", "b", "c"]);
   const first = rotation.next(dice);
@@ -59,7 +59,7 @@ test("workload: hot keys are replaced over time, so that each key's history stay
   assert.ok(!later.includes(chain), `${chain} goes on beyond ${CHAIN_LENGTH_MAX}`);
 });
 
-test("recorded operations have start times rounded down and end times rounded up, without making a client's operations overlap", () => {
+test("history recording: start times are rounded down and end times up, but one client's operations never overlap", () => {
   const clock = new OperationClock();
   assert.deepEqual(clock.record({ callMs: 1.0005, returnMs: 1.0102 }), {
     call: 1000,

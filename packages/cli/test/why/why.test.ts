@@ -48,7 +48,7 @@ test("'quorate why not-committed' explains an entry that has too few replicas, d
   );
 });
 
-test("'quorate why no-leader': reports missing peer connections, and omits events before the last election", () => {
+test("'quorate why no-leader': names missing peer connections as the cause, citing only events since the last election", () => {
   const peers = statusOf("n1", IDS).peers.map((peer) => ({ ...peer, connected: false }));
   const evidence = evidenceOf({ n1: { peers }, n2: { role: "follower" } });
   evidence.events.set("n3", [
@@ -70,7 +70,7 @@ test("'quorate why': reports no leader if the leader stepped down after sending 
   assert.match(whyNoLeader(evidence).verdict, /^There is a leader: n2/u);
 });
 
-test("'quorate why' and 'quorate status' report that a leader without contact with a majority cannot commit", () => {
+test("when a leader cannot reach a majority, 'quorate why' and 'quorate status' report that the leader cannot commit", () => {
   const evidence = evidenceOf({ n2: { leaderId: null } });
   const { health, note } = evidence.report.leader ?? {};
   assert.deepEqual([health, note], ["minority", "cannot commit"]);
@@ -174,7 +174,7 @@ test("'quorate why slow': blames a disk's p99 sync latency only if commits are s
   assert.match(causesWith({ commitP99Ms: 80 })[0] ?? "", /took 70 ms or more for the slowest 1 %/u);
 });
 
-test("'quorate why': lists a candidacy before its votes, even if the voter's clock is behind", () => {
+test("'quorate why': the start of an election is listed before the votes, even if a voter's clock is behind", () => {
   const evidence = evidenceOf({ n2: { role: "follower" } });
   const details = { candidateId: "n3", term: 8 };
   evidence.events.set("n1", [eventOf(1, "voted", { details, wallMs: NOON - 9_000 })]);
@@ -201,7 +201,7 @@ test("'quorate why' without arguments reports the most serious problem", () => {
   assert.match(answer({ n1: slow, n2: { role: "follower" } }), /^true There is no leader/u);
 });
 
-test("'quorate why' without arguments does not report a cluster as slow because of past elections", () => {
+test("'quorate why': when run without arguments, does not treat past elections as a sign of a slow cluster", () => {
   const evidence = evidenceOf();
   const won = [4, 5, 6, 7].map((term) =>
     eventOf(term, "leads", { kind: "electionWon", term, details: { term } }),

@@ -26,7 +26,7 @@ async function clientIn(scene: Scene, hosts: readonly string[]) {
   return scene.program("app", { endpoints }).client;
 }
 
-test("history: lists a key's changes, and revisionAt maps their times back to their revisions", async (scene) => {
+test("history: a key's changes are listed with timestamps, and revisionAt maps each timestamp to the change's revision", async (scene) => {
   const client = await clientIn(scene, ["n1", "n2", "n3"]);
   const writes = [() => client.put("a", "1"), () => client.put("b", "2"), () => client.delete("a")];
   for (const write of writes) {
@@ -58,7 +58,7 @@ test("history: lists a key's changes, and revisionAt maps their times back to th
   await scene.until(body());
 });
 
-test("history: a namespace pages through only its own changes, excluding writes made during the listing", async (scene) => {
+test("history: a paged listing in a namespace omits other namespaces' changes and any write made after the listing began", async (scene) => {
   const client = await clientIn(scene, ["n1"]);
   const space = client.namespace("app/");
   const keys = Array.from({ length: 1100 }, (_, at) => String(1000 + at));

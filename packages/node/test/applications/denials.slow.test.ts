@@ -103,7 +103,7 @@ test("revoked access: a lock is lost at once, and watches and election observers
   await scene.until(Promise.all(others), 62_000);
 });
 
-test("a lease that expires after its user is deleted is reported as lost, with an 'unauthenticated' error", async (scene) => {
+test("when a lease expires because the owning user was deleted, the lease is reported as lost with an 'unauthenticated' error", async (scene) => {
   const { admin, shop } = await setUp(scene);
   const lease = await scene.until(shop.grantLease(3000));
   await scene.until(admin.auth.change([{ kind: "deleteUser", user: ROLE.user }]));

@@ -99,7 +99,7 @@ test("ttlMs: a put gets a new lease if the shared lease was revoked or the machi
   assert.notEqual(c?.lease, d?.lease);
 });
 
-test("a put with a TTL that times out waiting for its lease is not applied, and other puts waiting for that lease still succeed", async (scene) => {
+test("put with a TTL: when one put times out waiting for a shared lease, that put is not applied, but the others succeed", async (scene) => {
   const { cluster, client, keys } = await setUp(scene);
   await scene.until(client.put("a", "", { ttlMs: 36_000_000 }));
   cluster.servers[0]?.stallDisk(500);

@@ -49,7 +49,7 @@ test("revert: a time in the future is refused", async (scene) => {
   await assert.rejects(scene.until(revert), { code: "invalid", message: /in the future/u });
 });
 
-test("auth: requiring TLS warns that plaintext clients will be locked out, and is refused instead if force is false", async (scene) => {
+test("auth: when requiring TLS would lock out plaintext clients, the change causes a warning, or is refused with force: false", async (scene) => {
   const { endpoints } = await scene.cluster({ issuer: "ownCa" });
   scene.streams.certify(
     "admin",

@@ -16,7 +16,7 @@ async function newestKey(scene: Scene, client: QuorateClient): Promise<Uint8Arra
   return kvs[0].key;
 }
 
-test("lock: a waiter acquires the lock from the leader's watch event, without another request", async (scene) => {
+test("lock: a waiter needs only the leader's watch event to acquire the lock, and sends no further request", async (scene) => {
   const cluster = await scene.cluster();
   const [holder, waiter] = [connect(scene, cluster, "holder"), connect(scene, cluster, "waiter")];
   for (let round = 0; round < 3; round++) {
@@ -99,7 +99,7 @@ test("lock: a holder that used tryLock is notified when its key is deleted", asy
   assert.ok(await scene.runUntil(() => lock.signal.aborted, 100));
 });
 
-test("lock: a long queue is served in order, and releases cause no traffic from waiters far back in the queue", async (scene) => {
+test("lock: waiters in a long queue are served in order, and those far back send no requests when the lock is released", async (scene) => {
   const cluster = await scene.cluster({ hosts: ["n1"] });
   const first = await scene.until(connect(scene, cluster, "first").lock("m"));
   const waits: Promise<Lock>[] = [];

@@ -78,14 +78,14 @@ test("hot key: updates of one key through different namespaces each run once and
   assert.deepEqual(seen, expected);
 });
 
-test("hot key: concurrent updates succeed even if the value is too large to use in a compare", async (scene) => {
+test("hot key: concurrent updates succeed even if the value is too large for a transaction condition", async (scene) => {
   const { client, stored } = await setUp(scene);
   const grow = () => client.json<string>().update("n", (text = "x".repeat(900_000)) => `${text}x`);
   await scene.until(Promise.all(times(3, grow)));
   assert.equal((await stored())?.version, 3);
 });
 
-test("hot key: an update callback's error is reported only if the callback saw a value that was really stored", async (scene) => {
+test("hot key: when an update callback throws on a value that was never committed, the caller does not get that error", async (scene) => {
   const { client, other } = await setUp(scene);
   await scene.until(other.put("n", "1"));
   const take = (options = {}) =>
@@ -174,7 +174,7 @@ test("hot key: while the cluster is down, all queued updates fail within a singl
   await scene.until(Promise.all(calls), 5500);
 });
 
-test("hot key: a slow transaction that keeps conflicting fails with the name of the contended key", async (scene) => {
+test("hot key: when a slow transaction keeps conflicting, the error names the contended key", async (scene) => {
   const { client, other, sleep } = await setUp(scene);
   const write = (): void => void other.put("hot", "").then(() => scene.after(50, write));
   write();

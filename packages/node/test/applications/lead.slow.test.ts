@@ -94,7 +94,7 @@ test("client.lead: after losing leadership, does not rerun the callback until th
   assert.equal(leader?.text(), `token ${slow.runs[1]?.token}`);
 });
 
-test("client.lead: a callback that returns gives up leadership, without causing a busy loop", async (scene) => {
+test("client.lead: when the callback returns, the client gives up leadership and does not enter a busy loop", async (scene) => {
   const { a, b } = await setUp(scene);
   const brief = candidate(a.client, () => undefined);
   await scene.runFor(20_000);
@@ -162,7 +162,7 @@ test("client.lead: a paused process sees its lost leadership as soon as it resum
   assert.deepEqual([only.runs.length, only.isRunning], [2, true]);
 });
 
-test("client.lead: retries after access is revoked, but rejects if its first campaign is denied", async (scene) => {
+test("client.lead: a permission error is fatal on the first campaign, but is retried if access is revoked later", async (scene) => {
   const { endpoints } = await scene.cluster({ issuer: "ownCa" });
   const connect = (kind: "admin" | "user", name: string) => {
     scene.streams.certify(kind, simCertificate({ kind, name, serial: "1", clusterId: "main" }));

@@ -24,7 +24,7 @@ for (const clusterId of ["other", "main"]) {
   });
 }
 
-test("until all initial members have started, a client tells its cluster from another with the same name by the member list", async (scene) => {
+test("client: while an initial member has yet to start, the member list keeps the client from switching to a same-named cluster", async (scene) => {
   // It has no origin until all members have been heard.
   const cluster = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
   for (const server of cluster.servers.slice(1)) server.start();
@@ -57,7 +57,7 @@ test("cluster identity: a client refuses a new cluster's node that reuses a memb
 
 for (const hasMetFollower of [true, false]) {
   const first = hasMetFollower ? "follower" : "leader";
-  test(`a client detects a re-created cluster via the former ${first}, even if one initial member never started`, async (scene) => {
+  test(`client: detects that the cluster was re-created when contacting the former ${first}, even if an initial member never started`, async (scene) => {
     const cluster = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
     const startTwo = async (): Promise<string> => {
       for (const server of cluster.servers.slice(1)) server.start();
@@ -101,7 +101,7 @@ test("cluster identity: with the clusterId option, a client uses only the cluste
   assert.equal(successor.lineage.revision, 0);
 });
 
-test("a client does not assume that its cluster was re-created when another cluster's node answers at one member's address", async (scene) => {
+test("client: when another cluster's node answers at one member's address, the client's cluster is not treated as re-created", async (scene) => {
   const cluster = await scene.cluster();
   const { client } = scene.program("app", { endpoints: cluster.endpoints.slice(0, 1) });
   await scene.until(client.put("k", "1"));
@@ -197,7 +197,7 @@ test("a client does not mistake restarts and failovers for a restored or re-crea
   }
 });
 
-test("a client that has only reached a node that never had a leader can still switch to another cluster", async (scene) => {
+test("client: when the only node contacted so far has never had a leader, the client may still switch to another cluster", async (scene) => {
   new Deployment(scene, { name: "main", hosts: ["lonely", "gone"] }).servers[0]?.start();
   const { client } = scene.program("app", { endpoints: ["lonely:7001", "n1:7001"] });
   await assert.rejects(scene.until(client.put("k", "1")), { outcome: "notApplied" });

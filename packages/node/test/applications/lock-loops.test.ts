@@ -32,7 +32,7 @@ test("lock: repeated acquisitions reuse one lease, each with a new token and sig
   assert.deepEqual(await scene.until(other.leases()), []);
 });
 
-test("lock: releasing an old acquisition again does not release the current acquisition", async (scene) => {
+test("lock: calling release again on an old lock handle does not release a newer acquisition", async (scene) => {
   const { client, holderLease } = await setUpLoop(scene);
   const first = await scene.until(client.lock("m"));
   await scene.until(first.release());
@@ -43,7 +43,7 @@ test("lock: releasing an old acquisition again does not release the current acqu
   assert.notEqual(await holderLease(), undefined);
 });
 
-test("lock: a lock key that the application has read is never reused", async (scene) => {
+test("lock: once the application has read lock.key, the next acquisition uses a different key", async (scene) => {
   const { client, other } = await setUpLoop(scene);
   const keys = new Set();
   for (let turn = 0; turn < 2; turn += 1) {
@@ -56,7 +56,7 @@ test("lock: a lock key that the application has read is never reused", async (sc
   assert.equal(keys.size, 4);
 });
 
-test("lock: if a release fails on a reused lease, the lock is freed after its TTL", async (scene) => {
+test("lock: when the lease was reused from an earlier acquisition and the release fails, the lock is freed after the TTL", async (scene) => {
   const { client, other } = await setUpLoop(scene);
   const lock = await scene.until(client.lock("m", { ttlMs: 3000 }));
   await assert.rejects(scene.until(lock.release({ signal: AbortSignal.abort() })));

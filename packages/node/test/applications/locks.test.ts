@@ -18,7 +18,7 @@ test("lock: a holder keeps the lock even if each event loop turn takes a third o
   assert.equal(lock.signal.reason, undefined);
 });
 
-test("lock: a waiter does not miss a release that happens between its read and its watch", async (scene) => {
+test("lock: when the lock is released after a waiter's read but before the waiter's watch starts, the release is not missed", async (scene) => {
   const cluster = await scene.cluster({ hosts: ["n1"] });
   const { client } = scene.program("holder", { endpoints: cluster.endpoints });
   const waiter = scene.program("waiter", { endpoints: cluster.endpoints });

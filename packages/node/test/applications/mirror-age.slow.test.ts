@@ -15,7 +15,7 @@ async function setUp(scene: Scene) {
   return { cluster, app, writer, states, onStateChange };
 }
 
-test("client-side cache: reports its true staleness when connected to a lagging member, and a watch moves to another member", (scene) =>
+test("client-side cache: when connected to a lagging member, reports how stale the cached data really is", (scene) =>
   checkSlowMember(scene));
 
 for (const isSuspended of [false, true]) {
@@ -88,7 +88,7 @@ test("watch: moves away from a partitioned member even before any change is miss
   assert.equal(connects, 2);
 });
 
-test("client-side cache: after a slow first load, onStateChange is called only once the opening call has resolved", async (scene) => {
+test("client-side cache: when the first load is slow, onStateChange is not called until the cache has been returned to the caller", async (scene) => {
   const { app, writer } = await setUp(scene);
   await scene.until(writer.put("services/web/a", "1"));
   const json = (value: unknown) => app.sleep(7000).then(() => value);

@@ -62,7 +62,7 @@ test("client-side cache: works for a single key, a key range and binary keys", a
   assert.throws(() => range.has("d"), { code: "invalid" });
 });
 
-test("client-side cache: waitFor(revision) resolves for a write outside the cached keys, and times out for a future revision", async (scene) => {
+test("client-side cache: waitFor(revision) resolves once the revision exists, even if no cached key changed", async (scene) => {
   const { client } = await setUp(scene);
   const mirror = await scene.until(client.mirror(CONFIG));
   const { revision } = await scene.until(client.put("elsewhere", ""));
@@ -262,7 +262,7 @@ test("client-side cache: opening fails on invalid options, an aborted signal or 
   await assert.rejects(scene.until(client.mirror(CONFIG)), { code: "unreachable" });
 });
 
-test("opening a client-side cache fails with a 'historyChanged' error if it is the first call after the cluster was re-created", async (scene) => {
+test("client-side cache: when opened as a client's first call after the cluster was re-created, fails with a 'historyChanged' error", async (scene) => {
   const { cluster, client } = await setUp(scene);
   await scene.until(client.get("c/a"));
   cluster.rebuild();
@@ -356,7 +356,7 @@ test("client-side cache: copies a validator's result instead of freezing the app
   assert.equal(value.registry.set("a", 1), registry);
 });
 
-test("client-side cache: each returned record makes one private copy of its bytes", async (scene) => {
+test("client-side cache: modifying a returned record's bytes affects only that record, not later reads", async (scene) => {
   const { client } = await setUp(scene);
   const mirror = await scene.until(client.mirror(CONFIG));
   const read = () => [mirror.get("c/a"), mirror.entries()[0]?.value, mirror.entries()[0]?.record];

@@ -25,7 +25,7 @@ async function setUp(scene: Scene) {
 
 for (const hasOrigin of [false, true]) {
   const rebuilt = hasOrigin ? "with all founders" : "without another founder";
-  test(`a client detects a re-created cluster via nodes it never used, even if an initial member never started (${rebuilt})`, async (scene) => {
+  test(`client: when an initial member never started, a re-created cluster is detected even on first contact with a node (${rebuilt})`, async (scene) => {
     const { cluster, client, start, met, unmet, join } = await setUp(scene);
     scene.cut("app", [met]);
     const joinFirst = scene.cut("app", ["n1"]);
@@ -40,14 +40,14 @@ for (const hasOrigin of [false, true]) {
   });
 }
 
-test("a client does not mistake a failover to nodes it never used for a re-created cluster, even if an initial member never started", async (scene) => {
+test("client: when an initial member never started, failing over to an unfamiliar node is not mistaken for a re-created cluster", async (scene) => {
   const { client, start, unmet, join } = await setUp(scene);
   await start(["n1", unmet]);
   join();
   assert.equal((await scene.until(client.put("k", "2"))).revision, 2);
 });
 
-test("if only two of three initial members start, a client that connected before they reached each other can use both", async (scene) => {
+test("client: when only two of three initial members start, both are usable, even if first contacted before they formed a quorum", async (scene) => {
   const cluster = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
   const joinPeers = scene.cut("n2", ["n3"]);
   for (const server of cluster.servers.slice(1)) server.start();

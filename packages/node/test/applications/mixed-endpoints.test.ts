@@ -42,7 +42,7 @@ test("until all initial members have started, a client distinguishes clusters wi
   await assert.rejects(scene.until(client.get("k")), MIXED);
 });
 
-test("endpoints: the option clusterId chooses between clusters, with a warning", async (scene) => {
+test("endpoints: when they belong to different clusters, the clusterId option selects one cluster and the client warns", async (scene) => {
   const { main, endpoints } = await twoClusters(scene, "other");
   const { client, warnings } = scene.program("app", { endpoints, clusterId: "main" });
   await scene.until(client.put("k", "1"));
@@ -50,7 +50,7 @@ test("endpoints: the option clusterId chooses between clusters, with a warning",
   assert.match(warnings.join(), /other at other:7001/u);
 });
 
-test("an unresponsive endpoint delays only a client's first call, and causes one warning if it later answers for another cluster", async (scene) => {
+test("endpoints: when an unresponsive endpoint later turns out to belong to another cluster, the client warns once and keeps working", async (scene) => {
   const { main, other, endpoints } = await twoClusters(scene);
   const { client, name, warnings } = scene.program("app", { endpoints });
   const join = scene.cut(name, other.hosts);
@@ -65,7 +65,7 @@ test("an unresponsive endpoint delays only a client's first call, and causes one
   assert.match(warnings.join(), /versus main at other:7001\); using the one at n\d:7001/u);
 });
 
-test("endpoints: if only one endpoint replies, the client warns unless the others are in its member list", async (scene) => {
+test("endpoints: when only one node replies and does not list the other endpoints as members, the client warns", async (scene) => {
   const { main, endpoints } = await twoClusters(scene);
   const right = scene.program("right", { endpoints: main.endpoints });
   scene.cut(right.name, main.hosts.slice(1));
@@ -78,7 +78,7 @@ test("endpoints: if only one endpoint replies, the client warns unless the other
 });
 
 for (const clusterId of ["main", "other"]) {
-  test(`a client ignores a leaderless node of another cluster (named ${clusterId}) only if that node is at a known member's address`, async (scene) => {
+  test(`endpoints: when a leaderless node of another cluster (named ${clusterId}) has taken a member's address, the client ignores it`, async (scene) => {
     const stray = await scene.cluster({ name: "stray", hosts: ["other", "gone", "n3"], clusterId });
     stray.stop();
     const main = await scene.cluster();
@@ -104,7 +104,7 @@ for (const clusterId of ["main", "other"]) {
 }
 
 for (const at of [0, 1, 2]) {
-  test(`endpoints: a new client's first call succeeds if n${at + 1} has the volume of an earlier cluster`, async (scene) => {
+  test(`endpoints: when n${at + 1} runs on an earlier cluster's data volume, a new client's first call still succeeds`, async (scene) => {
     const earlier = await scene.cluster({ name: "earlier", clusterId: "main" });
     earlier.stop();
     const main = await scene.cluster();
@@ -119,7 +119,7 @@ for (const at of [0, 1, 2]) {
   });
 }
 
-test("a client fails with a 'mixedClusters' error if it reaches one cluster's last live node at an address that another cluster lists", async (scene) => {
+test("endpoints: when two clusters both list the address of one cluster's last live node, a put fails with a 'mixedClusters' error", async (scene) => {
   const other = await scene.cluster({ name: "other", hosts: ["other", "second", "n3"] });
   other.servers[2]?.crash(true);
   const main = await scene.cluster();

@@ -77,7 +77,7 @@ test("a query at any member sees the last command, and writes no entry", async (
   }
 });
 
-test("a partitioned member serves only queries that allow stale data, within maxStalenessMs and with monotonic reads", async (scene) => {
+test("a partitioned member answers only stale queries, and refuses those that would violate maxStalenessMs or monotonic reads", async (scene) => {
   const { follower, isolate, connect, query, add } = await start(scene);
   isolate(follower);
   await add();
@@ -136,7 +136,7 @@ test("a query handler that throws or returns the wrong type fails only that quer
   assert.equal(await scene.until(query(0, options)), 3);
 });
 
-test("a member that loads a snapshot runs no query until it has finished", async (scene) => {
+test("while a member is loading a snapshot, it runs no queries", async (scene) => {
   const { follower, counterAt, isolate, connect, add } = await start(scene);
   const counter = counterAt(follower);
   const load = Promise.withResolvers<void>();
@@ -172,7 +172,7 @@ test("a long-polling query is not re-evaluated for unrelated writes, and returns
   await assert.rejects(query(1, { waitMs: -1 }), { code: "invalid" });
 });
 
-test("aborting a long-polling query or closing its client frees the query's memory on the node", async (scene) => {
+test("when a long-polling query is aborted or the client closes, the node frees the query's memory", async (scene) => {
   const { leader, counterAt, connect, query, add } = await start(scene);
   await add();
   const usedBytes = leader.serving?.budget.usedBytes;
@@ -232,7 +232,7 @@ test("600 slow long-polling queries block neither their connection nor the node'
   assert.ok(most > 1 && most < 100, `${most} evaluations in one turn`);
 });
 
-test("long-polling queries stay within the node's memory limit, and a query that does not fit is still answered", async (scene) => {
+test("when long-polling queries exceed the node's memory budget, memory stays bounded and every query is still answered", async (scene) => {
   const budgetBytes = 2 * 1024 * 1024;
   const { leader, client, add } = await start(scene, { budgetBytes });
   await add();

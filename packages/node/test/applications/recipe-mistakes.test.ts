@@ -86,7 +86,7 @@ test("a ttlMs so small that it was probably meant as seconds is rejected, except
   assert.equal((await scene.until(client.grantLease(30))).ttlMs, 2000);
 });
 
-test("client-side caches and service discovery objects show their state in util.inspect, and stop iterating when the client closes", async (scene) => {
+test("when a client closes, iteration over its client-side caches and service discovery objects ends", async (scene) => {
   const client = await clientOf(scene);
   const registration = await scene.until(client.register("web", "here", { id: "1" }));
   const mirror = await scene.until(client.mirror(ALL_KEYS));

@@ -51,7 +51,7 @@ function revertTest(
 }
 
 revertTest(
-  "a small revert takes a single revision, and can itself be reverted",
+  "reverting a few keys to an earlier revision creates a single new revision, which can itself be reverted",
   {},
   async ({ client }) => {
     await client.txn({
@@ -85,7 +85,7 @@ revertTest(
 );
 
 revertTest(
-  "keys that change between the preview and the actual revert are left unchanged and reported",
+  "reverting keys to an earlier revision: when a key has changed since the preview, the key is skipped and reported",
   {},
   async ({ client }) => {
     await client.txn({ success: ["a", "b", "c", "d"].map((key) => op.put(key, "old")) });
@@ -254,7 +254,7 @@ revertTest(
 );
 
 revertTest(
-  "an interrupted revert is reported as incomplete, and a second run finishes the work",
+  "reverting keys: when a run is interrupted, it is reported as incomplete, and a second run finishes the work",
   {},
   async ({ client }) => {
     const toRevision = await fill(client, "app/", 300, "old");
@@ -271,7 +271,7 @@ revertTest(
   },
 );
 
-test("revert: a plan is not applied to a cluster that was rebuilt after the preview", async (scene) => {
+test("reverting keys: when the cluster has been rebuilt since the preview, the previewed changes are not applied", async (scene) => {
   const { cluster, client } = await setUp(scene);
   await scene.until(client.put("app/a", "old"));
   await scene.until(client.delete("app/a"));
@@ -290,7 +290,7 @@ test("revert: a plan is not applied to a cluster that was rebuilt after the prev
   assert.deepEqual(await scene.until(contentOf(client)), []);
 });
 
-test("revert: requires read and write permissions, and reports keys whose lease the user may not use", async (scene) => {
+test("reverting keys to an earlier revision requires permission to read them, write them and use their leases", async (scene) => {
   const { endpoints } = await scene.cluster({ issuer: "ownCa" });
   const clientOf = (kind: "admin" | "user", name: string) => {
     scene.streams.certify(kind, simCertificate({ kind, name, serial: "1", clusterId: "main" }));

@@ -100,7 +100,7 @@ test("service registry: an instance's key is never deleted during a restart of t
   assert.deepEqual(states, ["registering", "registered"]);
 });
 
-test("service registry: a restarted process replaces its dead predecessor, even after a restore", async (scene) => {
+test("service registry: a restarted process takes over its old registration, and keeps it when the cluster is restored from a backup", async (scene) => {
   const { cluster, program, web, untilListed } = await setUp(scene);
   const old = program("old");
   await scene.until(old.client.register("web", "old", { id: "1", ttlMs: 60_000 }));
@@ -120,7 +120,7 @@ test("service registry: a restarted process replaces its dead predecessor, even 
   }
 });
 
-test("service registry: a replaced instance that expires or deregisters does not affect its successor's key", async (scene) => {
+test("service registry: when a new instance has taken over a key, the old instance's expiry or deregistration leaves the key intact", async (scene) => {
   const { program, web, untilListed, untilState } = await setUp(scene);
   const dead = program("dead");
   await scene.until(dead.client.register("web", "dead", WEB_1));
@@ -147,7 +147,7 @@ test("service registry: a superseded instance registers again when its successor
   await untilState(old, "registered");
 });
 
-test("service registry: an abort signal deregisters at once, while a closed client's instance expires after its TTL", async (scene) => {
+test("service registry: an instance is removed at once if its signal is aborted, but only after its TTL if the client is closed", async (scene) => {
   const { program, web, untilListed } = await setUp(scene);
   const { client } = program("app");
   const controller = new AbortController();
@@ -198,7 +198,7 @@ test("service registry: register fails on invalid arguments or an unreachable cl
   assert.equal(cluster.lineage.revision, 0);
 });
 
-test("service discovery: each namespace has its own instances, and its client-side caches omit the namespace's key prefix", async (scene) => {
+test("service discovery: each namespace has its own separate set of instances", async (scene) => {
   const { admin, web } = await setUp(scene);
   const staging = admin.namespace("staging/");
   const own = await scene.until(staging.discover("web"));

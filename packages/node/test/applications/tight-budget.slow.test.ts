@@ -76,7 +76,7 @@ test("memory budget: a transaction is not proposed until there is memory for its
   assert.equal((await scene.until(large, 200)).revision, revision + 2);
 });
 
-test("a transaction whose reply needs more memory than estimated is applied once, and its reply is sent later", async (scene) => {
+test("when a transaction's reply needs more memory than estimated, the reply is delayed, and the transaction is applied only once", async (scene) => {
   const cluster = await scene.cluster({ ...SMALL, hosts: ["n1"] });
   const { client } = scene.program("app", { endpoints: cluster.endpoints, timeoutMs: 60_000 });
   const { revision } = await scene.until(client.put("grows", ""));
@@ -122,7 +122,7 @@ test("when a node drops a watch to free memory for connections, the client is no
   assert.equal((await scene.until(watch.next())).value?.revision, revision);
 });
 
-test("a peer and another host can still connect when one host has filled a node's connection limit", async (scene) => {
+test("when one host has filled a node's connection limit, Raft peers and other hosts can still connect", async (scene) => {
   const cluster = await scene.cluster({ hosts: ["n1", "n2"] });
   const [full, peer] = cluster.servers;
   const endpoints = cluster.endpoints.slice(0, 1);

@@ -101,7 +101,7 @@ test("transact: a read-only transaction reads at a single revision without retry
   assert.deepEqual(await scene.until(client.transact(run)), ["null+", "null+", 1]);
 });
 
-test("transact: reads its own writes, and commits the last write of each key", async (scene) => {
+test("transact: a transaction sees its own writes, and only the last write to each key is committed", async (scene) => {
   const { client, contents } = await setUp(scene);
   await scene.until(
     client.txn({ success: [op.put("b", "old"), op.put("c", "old"), op.put("d", "old")] }),
@@ -131,7 +131,7 @@ test("transact: reads its own writes, and commits the last write of each key", a
   assert.deepEqual(await contents(), ["a=new", "d=old"]);
 });
 
-test("transact: restarts after a compaction, even if the function catches the error", async (scene) => {
+test("transact: when a read fails because of a compaction, the transaction restarts, even if the callback catches the error", async (scene) => {
   const { client, other, contents } = await setUp(scene);
   await scene.until(other.put("a", "1"));
   const run = async (tx: Tx): Promise<void> => {

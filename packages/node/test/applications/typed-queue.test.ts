@@ -11,7 +11,7 @@ const jobQueue = defineApplication({ waiting: [] as number[] })
   .command("take", ({ waiting }) => waiting.shift())
   .query("next", ({ waiting }) => waiting[0]);
 
-test("typed queue: 50 workers wait without writing to the log, and take each job once despite a leader crash", async (scene) => {
+test("job queue state machine: with 50 waiting workers, each job is taken exactly once despite a leader crash", async (scene) => {
   const cluster = await scene.cluster({ applicationOf: jobQueue });
   const connect = (name: string) =>
     scene
@@ -79,7 +79,7 @@ test("job queue state machine: a RefusalError or invalid input fails only that c
   );
 });
 
-test("typed queue: a failed call has its caller in the stack trace, and null options are accepted", async (scene) => {
+test("job queue state machine: when a call fails, the error's stack trace includes the caller", async (scene) => {
   const cluster = await scene.cluster({ applicationOf: jobQueue });
   const { client } = scene.program("producer", { endpoints: cluster.endpoints });
   const queue = client.application();

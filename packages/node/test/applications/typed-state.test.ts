@@ -94,7 +94,7 @@ test("typed state machine: a query that changes anything fails, and the state st
   }
 });
 
-test("typed values: values that plain MessagePack would alter round-trip exactly, without aliasing the buffer", () => {
+test("typed state machine: values survive encoding and decoding exactly, even those that plain MessagePack would alter", () => {
   const value = [
     [undefined, null, -0, Number.NaN, -Infinity, 2 ** 53, 1n, -(2n ** 2000n), new Date(-1)],
     ["\uD800", `\uFEFF${"é".repeat(100)}`, `${"x".repeat(100)}\uDC00`],
@@ -107,7 +107,7 @@ test("typed values: values that plain MessagePack would alter round-trip exactly
   assert.deepEqual(copy, value);
 });
 
-test("typed values: the encoding in logs and snapshots is fixed", () => {
+test("typed state machine: the byte encoding of values in logs and snapshots does not change", () => {
   const shared = [-0, 255n];
   const hex = Buffer.from(packData({ a: shared, b: shared })).toString("hex");
   assert.equal(hex, "0000001697920002a161920202a162920801920901920aa26666");
@@ -164,7 +164,7 @@ test("typed state machine: __proto__ and constructor are ordinary keys", () => {
   }
 });
 
-test("typed state machine: an application version that adds a field gets the same state from an old snapshot as from log replay", () => {
+test("typed state machine: after an upgrade adds a state field, loading an old snapshot and replaying the log give the same state", () => {
   const initial = { a: 0, added: 7, gone: 0 };
   const [old, replayed] = [createMember({ a: 0, gone: 0 }), createMember(initial)];
   for (const { run } of [old, replayed]) {
@@ -224,7 +224,7 @@ test("typed state machine: a call that the leader rejected stays rejected when a
   assert.deepEqual(next.hash(), old.hash());
 });
 
-test("typed state machine: a handler that mutates its argument does not modify the schema's default value", () => {
+test("typed state machine: when a handler mutates an argument that came from a schema default, later calls get the original default", () => {
   const schema = z.object({ log: z.array(z.number()) }).default({ log: [] });
   const application = defineApplication({}).command("add", schema, (_, { log }) => log.push(1))();
   application.apply(Buffer.from("add"));
@@ -246,7 +246,7 @@ test("typed state machine: storing a constant in the state and mutating the stat
   }
 });
 
-test("typed state machine: __proto__ and constructor are ordinary keys of an object created by the running command", () => {
+test("typed state machine: when a command creates an object, __proto__ and constructor behave as ordinary keys of that object", () => {
   const { run } = createMember({ user: {} as Record<string, { n?: number }> });
   for (const key of ["__proto__", "constructor"]) {
     run((state) => {
@@ -260,7 +260,7 @@ test("typed state machine: __proto__ and constructor are ordinary keys of an obj
   }
 });
 
-test("typed state machine: an old version keeps a newer version's field in snapshots but leaves it out of the hash", () => {
+test("typed state machine: when a snapshot has a field from a newer application version, the field is preserved but not hashed", () => {
   const [old, next] = [defineApplication({ a: 1 }), createMember({ added: 0, a: 1 })];
   next.run((state) => state.added++);
   let snapshot = next.application.save();
@@ -276,7 +276,7 @@ test("typed state machine: an old version keeps a newer version's field in snaps
   );
 });
 
-test("typed state machine: handler exceptions other than RefusalError are logged with their index, at most 20 a minute", (t) => {
+test("typed state machine: unexpected handler exceptions are logged with the entry's index, at most 20 times a minute", (t) => {
   const lines: string[] = [];
   t.mock.method(console, "error", (line: string) => lines.push(line));
   const application = defineApplication({}).command("run", (_state, _input, { index }) => {

@@ -72,7 +72,7 @@ test("watch: reconnects to its restarted node if the only other reachable node h
   assert.equal((await scene.until(watch.next())).value?.revision, revision);
 });
 
-test("watch: a client's watches on the same keys share a node, which sends each value once", async (scene) => {
+test("watch: when a client has several watches on the same keys, they all use one node, and that node sends each value only once", async (scene) => {
   const cluster = await scene.cluster();
   const { client } = scene.program("app", { endpoints: cluster.endpoints });
   await scene.until(client.put("connected", ""));

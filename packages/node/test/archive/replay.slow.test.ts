@@ -33,7 +33,7 @@ async function checkRestores(
   return hashes;
 }
 
-test("archive: under faults, a restored revision has the hash that the live cluster had there", async (t) => {
+test("archive: despite injected faults, a restored store has the same state hash as the live cluster had at that revision", async (t) => {
   let hashes = 0;
   for (let seed = 1; seed <= 3 * FACTOR; seed++) {
     await t.test(`seed ${seed}`, async () => {
@@ -54,7 +54,7 @@ test("archive: under faults, a restored revision has the hash that the live clus
   assert.ok(hashes >= 20, `only ${hashes} hashes were compared`);
 });
 
-test("archive: restored revisions of random workloads match the live state hash, in each store format version and across upgrades", async (t) => {
+test("archive: after random workloads, a restored store has the live store's hash, in every store format version and across upgrades", async (t) => {
   let hashes = 0;
   for (let seed = 1; seed <= 2 * NEWEST_LEVEL * FACTOR; seed++) {
     await t.test(`seed ${seed}`, async () => {

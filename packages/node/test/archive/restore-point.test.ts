@@ -74,7 +74,7 @@ test("archive: a restore can stop at a revision between two writes of the same l
   );
 });
 
-test("archive: a restore or a full backup can fall between two lease expiries of the same log entry", async () => {
+test("archive: when one log entry expires several leases, a restore can stop at the revision of any single expiry", async () => {
   const live = new LiveStore();
   for (const leaseId of ["1", "2", "3"]) {
     live.apply({ kind: "leaseGrant", leaseId, ttlMs: 5000 });
@@ -120,7 +120,7 @@ test("archive: without entry timestamps, a point-in-time restore uses segment ti
   }
 });
 
-test("archive: a restore has the users as of the restore point, and records the time of their last change", async () => {
+test("archive: restoring to an earlier point yields the user accounts that existed at that point", async () => {
   const live = new LiveStore().puts(1);
   live
     .apply({
@@ -159,7 +159,7 @@ test("archive: restoring the same revision gives identical bytes after the archi
   }
 });
 
-test("archive: missing log entries split the restorable range in two, but are not reported as damage once a full backup follows", async () => {
+test("archive: when a full backup follows a gap in the log, the gap splits the restorable range but is not reported as damage", async () => {
   const live = new LiveStore().puts(8);
   const gap = [5, 8] as const;
   const open = live.archive({ gap });
@@ -192,7 +192,7 @@ test("archive: missing log entries split the restorable range in two, but are no
   assert.ok(!("afterGap" in (await failedRestore(archive, { revision: 5 }))));
 });
 
-test("archive verification reads the full backup that replaced a damaged backup at the same log index", async () => {
+test("archive verification: when a damaged full backup has been replaced at the same log index, the replacement is read", async () => {
   const archive = new LiveStore().puts(3).archive();
   const cut = fullName("prod/first", { index: 1, revision: 0, timeMs: timeAt(1) - 1 });
   archive.objects.set(cut, Buffer.from("cut"));
@@ -203,7 +203,7 @@ test("archive verification reads the full backup that replaced a damaged backup 
   );
 });
 
-test("archive: a restore whose state hash differs from the leader's fails and names the last verified revision", async () => {
+test("archive: when the restored state's hash differs from the leader's, the restore fails and reports the last verified revision", async () => {
   const live = new LiveStore();
   for (let round = 0; round < 4; round++) {
     live.puts(1).apply({ kind: "maintain", compactRevision: 0, check: live.store.lastCheck });
@@ -276,7 +276,7 @@ test("archive: a restore reads only the segments between the full backup and the
   assert.ok(reads < 70, `${reads} reads`);
 });
 
-test("archive: if one cluster replaced another, a restore uses the newer cluster's data, and fails if the choice is ambiguous", async () => {
+test("archive: when it holds data of several clusters, a restore picks the cluster that replaced the others, or fails if that is unclear", async () => {
   const archive = new LiveStore().puts(3).archive();
   const second = new LiveStore(NEWEST_LEVEL, { origin: "second", replaces: ["first"] }).puts(10);
   second.recording.fulls.clear();
@@ -353,7 +353,7 @@ test("archive: an outage of the archive storage is not reported as corruption", 
   }
 });
 
-test("archive verification reports a missing full backup, unless that cluster's archive has expired and is being deleted", async () => {
+test("archive verification reports a missing full backup, unless the whole archive is being deleted during the check", async () => {
   const bare = deleteObjects(archiveWithTimes(2), /snap$/u);
   assert.match(JSON.stringify(await checkArchive(bare)), /"spans":\[\].*no full backup/u);
   assert.match(
@@ -386,7 +386,7 @@ test("archive: if the clock went backwards, a point-in-time restore fails and su
   }
 });
 
-test("archive: entries stored twice by two archivers are not mistaken for a clock that went backwards", async () => {
+test("archive: when two archivers have stored the same entries, the duplicates are not mistaken for a backward clock jump", async () => {
   const live = new LiveStore();
   for (const index of [2, 3, 4, 5]) live.apply(put("key"), { proposedAtMs: timeAt(index) });
   const archive = live.archive({ segmentEntries: 1 }, live.archive({ segmentEntries: 5 }));
@@ -403,7 +403,7 @@ test("archive: reading the log stops at a damaged segment", async () => {
   assert.deepEqual(read, names.slice(0, 2));
 });
 
-test("archive: a store in the first release's format, without key history, can be restored by time", async () => {
+test("archive: a point-in-time restore works for a store in the first release's format, which has no key history", async () => {
   const { header, isApproximate } = await new LiveStore(1)
     .puts(5)
     .archive()
@@ -411,7 +411,7 @@ test("archive: a store in the first release's format, without key history, can b
   assert.deepEqual([header.revision, isApproximate], [3, true]);
 });
 
-test("archive: a restore stops at an upgrade to a format that this version does not know", async () => {
+test("archive: when the log contains an upgrade to an unknown store format, a restore stops at that entry", async () => {
   const archive = new LiveStore()
     .puts(2)
     .apply({ kind: "upgrade", level: NEWEST_LEVEL + 1 })

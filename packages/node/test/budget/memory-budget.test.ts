@@ -77,7 +77,7 @@ test("unauthenticated clients and logged-in users have separate memory budgets",
   assert.match(refusal?.message ?? "", /8 MiB for clients that have not logged in.*log in/u);
 });
 
-test("freed memory goes to the user that holds the least", () => {
+test("memory budget: when several users are waiting for memory, freed memory goes to the user with the lowest usage", () => {
   const { clock, open, fill } = setUp();
   const [large] = fill("large", "pending");
   const [middle] = ["b", "c", "d"].flatMap((name) => fill(name, "pending"));
@@ -90,7 +90,7 @@ test("freed memory goes to the user that holds the least", () => {
   assert.match(first.outcome?.message ?? "", /memory budget of 48 MiB has no room/u);
 });
 
-test("when client memory is exhausted, a connection of the user with the highest usage is closed to admit a user with low usage", () => {
+test("when client memory is exhausted, the heaviest user loses a connection so that a light user can connect", () => {
   const { clock, open, fill, evicted } = setUp();
   for (const name of ["a", "b", "c", "d", "e", "f"]) fill(name, "watches");
   const small = wait(open("small"), "requests", 2 * MIB);

@@ -122,7 +122,7 @@ test("NodeConfig: bootstrap and join are mutually exclusive", () => {
   assert.equal(parseNodeConfig({ ...VALID, join: true }, {}).join, true);
 });
 
-test("command line: flags win over the file, and both are checked together", () => {
+test("command line: flags override the config file, and the merged settings are validated together", () => {
   const folder = mkdtempSync(join(tmpdir(), "quorate-config-"));
   try {
     const path = join(folder, "n1.json");

@@ -33,7 +33,7 @@ function restarted(view: Partial<RaftView>, rows = new Map<string, PeerStart>())
   return testNode({ identity, rows, view: () => viewOf(view) }).participation;
 }
 
-test("rollback detection: a peer that forgets its vote is detected, unless the peer is in a later term", () => {
+test("disk rollback detection: a peer that has forgotten its vote is detected, unless the peer has moved to a later term", () => {
   const granted = { type: "RequestVoteReply", term: 3, voteGranted: true } as const;
   assert.match(lossAfter([granted], {}), /its vote for n1 in term 3/u);
   assert.match(lossAfter([granted], { term: 2 }), /had reached term 3/u);
@@ -43,7 +43,7 @@ test("rollback detection: a peer that forgets its vote is detected, unless the p
   assert.match(lossAfter([requestVote("n2", 3)], {}), /its vote for n2/u);
 });
 
-test("rollback detection: a peer may lack acknowledged entries only in a later term, and only if uncommitted", () => {
+test("disk rollback detection: a peer that lacks entries it acknowledged is flagged, unless they were uncommitted and its term is newer", () => {
   const replies = [10, 9].map((matchIndex) => appendReply({ term: 3, matchIndex }));
   assert.match(lossAfter(replies, { lastIndex: 9 }), /entry 10, and its log ends at 9/u);
   assert.equal(lossAfter(replies, { lastIndex: 10 }), "nothing");
@@ -78,7 +78,7 @@ test("a running node permanently stops taking part in Raft if a peer shows that 
   assert.match(restarted(view, rows).exclusion?.message ?? "", /acknowledged entry 6/u);
 });
 
-test("a node that lost acknowledged entries through known log damage is not banned as if its disk had been rolled back", () => {
+test("when a node has lost acknowledged entries through known log damage, the loss is not mistaken for a disk rollback", () => {
   const node = restarted({ currentTerm: 3, lastLogIndex: 2, voteFloor: { index: 5, term: 3 } });
   const acknowledged = { term: 3, votedFor: null, lastIndex: 5, commitIndex: 5 };
   node.checkReply(clientHello({ acknowledged }));

@@ -7,7 +7,7 @@ const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";
 const LAST_SEED = IS_LONG ? 300 : 20;
 
 // Rules: 36, 60
-test("in simulated runs, every node with a cloned or rolled-back disk is banned from the cluster, and no original node is", async () => {
+test("simulation: nodes with a cloned or rolled-back disk are always banned from the cluster, and the original nodes never are", async () => {
   const reports: CopyReport[] = [];
   for (let seed = 1; seed <= LAST_SEED; seed++) {
     const report = await simulateCopies(seed).catch((cause: unknown) => {

@@ -90,7 +90,7 @@ const EXPIRY = entriesOf(
   6500,
 );
 
-test("RaftDriver: entries with large scans are applied over many loop iterations, and reads wait for them", () => {
+test("RaftDriver: when an entry scans many keys, applying it is spread over many event loop turns, and reads wait until it is done", () => {
   const bench = new Bench(["n1"]);
   const { driver, machine } = bench;
   bench.leadAlone();
@@ -120,7 +120,7 @@ test("RaftDriver: entries with large scans are applied over many loop iterations
   assert.equal(driver.lastApplied, commitIndex + 1);
 });
 
-test("RaftDriver: a follower that applies slowly holds a bounded log, delays no write, and catches up", () => {
+test("RaftDriver: when a follower applies entries slowly, its log stays bounded, writes are not delayed, and it eventually catches up", () => {
   const cluster = new SnapshotCluster(["n1", "n2", "n3"]);
   for (const id of cluster.ids) cluster.start(id);
   const leaderId = cluster.leader();
@@ -155,7 +155,7 @@ test("EntryApplier: installing a snapshot discards the backlog of unapplied entr
   assert.ok(!applier.hasBacklog);
 });
 
-test("EntryApplier: a mass lease expiry applied in steps gives the same revisions and hash as in one step", () => {
+test("EntryApplier: when many leases expire together, incremental and all-at-once processing give the same revisions and hash", () => {
   const [whole, parts] = [new KvStateMachine(), new KvStateMachine()];
   for (const entry of LEASED) whole.apply(entry);
   const hashBefore = whole.stateHash();

@@ -151,7 +151,7 @@ test("snapshots: the leader delays compaction so that a snapshot's receiver can 
 });
 
 // Rules: 41
-test("snapshots: the leader keeps the entries after a snapshot until the follower acknowledges them (§7)", () => {
+test("snapshots: after sending a snapshot, the leader keeps the subsequent log entries until the follower acknowledges them (§7)", () => {
   const { cluster, leader, straggler } = withTransfer({ bytesPerSecond: 4 * 1024 * KIB });
   const { driver } = cluster.life(leader);
   const { snapshotIndex } = driver.view();
@@ -197,7 +197,7 @@ test("snapshots: three lagging followers catch up even if the write rate exceeds
   writeUntilCaughtUp(cluster, stragglers);
 });
 
-test("snapshots: a follower that gets no entries after its snapshot does not block another follower's transfer", () => {
+test("snapshots: when a follower receives a snapshot but no subsequent entries, the transfer to another follower is not blocked", () => {
   const { cluster, stragglers } = withStragglers(2, BUSY);
   const [first, second] = startInOrder(cluster, stragglers);
   loseEntriesTo(cluster, first);
@@ -239,7 +239,7 @@ test("snapshots: a follower installs the snapshot it is verifying, even if the l
   assert.ok(cluster.told.includes(`${straggler}: installed ${snapshotIndex}`), cluster.told.join());
 });
 
-test("snapshots: under write load, a follower whose transfers are always corrupt does not starve another (§7)", () => {
+test("snapshots: under write load, when transfers to one follower always arrive corrupt, another follower still gets its snapshot (§7)", () => {
   const { cluster, stragglers } = withStragglers(2, {
     ...BUSY,
     isSound: (_bytes, id) => id !== stragglers[0],
@@ -270,7 +270,7 @@ test("snapshots: a follower that receives a corrupt snapshot file catches up fro
   cluster.runUntilEqual(straggler);
 });
 
-test("snapshots: the leader replaces a corrupt snapshot file, even if it still has all the log entries after that snapshot", () => {
+test("snapshots: when a follower finds the leader's snapshot corrupt, the leader no longer delays its next snapshot for that transfer", () => {
   let damaged: Uint8Array | null = null;
   const { cluster, leader, straggler } = withStraggler({
     raft: { trailingEntries: 30 },
@@ -308,7 +308,7 @@ test("snapshots: no transfer event is reported for a follower that is down", () 
   assert.deepEqual(eventsWith(cluster, "sending"), []);
 });
 
-test("snapshots: the leader keeps its log for a follower that is queued for a transfer (§7)", () => {
+test("snapshots: while a follower waits its turn for a snapshot transfer, the leader delays log compaction (§7)", () => {
   const raft = { heartbeatTicks: 2, electionTicks: 10 };
   const { cluster, stragglers } = withStragglers(2, { raft, bytesPerSecond: 1024 * KIB });
   for (const straggler of stragglers) cluster.start(straggler);
@@ -337,7 +337,7 @@ test("snapshots: a follower whose transfers are always corrupt does not block an
   cluster.runUntil("damage", () => cluster.told.includes(`${first}: damaged from ${leader}`));
 });
 
-test("snapshots: a leader that steps down stops keeping its log for lagging followers, and compacts", () => {
+test("snapshots: when a leader steps down, it compacts the log entries that it had kept for lagging followers", () => {
   const { cluster, leader, straggler } = withTransfer({ bytesPerSecond: 4 * 1024 * KIB });
   loseEntriesTo(cluster, straggler);
   const { driver } = cluster.life(leader);
@@ -352,7 +352,7 @@ test("snapshots: a leader that steps down stops keeping its log for lagging foll
   cluster.runUntil("the next", () => driver.snapshotStatus().index > snapshotIndex);
 });
 
-test("snapshots: a snapshot that became due during the previous snapshot starts without a further write (§7)", () => {
+test("snapshots: when a snapshot becomes due while another is being taken, it starts afterwards without needing a new write (§7)", () => {
   const cluster = new SnapshotCluster(["n1"], { snapshotLogBytes: 1024 * KIB });
   const { driver, machine } = cluster.start("n1");
   machine.tape = Buffer.alloc(3500 * KIB);
@@ -475,7 +475,7 @@ test("snapshots: if the leader crashes during a transfer, the new leader sends i
   assert.equal(cluster.disk(straggler).files.count, 1, "nothing of the first is left");
 });
 
-test("snapshots: a leader without a quorum stops sending", () => {
+test("snapshots: when a leader loses its quorum, it stops sending its snapshot", () => {
   const { cluster, leader, straggler } = withStraggler({ bytesPerSecond: 1024 * KIB });
   cluster.start(straggler);
   const { driver } = cluster.life(leader);
@@ -534,7 +534,7 @@ test("snapshots: the leader takes no new snapshot during a transfer, unless its 
   cluster.runUntilEqual(straggler);
 });
 
-test("snapshots: nothing is read or sent for a follower that does not answer", () => {
+test("snapshots: when a follower is unresponsive, the leader neither reads nor sends a snapshot for that follower", () => {
   const { cluster, leader, straggler } = withStraggler({ bytesPerSecond: 2048 * KIB });
   const { driver } = cluster.life(leader);
   cluster.start(straggler);

@@ -94,7 +94,7 @@ function recordRun(seed: number, createCore?: CreateCore): string[] {
   return trio.history;
 }
 
-test("idle nodes that skip ticks send, sync and reply at the same times as nodes that process every tick", () => {
+test("when idle nodes skip timer ticks, the timing of their messages, disk syncs and replies does not change", () => {
   for (let seed = 1; seed <= 8; seed++) {
     const sleepless = recordRun(seed, (...given) => new SleeplessCore(...given));
     assert.ok(sleepless.length > 100);
@@ -102,7 +102,7 @@ test("idle nodes that skip ticks send, sync and reply at the same times as nodes
   }
 });
 
-test("an idle leader wakes once per heartbeat, and no timer of a follower fires", () => {
+test("in an idle cluster, the leader wakes once per heartbeat, and the followers' timers never fire", () => {
   const trio = new Trio();
   trio.runFor(2000);
   const nodes = [...trio.nodes.values()];
@@ -114,7 +114,7 @@ test("an idle leader wakes once per heartbeat, and no timer of a follower fires"
   );
 });
 
-test("an idle node's trace records every tick, and timestamps only the ticks that ran on schedule", () => {
+test("when an idle node processes timer ticks late, its trace still records every tick, but only on-time ticks get a timestamp", () => {
   const traces: NodeTrace[] = [];
   let nodes: Trio["nodes"] | undefined = undefined;
   const trio = new Trio((...given) => {

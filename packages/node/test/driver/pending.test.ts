@@ -98,7 +98,7 @@ test("PendingProposals: a proposal from an earlier term times out even if the no
   assert.deepEqual([...outcomes.keys()], ["old"]);
 });
 
-test("PendingProposals: a proposal overwritten in the local log has an unknown outcome, as peers may have it", () => {
+test("PendingProposals: when a proposal's entry is overwritten locally, the outcome is unknown, because peers may still have the entry", () => {
   const { outcomes, propose } = proposals();
   propose("old", 4, 2);
   propose("new", 4, 5);
@@ -106,7 +106,7 @@ test("PendingProposals: a proposal overwritten in the local log has an unknown o
   assert.equal(outcomes.has("new"), false);
 });
 
-test("PendingProposals: a proposal whose index an installed snapshot covers has an unknown outcome (§7)", () => {
+test("PendingProposals: when an installed snapshot covers a proposal's index, the proposal's outcome is unknown (§7)", () => {
   const { pending, outcomes, propose } = proposals();
   propose("below", 4, 2);
   propose("above", 6, 2);

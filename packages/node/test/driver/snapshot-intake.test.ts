@@ -100,7 +100,7 @@ test("SnapshotIntake: a chunk at the wrong offset is answered with the expected 
   assert.equal(scene.calls.length, 0, "it is not written twice");
 });
 
-test("SnapshotIntake: a snapshot that was fully stored before a crash completes on the first resent chunk", () => {
+test("SnapshotIntake: when a follower had stored a whole snapshot before crashing, the first resent chunk completes the transfer", () => {
   const scene = new IntakeFixture();
   const file = scene.files.create(
     { lastIncludedIndex: 40, lastIncludedTerm: 4, snapshotId: "a" },
@@ -203,7 +203,7 @@ test("SnapshotIntake: a snapshot is accepted only once it fits on the disk", () 
   }
 });
 
-test("SnapshotIntake: a snapshot is not installed if the commit index reaches it during verification", () => {
+test("SnapshotIntake: when the commit index reaches a received snapshot's index during verification, the snapshot is not installed", () => {
   const scene = new IntakeFixture();
   for (const offset of [0, 100, 200]) {
     scene.take(piece(offset));

@@ -155,7 +155,7 @@ test("SnapshotTaker: while a large snapshot is being sent, the log may grow to t
 });
 
 // Rules: 41
-test("SnapshotTaker: a large state is snapshotted when the log reaches a quarter of its size (Diss. §5.1.3)", () => {
+test("SnapshotTaker: when the state is large, a snapshot starts once the log reaches a quarter of the state's size (Diss. §5.1.3)", () => {
   const scene = new TakerFixture();
   scene.snapshotBytes = 40_000;
   assert.equal(scene.takingAfter(7, 9000), null);
@@ -169,7 +169,7 @@ test("SnapshotTaker: a small state is snapshotted only when the log reaches the 
   assert.equal(scene.takingAfter(8, 100), 8);
 });
 
-test("log entries whose buffers the state machine still references do not count toward the log size that triggers a snapshot", () => {
+test("log size limit for snapshots: an entry is not counted while the state machine still references the entry's buffer", () => {
   const scene = new TakerFixture();
   scene.machine.borrowedBytes = 5000;
   assert.equal(scene.takingAfter(1, 5000), null);
@@ -185,7 +185,7 @@ test("a snapshot is taken once the log reaches 16 times its size limit, even if 
   assert.equal(scene.takingAfter(2, 1000), 2);
 });
 
-test("log entries whose buffers the state machine references do not count against the log size retained for a lagging follower", () => {
+test("limit on the log kept for a lagging follower: an entry is not counted while the state machine references the entry's buffer", () => {
   const scene = new TakerFixture();
   scene.awaitedBytes = 1;
   scene.machine.borrowedBytes = 18_000;
@@ -193,7 +193,7 @@ test("log entries whose buffers the state machine references do not count agains
   assert.equal(scene.takingAfter(2, 1000), 2);
 });
 
-test("log entries that enlarged the state count toward the log size that triggers a snapshot only once the state shrinks again", () => {
+test("log size limit for snapshots: entries that enlarged the state are not counted until the state shrinks again", () => {
   const scene = new TakerFixture(LIMIT);
   scene.machine.grownBytes = 2 * LIMIT;
   assert.equal(scene.takingAfter(1, 2 * LIMIT), null);
@@ -218,7 +218,7 @@ test("SnapshotTaker: an explicitly configured log limit is not extended for a gr
   }
 });
 
-test("snapshot threshold: log bytes are discounted only once, even if they both enlarged the state and are still referenced by it", () => {
+test("log size limit for snapshots: when bytes are exempt from the limit for two reasons, they are subtracted only once", () => {
   const scene = new TakerFixture(LIMIT);
   Object.assign(scene.machine, { borrowedBytes: LIMIT, grownBytes: LIMIT });
   assert.equal(scene.takingAfter(1, 2 * LIMIT), 1);
@@ -233,7 +233,7 @@ test("SnapshotTaker: delays a snapshot while the state machine is freeing memory
   assert.equal(scene.taker.takingIndex, 1);
 });
 
-test("a snapshot that waits for the state machine to free memory is delayed only until the log has doubled in size", () => {
+test("while the state machine is freeing memory, a due snapshot is postponed, but only until the log has doubled in size", () => {
   const scene = new TakerFixture();
   scene.machine.isFreeing = true;
   for (const [first, bytes] of [
@@ -299,14 +299,14 @@ function continuesAfter(scene: TakerFixture, silenceMs: number): boolean {
   return scene.calls.length === 1;
 }
 
-test("writing a large snapshot pauses when no entry has been applied for twice the usual interval between entries", () => {
+test("when no entry has been applied for twice the usual interval, the node pauses writing a large snapshot", () => {
   assert.equal(continuesAfter(underLoad(70, 5), 9), true);
   assert.equal(continuesAfter(underLoad(70, 5), 11), false);
   assert.equal(continuesAfter(underLoad(70, 20), 39), true, "that is this disk's pace");
   assert.equal(continuesAfter(underLoad(50, 5), 11), true, "a small one is soon over");
 });
 
-test("SnapshotTaker: a paused snapshot resumes with a single chunk when the next entry is applied", () => {
+test("SnapshotTaker: when snapshot writing has paused for stalled commits, it resumes with one chunk once an entry is applied", () => {
   const scene = underLoad(70, 5);
   assert.equal(continuesAfter(scene, 20), false);
   scene.apply(100, 0);
@@ -317,7 +317,7 @@ test("SnapshotTaker: a paused snapshot resumes with a single chunk when the next
   assert.equal(scene.calls.length, 1);
 });
 
-test("SnapshotTaker: a paused snapshot resumes 60 ms after the last entry if no more writes arrive", () => {
+test("SnapshotTaker: when snapshot writing has paused and no more entries are applied, it resumes 60 ms after the last entry", () => {
   const scene = underLoad(70, 5);
   assert.equal(continuesAfter(scene, 20), false);
   scene.clock.pass(38);

@@ -76,7 +76,7 @@ test("TickSource: after a long pause, only a bounded burst of the missed ticks i
 });
 
 // Rules: 7
-test("TickSource: only a tick that would start an election first waits for pending socket reads", () => {
+test("TickSource: when a tick would start an election, pending messages are read first, but other ticks run without waiting", () => {
   const logs = [1, 2].map((ticksUntilElection) => {
     const bench = createBench();
     bench.source.start();
@@ -135,7 +135,7 @@ function createIdleBench(): Bench & { readonly hear: () => void } {
   return { ...bench, source, hear };
 }
 
-test("TickSource: ticks skipped while idle are counted before the next message or tick, without drift", () => {
+test("TickSource: when an idle node has skipped ticks, it catches up on them before handling the next message or tick", () => {
   const bench = createIdleBench();
   run(bench, 45);
   bench.hear();
@@ -143,7 +143,7 @@ test("TickSource: ticks skipped while idle are counted before the next message o
   assert.deepEqual(bench.log, [10, "3 quiet", "heartbeat", "6 quiet", 110, 120]);
 });
 
-test("TickSource: an idle node that reads a heartbeat after a stall gets only a bounded burst of ticks", () => {
+test("TickSource: when an idle node resumes after a stall and reads a heartbeat, only a bounded number of missed ticks is delivered", () => {
   const bench = createIdleBench();
   run(bench, 15);
   bench.process.pause();

@@ -16,7 +16,7 @@ function twoNodes(): SnapshotCluster {
   return cluster;
 }
 
-test("snapshots: a joining node that does not know the cluster configuration yet discards its own snapshot", () => {
+test("snapshots: when a joining node takes a snapshot before it knows the cluster configuration, the snapshot is discarded", () => {
   const cluster = twoNodes();
   cluster.write(1, 1000);
   cluster.runUntilEqual("n2");
@@ -35,7 +35,7 @@ test("snapshots: no snapshot starts while an entry is partly applied", () => {
   assert.deepEqual(cluster.told, ["n1: taken 2"]);
 });
 
-test("snapshots: a snapshot that replaces an older file is sent with its own index, not the older index", () => {
+test("snapshots: when a newer snapshot replaces the file that is about to be sent, the chunks carry the newer snapshot's index", () => {
   const cluster = twoNodes();
   cluster.write(1, 1000);
   cluster.runFor(100);

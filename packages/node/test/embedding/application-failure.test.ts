@@ -134,7 +134,7 @@ test("application: async or missing methods are refused at the start", async (t)
   }
 });
 
-test("application: a state that differs from the leader's shows in the status and the log", async (t) => {
+test("when a member's application state differs from the leader's, the mismatch is logged and shown in the status", async (t) => {
   const members = await EmbeddedMembers.prepare(t, 3);
   const logFile = (id: string): string => join(members.folder, `${id}.log`);
   const nodes = await members.startThree((id) => ({

@@ -74,7 +74,7 @@ test("an aborted or failed saveBackup() leaves no file and releases the node's b
   assert.deepEqual([readdirSync(folder), node.status().lastBackupAtMs], [[], null]);
 });
 
-test("an application's save() that fails during a backup fails only that backup", async (t) => {
+test("when the application's save() fails during a backup, only that backup fails", async (t) => {
   const members = await EmbeddedMembers.prepare(t, 1);
   const node = await members.start("a");
   const bug = new Error("cannot serialize ".repeat(1000));

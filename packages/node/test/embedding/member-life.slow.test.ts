@@ -85,7 +85,7 @@ test("startNode: a cluster restarts after one member joined through a snapshot a
   await assertCounts(restarted, 11);
 });
 
-test("startNode: refuses a wiped directory, and a new member takes over its address", async (t) => {
+test("startNode: when a member's data directory is wiped, the member cannot restart, but a new member can take over its address", async (t) => {
   const members = await EmbeddedMembers.prepare(t, 3);
   const [a, b, c] = await members.startThree();
   await c.stop();
@@ -121,7 +121,7 @@ test("startNode: a node on a stale copy of a data directory stops, and the error
   );
 });
 
-test("wiped members that bootstrapped again while their peers were down shut down once a member with intact data returns", async (t) => {
+test("when wiped members have bootstrapped a second cluster, they shut down as soon as a member with the original data returns", async (t) => {
   const members = await EmbeddedMembers.prepare(t, 3);
   await Promise.all((await members.startThree()).map((node) => node.stop()));
   for (const id of ["a", "b"]) members.wipe(id);

@@ -4,7 +4,7 @@ import { inspect } from "node:util";
 
 import { startCluster } from "../../src/embedding/index.ts";
 
-test("locks, leaderships, leases and records print their keys as text", async () => {
+test("when a lock, leadership, lease or record object is printed, its keys are shown as text", async () => {
   await using cluster = await startCluster({ size: 1 });
   const { client } = cluster;
   const patient = { timeoutMs: 60_000 };

@@ -117,7 +117,7 @@ test("a user limited to one prefix can use locks, elections and discovery under 
   await assert.rejects(client.register("web", "here", LONG), denied);
 });
 
-test("an idle watch of a user limited to one prefix is not disconnected by the client's health checks", async (t) => {
+test("when a user may access only one key prefix, the client's health checks do not disconnect that user's idle watch", async (t) => {
   await addUser("quiet");
   const credentials = join(temporaryFolder(t), "quiet.creds");
   await issue("quiet", credentials);
@@ -160,7 +160,7 @@ test("revoking a user's role fails both a held lock and a waiting lock call with
   assert.equal(await abortCode(lock.signal), "permissionDenied");
 });
 
-test("watches, client-side caches, service registrations and leases recover when a revoked certificate is replaced later", async (t) => {
+test("when a client's revoked certificate is replaced, the client's watches, caches, service registrations and leases recover", async (t) => {
   const [client, path, serial] = await userWithFile(t, "late");
   const space = client.namespace("late/");
   const watch = space.watch("a", { timeoutMs: Infinity });

@@ -119,7 +119,7 @@ test("an invalid :authority is rewritten even if the HTTP/2 session starts befor
   }
 });
 
-test("a request waits for a missing HTTP/2 SETTINGS acknowledgement only up to a time and size limit", async (t) => {
+test("when a client does not acknowledge the HTTP/2 SETTINGS frame, its request is buffered only up to a time and size limit", async (t) => {
   const silent = await connectHttp2(t, 1);
   silent.client.write(request(1, URL_AUTHORITY));
   await silent.untilRequests(1);

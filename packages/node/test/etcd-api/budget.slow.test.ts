@@ -159,7 +159,7 @@ budgetTest("a user's request with too many elements is refused before it is deco
 });
 
 budgetTest(
-  "a call's memory is charged to the call's user, and is released when the call ends on an open connection",
+  "etcd API: a call's memory counts against the caller's budget only until the call ends, even if the connection stays open",
   async (t) => {
     const session = await openSession(t, ANONYMOUS);
     const holder = createClient(t);
@@ -224,7 +224,7 @@ budgetTest("large writes from many connections wait for memory, and all succeed"
 });
 
 budgetTest(
-  "only the connection whose calls buffer more than the memory budget is closed",
+  "when one connection's calls buffer more data than the memory budget allows, only that connection is closed",
   async (t) => {
     const [session, other] = [await openSession(t, ADMIN), createClient(t, tokens.bob)];
     await other.call("Put", { key });
@@ -337,7 +337,7 @@ budgetTest(
 );
 
 budgetTest(
-  "large puts with an invalid token get an auth error and keep their connection, over gRPC and JSON",
+  "when a large put has an invalid token, it fails with an auth error and the connection stays open, over both gRPC and JSON",
   async (t) => {
     const added = t.mock.method(LoginDeadlines.prototype, "add");
     const session = await openSession(t, ANONYMOUS);
@@ -417,7 +417,7 @@ budgetTest(
 );
 
 budgetTest(
-  "a health probe's connection that nears the time limit for logging in is closed after a reply, never during a request",
+  "when a health probe's unauthenticated connection nears the login deadline, it is closed after the next reply, not mid-request",
   async (t) => {
     const added = t.mock.method(LoginDeadlines.prototype, "add");
     const agent = new Agent({ ...ANONYMOUS, keepAlive: true });

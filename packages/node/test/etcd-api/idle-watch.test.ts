@@ -91,7 +91,7 @@ class CompactedStore extends WatchedStore {
   }
 }
 
-test("Watch: an idle watch can resume from before an automatic compaction, but not from before a manual compaction", () => {
+test("Watch: if its keys have not changed, a watch can resume from an automatically compacted revision, but not a manually compacted one", () => {
   const store = new CompactedStore();
   store.put("config");
   store.age();
@@ -119,7 +119,7 @@ test("Watch: after loading a snapshot in a store format older than version 7, a 
   assert.deepEqual(store.resume("a", 2), ["compacted"]);
 });
 
-test("Watch: many compacted deletes are tracked in bounded memory, without cancelling watches on other prefixes", () => {
+test("Watch: when many deletes are compacted, tracking them takes bounded memory, and watches on other prefixes are not cancelled", () => {
   const store = new CompactedStore();
   const locks = times(3 * SPANS_MAX, (at) => `l/${(at * 7919) % 100_003}`);
   const services = ["services/eu/a/1", "services/eu/c/1"];
@@ -144,7 +144,7 @@ test("Watch: many compacted deletes are tracked in bounded memory, without cance
   }
 });
 
-test("Watch: resuming a large range after compaction scans in steps, and misses no change made during the scan", () => {
+test("Watch: when a watch on a large range resumes after a compaction, the range is scanned in steps and no concurrent change is missed", () => {
   const store = new CompactedStore();
   store.fill("k/", 30_000);
   const start = store.machine.revision + 1;
@@ -163,7 +163,7 @@ test("Watch: resuming a large range after compaction scans in steps, and misses 
   assert.equal(times(20, () => store.pull(watcher)).flat()[0], `${changed} put k/00000`);
 });
 
-test("Watch: watches of large ranges catch up while the store compacts, with one scan for each range", () => {
+test("Watch: when watches on large ranges catch up during ongoing compaction, each range is scanned only once", () => {
   const store = new CompactedStore();
   store.fill("k/", 30_000);
   const start = store.machine.revision + 1;
@@ -188,7 +188,7 @@ test("Watch: watches of large ranges catch up while the store compacts, with one
   assert.ok(workOf(times(20, (at) => `k/..k0${at}`)) < 30 * alone);
 });
 
-test("Watch: with prev_kv, a compacted put is delivered without its previous value, and a compacted delete cancels the watch", () => {
+test("Watch: when a prev_kv watch resumes after a compaction, a missed put arrives without prev_kv, and a missed delete cancels it", () => {
   const store = new CompactedStore();
   for (const key of ["a", "b", "b"]) store.put(key);
   store.delete("a");
@@ -199,7 +199,7 @@ test("Watch: with prev_kv, a compacted put is delivered without its previous val
   assert.deepEqual(store.resume("a", 5), ["5 delete a"]);
 });
 
-test("Watch: the key ranges that record where deletes were compacted do not include unrelated prefixes, for common key layouts", () => {
+test("Watch: when compacted deletes are summarized as key ranges, the ranges exclude unrelated prefixes in common key layouts", () => {
   const shapes: [churn: (id: string, at: number) => string[], quiet: string][] = [
     [(id) => ["spec", "status", "owner"].map((name) => `/jobs/${id}/${name}`), "/"],
     [(id, at) => [`/registry/pods/ns-${at % 900}/web-${id}`], "/registry/"],
@@ -264,7 +264,7 @@ class History {
   }
 }
 
-test("Watch: on random histories, a resumed watch gets every event or is cancelled, and idle watches survive", () => {
+test("Watch: on random histories, a resumed watch either gets every event or is cancelled", () => {
   const seen = { idle: 0, rebuilt: 0, cancelled: 0 };
   for (let seed = 0; seed < sampled(40); seed++) {
     const random = new SeededRandom(`idle watch ${seed}`);

@@ -67,7 +67,7 @@ async function startUnreadCall(
 
 await fill(client, 1);
 
-test("large replies: a stalled Range buffers little, and returns its original revision despite a compaction", async (t) => {
+test("when a client stops reading a large Range reply, little is buffered, and a compaction does not change the reply's revision", async (t) => {
   const calls = await Promise.all(
     times(8, async () => startUnreadCall(await rawSession(t, endpoint), under("k"))),
   );
@@ -83,7 +83,7 @@ test("large replies: a stalled Range buffers little, and returns its original re
   await untilReleased();
 });
 
-test("large replies: a stalled RangeStream buffers little, and completes despite a compaction", async (t) => {
+test("when a client pauses reading a large RangeStream, little is buffered, and the stream completes despite a compaction", async (t) => {
   await fill(client, 3);
   const session = await rawSession(t, endpoint);
   const [call, cancelled] = [

@@ -86,7 +86,7 @@ test("etcd Lock: cancelling a call after the client has retried it does not dele
   assert.equal(text((await (await queueUp("retry", first.lease)).locked).key), first.key);
 });
 
-test("etcd Lock: the key contains the lease ID in signed hex, and a call without a lease is granted one", async () => {
+test("etcd Lock: the lock key contains the lease ID as a signed hexadecimal number", async () => {
   await client.call("LeaseGrant", { id: "fffffffffffffff6", ttl: 600 });
   const signed = await client.call("Lock", { name: bytes("signed"), lease: "fffffffffffffff6" });
   assert.equal(text(signed.key), "signed/-a");

@@ -92,7 +92,7 @@ test("an auth token takes precedence over the client certificate in identifying 
   await assert.rejects(unknown.call("Range", { key }), { code: Code.permissionDenied });
 });
 
-test("a password change invalidates the user's token and watch, and recreating the user does not revive the token", async () => {
+test("when a user's password changes, existing watches are cancelled and old tokens stay invalid, even if the user is recreated", async () => {
   const [admin, bob] = [createClient(0, ADMIN), createClient(1)];
   await addShopper(admin, "bob");
   await bob.authenticate("bob", "first");

@@ -94,7 +94,7 @@ test("Status has the fields of etcd 3.6, and Downgrade rejects any target versio
   assert.equal((await client.call("Downgrade", { action: 2 })).version, "3.7");
 });
 
-test("Snapshot streams a backup whose size etcdctl accepts, and cancelling the stream releases it", async () => {
+test("etcd Snapshot: the streamed backup has a size that etcdctl accepts", async () => {
   const client = await follower();
   // A node sends only two at a time.
   for (let round = 0; round < 3; round++) {
@@ -140,7 +140,7 @@ test("a full store raises the NOSPACE alarm, which clears by itself once space i
   });
 });
 
-test("without TLS, passwords and authentication are refused with the reason", async () => {
+test("etcd API: without TLS, requests to use passwords or authentication fail with an explanatory error", async () => {
   const client = await follower();
   await assert.rejects(client.authenticate("root", "secret"), {
     code: Code.failedPrecondition,
@@ -169,7 +169,7 @@ test("MoveLeader works through a follower, and is idempotent", async () => {
   await assert.rejects(clientAt(0).call("MoveLeader", { targetId: "1" }), /bad leader transferee/u);
 });
 
-test("a member is added under the name in its URL, promoted and removed", async () => {
+test("etcd API: a member can be added, promoted and removed, and takes its name from its URL", async () => {
   const client = await follower();
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
   const add = (url: string) => client.call("MemberAdd", { peerUrls: [url], isLearner: true });

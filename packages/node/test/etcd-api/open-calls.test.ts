@@ -36,7 +36,7 @@ test("etcd API: a require-leader stream is admitted during an election, but not 
   }
 });
 
-test("etcd API: a member that has stopped applying entries closes and rejects watches, but accepts writes and keep-alives", () => {
+test("etcd API: when a member stops applying entries, it ends open watches and rejects new ones, but accepts writes and keep-alives", () => {
   const calls = new OpenCalls({
     clock: new SimClock(),
     electionTimeoutMs: 300,

@@ -40,7 +40,7 @@ test("etcd-advertise: defaults to the node's own host, and must be reachable", (
   assert.throws(() => urlOf(undefined, "lb:80"), /etcd-listen/u);
 });
 
-test("etcd port: startup fails without creating data if the port is in use, and an uninitialized node serves only health probes", async (t) => {
+test("etcd port: until the cluster is initialized, a node answers health probes but rejects writes as unavailable", async (t) => {
   const [local] = await localConfigs(t, 3);
   const [port] = await freePorts(1);
   const config = { ...local, etcdListen: String(port), bootstrap: false, autoJoin: true };
@@ -66,7 +66,7 @@ test("etcd port: startup fails without creating data if the port is in use, and 
   await assert.rejects(client.call("Put", { key }), NotSentError);
 });
 
-test("etcd port: a stopping leader finishes its writes, and a node without a quorum ends require-leader calls", async () => {
+test("etcd port: open streams end with an error when the node stops, or when they require a leader and the quorum is lost", async () => {
   const settings = { "heartbeat-ms": 20, "election-timeout-ms": 150 };
   await using cluster = await startEtcdCluster({ settings });
   const leader = await cluster.leader();
@@ -98,7 +98,7 @@ test("etcd port: a stopping leader finishes its writes, and a node without a quo
   assert.equal((await get(cluster.endpoints[last], "/health?serializable=true")).status, 200);
 });
 
-test("etcd port: uses the cluster's TLS, and closes connections when TLS becomes required or a certificate expires", async (t) => {
+test("etcd port: connections are closed when the cluster starts to require TLS or when a certificate expires", async (t) => {
   await using cluster = await startEtcdCluster({ size: 1, configure: (one) => withKey(one) });
   const [[endpoint = ""], [server = assert.fail()]] = [cluster.endpoints, cluster.servers];
   const ca = KEY.ca.join("");

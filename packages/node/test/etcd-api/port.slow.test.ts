@@ -109,7 +109,7 @@ test("JSON gateway: an error has etcd's body format and HTTP status", async () =
   assert.equal((await send("/v3/kv/put", '{"key":"YQ=="}', { headers })).status, 403);
 });
 
-test("JSON gateway: still accepts the lax input that earlier releases did, such as several fields of a oneof", async () => {
+test("JSON gateway: lax input that earlier releases allowed, such as setting several fields of a oneof, is still accepted", async () => {
   const [key, value] = [base64("json/oneof"), base64("v")];
   const zeros = { version: 0, create_revision: 0, mod_revision: 0, value: "", lease: 0 };
   const success = [{ request_range: { key }, request_put: { key, value }, request_txn: {} }];
@@ -209,7 +209,7 @@ test("gRPC: unknown methods and oversized, truncated or malformed messages get t
   assert.equal((await client.call("Range", { key: bytes("zipped") })).kvs[0]?.value.length, MIB);
 });
 
-test("gRPC: the node ends a call at its deadline, and counts calls in its metrics", async (t) => {
+test("gRPC: when a call's deadline passes, the node ends the call", async (t) => {
   const session = await rawSession(t, endpoint);
   const series = 'requests_total{type="etcd.Compact",code="cancelled"}';
   assert.equal((await scrape(server.httpAddress)).get(series), undefined);

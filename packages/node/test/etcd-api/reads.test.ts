@@ -57,7 +57,7 @@ test("etcd Txn: a read-only transaction may return as many keys as a Range, from
   await assert.rejects(client.call("Txn", { compare: [allAreNew], success: [future] }), /future/u);
 });
 
-test("etcd Txn: the reply size limit for writes does not apply if the executed branch is read-only, even if the other branch writes", async () => {
+test("etcd Txn: when the executed branch only reads, the reply size limit for writes does not apply, even if the other branch writes", async () => {
   const write = { requestPut: pair("written") };
   const reply = await client.call("Txn", {
     compare: [noneIsNew],
@@ -74,7 +74,7 @@ test("etcd Txn: the reply size limit for writes does not apply if the executed b
   assert.equal(await get(client, "written"), undefined);
 });
 
-test("etcd Txn: a write that is too large is not tried again while the store is unchanged", async () => {
+test("etcd Txn: when a write is rejected as too large and the store has not changed, the node does not propose it again", async () => {
   const logged = (): number => cluster.servers[0]?.status().lastLogIndex ?? 0;
   const tooLarge = { compare: [allAreNew], success: [{ requestPut: pair("written") }, list] };
   // The leader's own entries can fall in between.
@@ -85,7 +85,7 @@ test("etcd Txn: a write that is too large is not tried again while the store is 
   });
 });
 
-test("etcd Txn: comparisons that scan too many keys are rejected if a branch writes, but allowed in a read-only transaction", async () => {
+test("etcd Txn: when the comparisons exceed the key scan limit, the transaction is rejected unless it is read-only", async () => {
   const success = times(4, () => ({ requestTxn: { compare: times(100, () => allAreNew) } }));
   const request = { compare: [allAreNew], success, failure: [{ requestPut: pair("written") }] };
   await assert.rejects(client.call("Txn", request), { code: Code.invalidArgument });
@@ -120,7 +120,7 @@ test("etcd RangeStream: the concatenated messages equal the reply to Range", asy
   await assert.rejects(chunksOf({ ...ids, revision: 1e6 }), /future revision/u);
 });
 
-test("long keys: range bounds that etcd clients derive from a maximum-length key are accepted", async () => {
+test("when an etcd client derives a range bound from a maximum-length key, the bound is accepted", async () => {
   const longest = "long/a".padEnd(KEY_MAX_BYTES, "a");
   const [next, { rangeEnd }] = [bytes(`${longest}\0`), under("long")];
   const startRevision = revisionOf(await client.call("Put", pair(longest)));

@@ -6,7 +6,7 @@ import { mock, test } from "node:test";
 import { Code, EtcdError } from "@quorate/wire/etcd";
 import { DISCARD_MS, refuseGrpc } from "../../src/api/etcd/transport/calls/grpc-wire.ts";
 
-test("etcd port: the body of a rejected call is drained for a grace period before the stream is reset", async (t) => {
+test("etcd port: when a call is rejected, the node drains the request body for a grace period before resetting the stream", async (t) => {
   mock.timers.enable({ apis: ["setTimeout"] });
   const server = createServer().listen(0, "127.0.0.1");
   await once(server, "listening");

@@ -23,7 +23,7 @@ function parse<T>(type: Message<T>, text: string): T {
   return type.decode(framing.next() as Buffer);
 }
 
-test("request pre-check: the field limit counts nested fields, unknown fields and each element of a packed list", () => {
+test("etcd API: nested fields, unknown fields and packed list elements all count toward the limit on protobuf fields per request", () => {
   assert.equal(count(TxnRequest, { compare: [{ key }], success: [{ requestPut: { key } }] }), 5);
   const unknown = (fields: number): Buffer => Buffer.alloc(2 * fields, Buffer.of(0x78, 0));
   assert.equal(countFields(TxnRequest, unknown(FIELDS_MAX)), FIELDS_MAX);
@@ -49,7 +49,7 @@ test("request pre-check: rejects truncated protobuf, unclosed groups and overlon
   }
 });
 
-test("request pre-check: JSON with too many values is rejected before parsing, and 64-bit integers stay exact", () => {
+test("etcd API: a JSON request with too many values is rejected before it is parsed", () => {
   const { request } = METHODS.LeaseGrant;
   const padded = (values: number): string => `{"x":[${times(values - 1, () => "{}").join()}]}`;
   assert.equal(parse(request, padded(LIMITS.jsonValues.value)).ttl, 0);
@@ -62,7 +62,7 @@ test("request pre-check: JSON with too many values is rejected before parsing, a
   assert.throws(() => parse(request, `{"x":${numbers}}`), /at most \d+ values/u);
 });
 
-test("request pre-check: large JSON may have at most 512 distinct member names, regardless of whitespace", () => {
+test("etcd API: a large JSON request may have at most 512 distinct property names, regardless of whitespace", () => {
   const named = (names: number): string =>
     `{"x":[${times(9000, (at) => `{${" ".repeat(at % 7)}"n${at % names}":0, "n0":0}`).join()}]}`;
   assert.equal(parse(METHODS.LeaseGrant.request, named(512)).ttl, 0);

@@ -67,14 +67,14 @@ test("enlarged HTTP/2 windows count against the memory budget, are limited per u
   assert.equal(second.sent[0]?.initialWindowSize, WINDOWS.wideBytes);
 });
 
-test("an enlarged HTTP/2 window shrinks when a reply needs its memory", () => {
+test("when memory is needed for a reply, an enlarged HTTP/2 flow-control window is shrunk to free some", () => {
   const { limits, account, sent } = recordingSessions().open();
   limits.noteLargeRequest(account);
   assert.equal(account.reserve("replies", account.largestBytes, () => undefined).isGranted, true);
   assert.equal(sent.at(-1)?.initialWindowSize, WINDOWS.narrowBytes);
 });
 
-test("the HTTP/2 stream limit tracks the number of long-lived calls, with few SETTINGS frames in flight", () => {
+test("when the number of long-lived calls changes, the HTTP/2 stream limit is adjusted using only a few SETTINGS frames", () => {
   const { open, expire } = recordingSessions();
   const { limits, sent, acks } = open();
   for (let count = 1; count <= 1600; count++) limits.setOpenEnded(count, Infinity);
@@ -89,7 +89,7 @@ test("the HTTP/2 stream limit tracks the number of long-lived calls, with few SE
   assert.equal(sent.at(-1)?.maxConcurrentStreams, 128);
 });
 
-test("a user's concurrent large requests are limited, but data buffered for queued requests does not block the first request", () => {
+test("per-user limit on concurrent large requests: uploads in progress count, but data buffered for queued requests does not", () => {
   const { account } = recordingSessions().open();
   const isGranted = (): boolean => {
     const need = { use: "requests", bytes: 2 * MIB, isEssential: false, isUpload: true } as const;
@@ -123,7 +123,7 @@ function fullUploads(keepsWaiting?: () => boolean) {
   return { clock, warnings, uploads, reserve, waiting: reserve() };
 }
 
-test("after a timeout, slowly uploaded requests no longer block the same user's queued requests", () => {
+test("when a user's slow uploads fill the limit on concurrent uploads, that user's queued requests are admitted after a timeout", () => {
   const { clock, warnings, uploads, reserve, waiting } = fullUploads();
   for (const held of uploads) held.startSlowTimer(clock);
   clock.pass(400);
@@ -132,7 +132,7 @@ test("after a timeout, slowly uploaded requests no longer block the same user's 
   assert.deepEqual([waiting.isGranted, reserve().isGranted, warnings], [true, true, []]);
 });
 
-test("a request queued behind the upload limit keeps waiting, without a rejection or a closed connection", () => {
+test("when the limit on concurrent uploads is reached, a further request waits without being rejected or disconnected", () => {
   const { clock, warnings, uploads, waiting } = fullUploads(() => true);
   clock.pass(3 * WAIT_MAX_MS);
   assert.equal(waiting.isGranted, false);
@@ -168,7 +168,7 @@ test("a connection's HTTP/2 stream limit grows as streams are opened, until ther
   await until("the limit", () => (session.remoteSettings.maxConcurrentStreams ?? 0) > 4096, 5);
 });
 
-test("large pending Campaign calls are capped, so that puts on the same connection still succeed", async () => {
+test("etcd Election: the number of large Campaign calls that may wait is limited, so puts on the same connection still succeed", async () => {
   using client = new EtcdClient(endpoint);
   const [name, value] = [Buffer.from("election"), Buffer.alloc(MIB / 2)];
   const refusals: unknown[] = [];
@@ -188,7 +188,7 @@ test("large pending Campaign calls are capped, so that puts on the same connecti
   await client.call("Put", { key, value: Buffer.alloc(MIB) });
 });
 
-test("gRPC's health service replies as etcd's does, whatever the token", async () => {
+test("the gRPC health service gives the same replies as in etcd, regardless of the auth token", async () => {
   using client = new EtcdClient(endpoint);
   client.token = "expired";
   assert.equal((await client.call("HealthCheck", {})).status, 1);

@@ -84,7 +84,7 @@ test("an auth token that is malformed or has tampered claims is rejected", async
   }
 });
 
-test("a token expires, unless it stays in use, and never outlives its issuer's certificate", async () => {
+test("an auth token expires when left unused, and at the latest when the issuing member's certificate expires", async () => {
   const [n1, n2] = [await node("n1"), await node("n2")];
   const [used, idle] = [n1.issue(), n1.issue()];
   const endMs = n1.state.nowMs + TOKEN_LIFETIME_MS + TOKEN_IDLE_MS;

@@ -116,7 +116,7 @@ function setUpDeadlines(room = Infinity): {
   return { clock, deadlines, seen, add };
 }
 
-test("a connection that does not log in within the time limit is told to reconnect, then closed unless it has logged in by then", () => {
+test("when a client misses the login deadline, it is asked to reconnect, and is later disconnected if it still has not logged in", () => {
   const { clock, deadlines, seen, add } = setUpDeadlines();
   const [idle, late, early] = [add("idle"), add("late"), add("early")];
   add("hashed", "host a", "served");
@@ -135,7 +135,7 @@ test("a connection that does not log in within the time limit is told to reconne
   ]);
 });
 
-test("when there are too many unauthenticated connections, the least active is closed, preferably one from the new client's host", () => {
+test("when there are too many unauthenticated connections, the least active one is closed, preferably from the newcomer's host", () => {
   const { clock, deadlines, seen, add } = setUpDeadlines(4);
   add("other", "host b");
   add("login", "host a", "served");
@@ -158,7 +158,7 @@ test("when there are too many unauthenticated connections, the least active is c
   ]);
 });
 
-test("flood detection: a connection's overhead is its received bytes minus a capped allowance for requests, responses and time", () => {
+test("flood detection: received bytes count as overhead only beyond an allowance that grows with useful traffic and time, up to a cap", () => {
   const socket = { bytesRead: 0, bytesWritten: 0 };
   const overhead = new Overhead(socket, 0);
   Object.assign(socket, { bytesRead: 10_000, bytesWritten: 1000 });

@@ -78,7 +78,7 @@ test("Watch: with little memory available, many watchers of a large revision eac
   }
 });
 
-test("Watch memory: a watch that waits for memory holds no buffers, and its stream still handles cancel requests", () => {
+test("Watch: while a watch waits for memory, it holds no buffers, and cancel requests on the same stream are still handled", () => {
   const { store, accountOf, watch, write } = setUp();
   const [client, cancelled] = [watch(), watch()];
   const writer = accountOf("writer");

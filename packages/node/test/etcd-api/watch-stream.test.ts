@@ -78,7 +78,7 @@ test("Watch: a watch from a past revision honors filters and prev_kv", () => {
   assert.deepEqual(linesOf({ filters: [FilterType.NOPUT, FilterType.NODELETE] }), []);
 });
 
-test("Watch: a negative start revision is rejected, and a watch behind the compaction revision is cancelled", () => {
+test("Watch: a watch fails if its start revision is negative or already compacted", () => {
   const store = new WatchedStore();
   const client = store.open();
   client.create("a", { startRevision: -1 });
@@ -94,7 +94,7 @@ test("Watch: a negative start revision is rejected, and a watch behind the compa
   assert.equal(store.hub.watcherCount, 0);
 });
 
-test("Watch: a revision's events come in one message, live or replayed", () => {
+test("Watch: all events of one revision arrive in a single message, whether they are live or replayed from history", () => {
   const store = new WatchedStore();
   const live = store.open();
   live.create("k..l");
@@ -199,7 +199,7 @@ test("Watch: a node that lags sends nothing older than what the client has seen 
   assert.deepEqual(linesAfterPut(), [["0@5 put a=v"], ["0@5 put a=v"]]);
 });
 
-test("Watch: progress notifications need progress_notify, and come soon after a write but rarely when idle", () => {
+test("Watch: only watches with progress_notify get progress notifications, promptly after a write and rarely while the store is idle", () => {
   const store = new WatchedStore();
   const client = store.open();
   client.create("a");

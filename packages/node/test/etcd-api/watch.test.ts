@@ -11,7 +11,7 @@ import { startEtcdCluster } from "./etcd-cluster.ts";
 const key = Buffer.from("k");
 const LONG_TIMEOUT = { timeoutMs: 120_000 };
 
-test("etcd API: a watch at a follower delivers maximum-size values across a failover, until the follower is removed", async () => {
+test("etcd API: a watch on a follower keeps delivering maximum-size values after a leader failover", async () => {
   await using cluster = await startEtcdCluster({
     configure: ({ etcdListen = "", ...config }) =>
       config.nodeId === "n3" ? { ...config, etcdListen } : config,
@@ -56,7 +56,7 @@ test("etcd API: a watch at a follower delivers maximum-size values across a fail
   assert.equal(cluster.servers[2]?.status().watches, 0);
 });
 
-test("etcd API: on a new cluster a call waits for revision 1, and fails with an explanation on timeout", async () => {
+test("etcd API: while a new cluster is still at revision 0, a call waits for revision 1 or times out with an explanation", async () => {
   const clock = new SimClock();
   const store = { revision: 0 };
   const { Compact } = delayUntilFirstRevision(

@@ -71,7 +71,7 @@ test("StoreModel: a watch from a past revision gets the events recorded from a r
   assert.ok(faults > 0);
 });
 
-test("randomOperations: the recorded seed still generates the operations in the etcd recording", () => {
+test("random operation generator: the saved seed still produces the same operations that were recorded against a real etcd", () => {
   const asked = recorded.operations.map(({ operation }) => operation);
   const operations = randomOperations(recorded.etcd.seed, 2000);
   const first = asked.findIndex((one) => isDeepStrictEqual(one, operations[0]));
@@ -128,7 +128,7 @@ test("StoreModel: a lease expires after its TTL, and its keys are deleted in one
   );
 });
 
-test("StoreModel: rejects a put with ignoreValue of a key that the same transaction deletes", () => {
+test("etcd reference model: when a transaction both deletes a key and puts it with ignoreValue, the transaction is rejected", () => {
   const model = modelAsEtcd();
   model.apply({ kind: "put", key: "b", value: "1" });
   const success: RequestOp[] = [

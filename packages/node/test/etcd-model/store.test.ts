@@ -51,7 +51,7 @@ test("KvStateMachine: replies and watch events match the etcd model, across snap
   }
 });
 
-test("a periodic housekeeping log entry that compacts nothing does not make a later Compact request fail", () => {
+test("when a periodic housekeeping log entry compacts nothing, a later Compact request still succeeds", () => {
   for (const asked of [new MachineAdapter(), new ModelAdapter()]) {
     const store = new StoreAsEtcd(asked);
     store.advance(1000);

@@ -93,7 +93,7 @@ test("injected faults: each fault expires after its own duration, reports its st
   ]);
 });
 
-test("fault injection: a link rule overrides another injected fault on the same link, and the two expire independently", () => {
+test("fault injection: when a network link has both a fault rule and a one-off fault, the rule wins, and each keeps its own expiry", () => {
   const { faults, pass, links, timers } = bench();
   faults.aim(LINK, 300);
   faults.setRules([RULE], 100);
@@ -106,7 +106,7 @@ test("fault injection: a link rule overrides another injected fault on the same 
   assert.deepEqual([links.at(-1), timers.size], [[], 0]);
 });
 
-test("link fault rules: rules are rejected once the node has stopped, and no timer remains", () => {
+test("fault injection: after a node has stopped, new network fault rules are rejected and no timer is left running", () => {
   const { faults, links, timers } = bench();
   faults.beginStop();
   assert.equal(faults.setRules([RULE], 100), null);
@@ -117,7 +117,7 @@ test("link fault rules: rules are rejected once the node has stopped, and no tim
   assert.deepEqual([links, timers.size], [[[RULE]], 0]);
 });
 
-test("link fault rules: time spent in system suspend counts toward a rule's TTL", () => {
+test("fault injection: the TTL of a network fault rule keeps running while the machine is suspended", () => {
   const { faults, pass, suspend, links } = bench();
   faults.setRules([RULE], 600_000);
   pass(10_000);
@@ -147,7 +147,7 @@ test("message faults: a filter drops only messages that match all of its conditi
   assert.equal(passed.length, 7);
 });
 
-test("message faults: up to 16 MB of held messages are delivered in order when the fault expires", () => {
+test("fault injection: when a fault that holds back messages expires, up to 16 MB of those messages are delivered in order", () => {
   const { faults, send, passed, pass } = bench();
   faults.aim({ ...GATE, action: "hold" }, 100);
   const entries = [{ ...entry(1, 1), data: new Uint8Array(1024 * 1024) }];
@@ -162,7 +162,7 @@ test("message faults: up to 16 MB of held messages are delivered in order when t
   );
 });
 
-test("injected disk faults: a slow disk delays a write, a full disk blocks it until shutdown, and a failing disk never writes", () => {
+test("injected disk faults: a write is delayed on a slow disk, blocked until shutdown on a full disk, and never stored on a failing disk", () => {
   for (const [trouble, expected] of [
     ["slow", "write at 30"],
     ["full", "write at 60"],

@@ -31,7 +31,7 @@ async function openBlank(directory: string, nodeId?: string): Promise<BlankDirec
   return blank;
 }
 
-test("an uninitialized data directory is locked while open, and remembers a pending cluster bootstrap when the same node reopens it", async (t) => {
+test("when a node reopens its uninitialized data directory, the record of a pending cluster bootstrap is still there", async (t) => {
   const directory = temporaryFolder(t);
   mkdirSync(join(directory, "lost+found"));
   const first = await openBlank(directory);
@@ -54,7 +54,7 @@ test("uninitialized data directory: may contain the compile cache, but no other 
   }
 });
 
-test("restoring into an uninitialized data directory stores the backup's format version and the given peer identities", async (t) => {
+test("when a backup is restored into an uninitialized data directory, the format version and the peers' identities are persisted", async (t) => {
   const directory = temporaryFolder(t);
   const blank = await openBlank(directory);
   const snapshot = new KvSnapshot(
@@ -126,7 +126,7 @@ test("an uninitialized node may be renamed until it has agreed to take part in a
   assert.equal(renamed.record, null);
 });
 
-test("an uninitialized data directory detects a corrupt record of a pending cluster bootstrap by its checksum", async (t) => {
+test("uninitialized data directory: when the record of a pending cluster bootstrap is corrupt, a checksum detects the corruption", async (t) => {
   const directory = temporaryFolder(t);
   const blank = await openBlank(directory);
   blank.save(RESERVED);
@@ -140,7 +140,7 @@ test("an uninitialized data directory detects a corrupt record of a pending clus
   await assert.rejects(open(directory), { code: "damaged", message: /checksum/u });
 });
 
-test("uninitialized data directory: a directory in which raft.db appears just before locking is not treated as blank", async (t) => {
+test("when raft.db appears in a data directory just before the directory is locked, the directory is not treated as uninitialized", async (t) => {
   const directory = temporaryFolder(t);
   mockBuiltin(t, fs, "accessSync", () => writeFileSync(join(directory, "raft.db"), ""));
   assert.equal(await open(directory), null);

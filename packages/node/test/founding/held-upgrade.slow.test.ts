@@ -53,7 +53,7 @@ async function refusalOf(site: SimSite, send: Parameters<SimSite["request"]>[0])
 }
 
 for (let seed = 1; seed <= SEEDS; seed++) {
-  test(`a deferred format upgrade stays deferred across restarts without the setting, member replacements and elections (seed ${seed})`, async (t) => {
+  test(`a deferred format upgrade stays deferred after elections, member replacements and restarts that omit the setting (seed ${seed})`, async (t) => {
     const { site, n1 } = await heldCluster(t, seed);
     const random = new SeededRandom(`hold ${seed}`);
     site.keepConfirming();
@@ -136,7 +136,7 @@ test("while a format upgrade is deferred, a request that needs the new format fa
   assert.deepEqual(isTimed, [true, false]);
 });
 
-test("a leader that upgraded its data format can rejoin after its upgrade log entry is lost, and retrying the upgrade succeeds", async (t) => {
+test("when a leader upgrades its data format but the upgrade's log entry is lost, the node can rejoin and the upgrade can be retried", async (t) => {
   const { site } = await heldCluster(t);
   const leader = site.hosts.find((host) => host.status()?.role === "leader");
   assert.ok(leader !== undefined);

@@ -60,7 +60,7 @@ test("quorate init: two concurrent calls both succeed and create a single cluste
   }
 });
 
-test("quorate init: if a listed node is down, fails without committing any node to the new cluster", async (t) => {
+test("quorate init: when a listed node is down, the command fails and leaves no node bound to the new cluster", async (t) => {
   const { site, n1, n2 } = threeHosts(t);
   n1.start();
   n2.start();
@@ -146,7 +146,7 @@ test("quorate init: does not create an empty cluster after two of three disks ar
   assert.ok([n1, n2].every((host) => host.volume.member === null && !isReserved(host)));
 });
 
-test("quorate init: fails if a node had agreed to bootstrap an earlier cluster, which may have run without that node", async (t) => {
+test("quorate init: when a node once agreed to bootstrap another cluster, init fails because that cluster may have stored data", async (t) => {
   const { site, n1, n2, n3 } = threeHosts(t);
   const run = await initCutFrom(site, [n3]);
   n3.crash();

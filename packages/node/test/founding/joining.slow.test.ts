@@ -28,7 +28,7 @@ function hostOfLeader(site: SimSite): SimNode {
   return host;
 }
 
-test("a wiped node replaces its former member identity only after that member has been unresponsive for a timeout", async (t) => {
+test("when a wiped node rejoins, it replaces its old member id only after that id has been unresponsive for a timeout period", async (t) => {
   const { site, n3 } = await founded(t);
   wipe(n3);
   await site.testbed.runFor(SIM_REPLACE_MS - 500);
@@ -80,7 +80,7 @@ test("joining: a member replacement resumes after the leader crashes", async (t)
   await site.untilVoters();
 });
 
-test("joining: a new node becomes a voter even if it was down when the leader's catch-up attempt timed out", async (t) => {
+test("joining: when a new node is down until the leader gives up promoting it, the node still becomes a voter after it restarts", async (t) => {
   const { site } = await founded(t);
   const n4 = site.addHost({ name: "n4", machine: "n4" });
   await killWhenAdmitted(site, n4);
@@ -133,7 +133,7 @@ test("joining: a new leader restarts the timeout for replacing an unresponsive m
   assert.deepEqual(memberIds(site), ["n1", "n2", "n3"]);
 });
 
-test("joining: a node with a replaced member's old disk is rejected, and the error names the replacement", async (t) => {
+test("joining: when a node starts from the disk of a member that has been replaced, it is rejected with an error naming the new member", async (t) => {
   const { site, n1, n2, n3 } = await founded(t);
   const old = n3.swapDisk();
   n3.start();
@@ -178,7 +178,7 @@ test("joining: a node that replaces a learner stays a learner", async (t) => {
   }
 });
 
-test("joining: a node that the leader cannot reach at its address is not added", async (t) => {
+test("joining: when the leader cannot reach a new node's address, the node is not added", async (t) => {
   const { site } = await founded(t);
   const n4 = site.addHost({ name: "n4", machine: "n4", advertised: "elsewhere:7001" });
   n4.start();
@@ -221,7 +221,7 @@ for (const side of ["leader", "joiner"] as const) {
   });
 }
 
-test("joining: a node picks a new id if its first id was removed before the node learned of its admission", async (t) => {
+test("joining: when a node is added and removed again before it learns of either, it joins under a new id", async (t) => {
   const { site } = await founded(t);
   const n4 = site.addHost({ name: "n4", machine: "n4" });
   site.onChange = () => n4.crash();
@@ -235,7 +235,7 @@ test("joining: a node picks a new id if its first id was removed before the node
   assert.notEqual(n4.volume.member?.id, id);
 });
 
-test("if a volume is mounted over a node's data directory during its join request, no member data is written there", async (t) => {
+test("when a volume is mounted over the data directory while a node is asking to join, the node writes no member data to that volume", async (t) => {
   const { site } = await founded(t);
   const n4 = site.addHost({ name: "n4", machine: "n4" });
   const [late, covered] = [n4.swapDisk(), n4.volume];

@@ -55,7 +55,7 @@ for (const [size, limit] of [
   [5, 2],
   [7, 3],
 ] as const) {
-  test(`if nodes boot before their volumes are mounted, at most ${limit} of ${size} are replaced automatically, which keeps the quorum`, async (t) => {
+  test(`when nodes boot without their data volumes, at most ${limit} of ${size} members are replaced automatically, to protect the quorum`, async (t) => {
     const site = await foundedWith(t, size);
     const mounts = [];
     for (const host of site.hosts.slice(0, limit)) {
@@ -137,7 +137,7 @@ test("an operator can confirm the replacement of a member that lost its data, ei
   assert.deepEqual(provisionalIds(site), [n1.volume.member?.id]);
 });
 
-test("a node whose old volume is mounted only after the node was replaced can rejoin once that volume is wiped", async (t) => {
+test("when a node's old volume is mounted after the node has joined under a new id, wiping that volume lets the node rejoin", async (t) => {
   const { site, n3 } = await founded(t);
   const mount = bootLate(n3);
   await site.untilVoters();
@@ -148,7 +148,7 @@ test("a node whose old volume is mounted only after the node was replaced can re
   await site.checkWrites();
 });
 
-test("a removed host that boots without data needs an operator to rejoin once the limit on automatic replacements is reached", async (t) => {
+test("when the limit on automatic member replacements is reached, a removed host that boots without data cannot rejoin on its own", async (t) => {
   const { site, n1, n2, n3 } = await founded(t);
   const n4 = site.addHost({ name: "n4", machine: "n4" });
   n4.start();
@@ -164,7 +164,7 @@ test("a removed host that boots without data needs an operator to rejoin once th
   await site.untilVoters();
 });
 
-test("a node that boots before its volume is mounted resumes from that volume once it appears, without a membership change", async (t) => {
+test("when a node boots before its data volume is mounted, it resumes from the volume once mounted, without a membership change", async (t) => {
   const { site, n3 } = await founded(t);
   const mount = bootLate(n3);
   await site.testbed.runFor(SIM_REPLACE_MS / 2);

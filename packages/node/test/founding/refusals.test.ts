@@ -15,7 +15,7 @@ function reservation({ hosts }: Operator["site"]): FoundRequest {
   return { type: "Found", requestId: 1, step: "reserve", ballot: 1, founders };
 }
 
-test("an uninitialized node rejects bootstrap requests that conflict with its data directory, its member list or a pending restore", () =>
+test("an uninitialized node rejects a bootstrap request if it conflicts with the data directory, the member list or a pending restore", () =>
   operate(3, async ({ site, target, host }) => {
     const reserve = reservation(site);
     const addresses = host(1).settings.initialCluster;

@@ -76,7 +76,7 @@ test("restoreFrom: restores keys, leases and application state, but not key hist
   assert.equal((await client.get("leased", LONG_TIMEOUT)).found, null);
 });
 
-test("restoreFrom: a node that lacks the application or the cluster key that the backup needs fails to start", async (t) => {
+test("restoreFrom: when the backup needs an application or a cluster key that the node lacks, the node fails to start", async (t) => {
   const folder = temporaryFolder(t);
   const restoreFrom = join(folder, "backup.snap");
   await using old = await startCluster({ size: 1, secure: true, application: () => new Journal() });
@@ -100,7 +100,7 @@ test("restoreFrom: a node that lacks the application or the cluster key that the
   assert.equal(node.status().security?.isAuthEnabled, true);
 });
 
-test("restoreFrom: a restart keeps later writes, and a different backup or an invalid file is rejected", async (t) => {
+test("restoreFrom: when a restored node restarts, it keeps the writes made since the restore and refuses a different backup", async (t) => {
   const folder = temporaryFolder(t);
   const [monday = "", tuesday = ""] = ["monday", "tuesday"].map((day) => {
     fs.writeFileSync(join(folder, day), simBackup({ day }).bytes);

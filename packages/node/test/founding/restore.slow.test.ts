@@ -63,7 +63,7 @@ function kill(site: SimSite, { process, machine }: SimInit): void {
   site.testbed.streams.down(machine, true);
 }
 
-test("restore: the restored cluster has the backup's keys and higher revisions, and records the clusters it replaces", async (t) => {
+test("restore: the restored cluster has the backup's keys, and continues at a higher revision than the backup's", async (t) => {
   const { site, n1 } = blankHosts(t, MONDAY);
   const { first, isNew, origin } = succeeded(await site.initialize()) as RestoreResult;
   assert.ok(isNew && first !== null && first.revision >= 1.9e15);
@@ -82,7 +82,7 @@ test("restore: restoring under a different cluster id does not mark the original
   assert.deepEqual(Object.keys(originOf(n1) ?? {}), ["id", "founders"]);
 });
 
-test("restore: a clock that is behind the backup does not lower the revision", async (t) => {
+test("restore: when the system clock is earlier than the backup's timestamp, the revision still does not go backwards", async (t) => {
   const { site } = blankHosts(t, simBackup({ day: "monday" }, { timeMs: 2e12 }));
   assert.equal(succeeded(await site.initialize()).leader.revision, 2e15);
 });
@@ -150,7 +150,7 @@ test("restore: a different backup can be restored after an interrupted restore",
   assert.equal(await dayOf(site), "tuesday");
 });
 
-test("restore: a restore that is resumed much later derives its start revision from the current time", async (t) => {
+test("when an interrupted restore is resumed much later, the new cluster's start revision is recomputed from the current time", async (t) => {
   const { site, n1 } = blankHosts(t, MONDAY);
   await injectFaultAt(site, "prepared", (_host, run) => kill(site, run));
   const planned = n1.waiting()?.reservation?.restore?.revision ?? Infinity;
@@ -195,7 +195,7 @@ test("restore: nodes reject an upload that does not match the announced backup, 
   succeeded(await site.initialize());
 });
 
-test("restore: a node that lost its uploaded backup joins as a new member instead of bootstrapping an empty log", async (t) => {
+test("restore: when a node loses the backup uploaded to it, the node joins as a new member instead of starting with an empty log", async (t) => {
   const { site, n1, n3 } = blankHosts(t, MONDAY);
   let victim = n1;
   const run = await injectFaultAt(site, "created", (first) => {
@@ -252,7 +252,7 @@ test("restore: a node that is being restored does not join the old cluster when 
   assert.match(n3.waiting()?.text ?? "", /is being restored/u);
 });
 
-test("restoring an old point from an archive starts above the revisions of newer archived clusters, and marks those as replaced", async (t) => {
+test("when an old state is restored from an archive that also holds newer clusters, the new cluster starts above all their revisions", async (t) => {
   const { site, n1 } = blankHosts(t, MONDAY);
   await injectFaultAt(site, "prepared", (_, init) => kill(site, init));
   // Ahead of the clock, but near enough to the abandoned revision for that to be resumed.

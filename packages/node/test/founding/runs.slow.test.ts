@@ -8,7 +8,7 @@ import { founded } from "./sites.ts";
 const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";
 const LAST_SEED = IS_LONG ? 100 : 2;
 
-test("bootstrap simulation: runs with disk wipes end in one healthy cluster with every acknowledged write", async () => {
+test("bootstrap simulation: when disks are wiped, the nodes still end up as one healthy cluster that has every acknowledged write", async () => {
   const reports: FoundingReport[] = [];
   for (let seed = 1; seed <= LAST_SEED; seed++) {
     const report = await simulateFounding(seed).catch((cause: unknown) => {
@@ -26,7 +26,7 @@ test("bootstrap simulation: runs with disk wipes end in one healthy cluster with
   assert.equal((await simulateFounding(2)).digest, reports[1]?.digest, "a seed does not repeat");
 });
 
-test("bootstrap simulation: racing restores end with the data of exactly one backup", async () => {
+test("bootstrap simulation: when several restores race, the cluster ends up with the data of exactly one backup", async () => {
   for (let seed = 1; seed <= (IS_LONG ? LAST_SEED : 1); seed++) {
     await simulateFounding(seed, null, true).catch((cause: unknown) => {
       throw new Error(`seed ${seed}: ${String(cause)}`, { cause });
@@ -34,7 +34,7 @@ test("bootstrap simulation: racing restores end with the data of exactly one bac
   }
 });
 
-test("bootstrap simulation: runs with late volume mounts keep the quorum and leave no learner", async () => {
+test("bootstrap simulation: when data volumes are mounted late, the cluster keeps its quorum and no node remains a learner", async () => {
   const reports: Awaited<ReturnType<typeof simulateLateVolumes>>[] = [];
   const marks = ["mountsWhileWaiting", "returnsAfterReplacement", "returnsWhileHeld"] as const;
   const missing = () => marks.filter((mark) => reports.every((report) => report[mark] === 0));

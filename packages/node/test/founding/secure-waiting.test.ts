@@ -15,7 +15,7 @@ function outcomeOf(reply: ClientReply): string {
   return reply.type === "ErrorReply" ? reply.code : reply.type;
 }
 
-test("secure uninitialized node: only the admin may run init, and only the admin and other nodes may read its status", async (t) => {
+test("on an uninitialized node with TLS, only the admin may run init, and only the admin and peer nodes may read the status", async (t) => {
   const stopping = new AbortController();
   let started: Promise<unknown> = Promise.resolve();
   t.after(async () => {

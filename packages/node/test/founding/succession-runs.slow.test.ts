@@ -6,7 +6,7 @@ import { simulateSuccession } from "../../../sim/src/founding/succession-run.ts"
 const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";
 const SEEDS = IS_LONG ? Array.from({ length: 100 }, (_, at) => at + 1) : [4, 5];
 
-test("cluster replacement simulation: every old member stops, and no client returns to the old cluster", async () => {
+test("simulation: when a new cluster replaces an old one, every old member stops, and no client returns to the old cluster", async () => {
   const reports: SuccessionReport[] = [];
   for (const seed of SEEDS) {
     const report = await simulateSuccession(seed).catch((cause: unknown) => {

@@ -85,7 +85,7 @@ async function crashedFollower(t: TestContext): Promise<string> {
   return image;
 }
 
-test("data verify: rebuilds the node's state and hash, and reveals no key in its report", async (t) => {
+test("the 'data verify' command rebuilds a node's state and hash without revealing any key in the report", async (t) => {
   const { directory, status } = await stoppedNode(t);
   const report = await examine(t, directory);
   assert.partialDeepStrictEqual(report, {
@@ -102,7 +102,7 @@ test("data verify: rebuilds the node's state and hash, and reveals no key in its
   assert.doesNotMatch(JSON.stringify(report), /secret/u);
 });
 
-test("data verify: detects a corrupt snapshot, while data inspect detects only a truncated or missing snapshot", async (t) => {
+test("'data verify' detects a corrupt snapshot, whereas 'data inspect' detects only a truncated or missing snapshot", async (t) => {
   const { directory, snapshot } = await stoppedNode(t);
   place.flipByte(snapshot, 1000);
   assert.equal((await examine(t, directory, false))["verdict"], "intact");
@@ -117,7 +117,7 @@ test("data verify: detects a corrupt snapshot, while data inspect detects only a
   assert.match(String((await examine(t, directory))["problem"]), /but no raft\.db/u);
 });
 
-test("data verify: finds the snapshot that an interrupted restore has not moved into place", async (t) => {
+test("data verify: when a restore was interrupted before moving its snapshot into place, the snapshot is still found", async (t) => {
   const { directory, snapshot, status } = await stoppedNode(t);
   fs.mkdirSync(join(directory, "restoring"));
   fs.renameSync(snapshot, join(directory, "restoring", `origin.hash.${basename(snapshot)}`));
@@ -160,7 +160,7 @@ test("data inspect: predicts which entries of a damaged log a restart will keep"
   await storage.close();
 });
 
-test("data verify: reports a state that differs from the hash that a leader wrote to the log", async (t) => {
+test("data verify: when the rebuilt state does not match the hash that a leader wrote to the log, the mismatch is reported", async (t) => {
   const directory = place.bootstrapped(t);
   const storage = await place.open(directory);
   const checks = [null, { index: 1, hashVersion: 1, stateHash: "0123456789abcdef" }];
@@ -190,7 +190,7 @@ test("data verify: rejects a directory that is in use, changes during the check 
   await assert.rejects(examine(t, scratch), { code: "notBootstrapped" });
 });
 
-test("data inspect: reports that a restore or recovery has replaced the directory's cluster", async (t) => {
+test("data inspect: when a data directory belongs to a cluster that a restore or recovery has replaced, the report says so", async (t) => {
   const directory = place.bootstrapped(t);
   markReplaced(directory, {});
   const report = await examine(t, directory, false);
@@ -198,7 +198,7 @@ test("data inspect: reports that a restore or recovery has replaced the director
   assert.match(String(report["advice"]), /move its contents elsewhere/u);
 });
 
-test("data verify: checks the data that an unfinished quorum recovery has set aside", async (t) => {
+test("data verify: when a recovery from quorum loss is unfinished, the node's pre-recovery data can still be checked", async (t) => {
   const { directory, status } = await stoppedNode(t);
   const survivor = { id: "n1", name: "n1", incarnation: "i", lastLogIndex: 0, lastLogTerm: 0 };
   const log = {

@@ -14,7 +14,7 @@ function storeWith(hash: () => string, hashVersion = 0): StoreUnderTest {
   return store;
 }
 
-test("application: hash() is called only once until the application's state changes", async () => {
+test("the result of the application's hash() is cached until the application's state changes", async () => {
   const hash = mock.fn(() => "hash");
   const store = storeWith(hash);
   const callsAfterStatuses = (): number => {

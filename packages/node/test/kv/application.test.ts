@@ -119,7 +119,7 @@ test("application: the application's buffers are never shared with log entries, 
   assert.deepEqual(restored.state, bytes("a"));
 });
 
-test("application: a method that returns a promise or the wrong type fails the application permanently", async () => {
+test("when a method of the application's state machine returns a promise or the wrong type, the application fails permanently", async () => {
   const wrongResults = [
     ["apply", () => Promise.reject(new Error("late")), /apply\(\) returned a promise/u],
     ["save", () => "text", /save\(\) returned 'text' instead of a Uint8Array/u],
@@ -137,7 +137,7 @@ test("application: a method that returns a promise or the wrong type fails the a
   }
 });
 
-test("application: a member without hash() reports no divergence from a leader that has hash()", () => {
+test("when only the leader's application implements hash(), a follower reports no state divergence", () => {
   const hashing = Object.assign(new Journal(), { hash: () => "same" });
   const stores = [hashing, new Journal()].map((one) => new StoreUnderTest(new KvStateMachine(one)));
   for (const store of stores) {

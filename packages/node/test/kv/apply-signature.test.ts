@@ -23,7 +23,7 @@ function countArguments(second: string, body = ""): Set<number | undefined> {
   );
 }
 
-test("application: apply() is not passed the context if its second parameter defaults to a boolean, number or string", () => {
+test("when the second parameter of an application's apply() defaults to a boolean, number or string, no context argument is passed", () => {
   for (const value of [
     "false",
     "!0",
@@ -40,7 +40,7 @@ test("application: apply() is not passed the context if its second parameter def
   }
 });
 
-test("application: apply() is passed the context if its second parameter has no boolean, number or string default", () => {
+test("an application's apply() gets the context as its second argument unless that parameter defaults to a boolean, number or string", () => {
   const defaults = [
     "{}",
     "null",

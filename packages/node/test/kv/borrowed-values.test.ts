@@ -42,7 +42,7 @@ test("KvStateMachine: referencing values in log buffers gives the same hash and 
   assert.deepEqual(readAll(borrowing.snapshot()), readAll(copying.snapshot()));
 });
 
-test("KvStateMachine: borrowedBytes counts a value that references a log buffer until the value is freed or a snapshot starts", () => {
+test("KvStateMachine: when a value is kept in a log buffer, it counts as borrowedBytes until it is freed or a snapshot starts", () => {
   const store = new KvStateMachine();
   store.apply(lasting(put(1, "a")));
   store.apply(lasting(put(2, "b")));
@@ -59,7 +59,7 @@ test("KvStateMachine: borrowedBytes counts a value that references a log buffer 
   assert.ok(store.reservedBytes <= reservedBytes - LARGE);
 });
 
-test("KvStateMachine: grownBytes counts only stored key-value pairs of 1 KiB or more", () => {
+test("KvStateMachine: the state growth counter (grownBytes) includes only key-value pairs of 1 KiB or more", () => {
   const store = new KvStateMachine();
   store.apply(put(1, "a", 1023));
   store.apply(put(2, "b", 1022));
@@ -69,7 +69,7 @@ test("KvStateMachine: grownBytes counts only stored key-value pairs of 1 KiB or 
   assert.equal(store.grownBytes, 1024);
 });
 
-test("KvStateMachine: grownBytes resets when a snapshot is taken or restored", () => {
+test("KvStateMachine: the state growth counter (grownBytes) is reset when a snapshot is taken or restored", () => {
   const [writer, reader] = [new KvStateMachine(), new KvStateMachine()];
   writer.apply(put(1, "a", 4095));
   reader.apply(put(1, "other", 4095));

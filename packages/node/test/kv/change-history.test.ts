@@ -72,7 +72,7 @@ function linesOf(store: StoreUnderTest, selection: Partial<ChangeSelection> = {}
   return partOf(store, { isOldestFirst: true, ...selection }).changes.map(lineOf);
 }
 
-test("history: every kind of change keeps its time and user, across snapshots and compaction", () => {
+test("key history: the timestamp and author of every kind of change survive snapshots and compaction", () => {
   const store = storeAt(7);
   store.put("old", "v");
   applyAt(store, 0, { kind: "upgrade", level: 8 });
@@ -112,7 +112,7 @@ test("history: every kind of change keeps its time and user, across snapshots an
   }
 });
 
-test("key history: the state hash covers each change's time and user only in store format version 8 and later", () => {
+test("key history: the timestamp and author of each change are part of the state hash only from store format version 8 on", () => {
   const hashOf = (level: number, proposedAtMs: number, principal: Principal | null): string => {
     const { machine } = storeAt(level);
     const data = encodeCommand(put("a"), {
@@ -134,7 +134,7 @@ test("key history: the state hash covers each change's time and user only in sto
   assert.deepEqual([hashesAt(7).size, hashesAt(8).size], [1, 6]);
 });
 
-test("history: an out-of-range timestamp is clamped, and a timestamp that would overflow the entry is omitted", () => {
+test("key history: a timestamp is clamped if it is out of range, and omitted if it would make the log entry too large", () => {
   const timeOf = (proposedAtMs: number, command: KvCommand = put("a")): number | null => {
     const data = encodeCommand(command, { clusterTimeMs: 1, session: null, proposedAtMs });
     assert.ok(data.length <= ENTRY_DATA_MAX_BYTES);
@@ -174,7 +174,7 @@ test("revisionAt: returns the revision at a given time, or an error that says ho
   assert.match(String(found(40)), /revision 6 has no time/u);
 });
 
-test("revisionAt: the error distinguishes revisions without timestamps from compacted revisions", () => {
+test("when looking up a revision by time fails, the error says whether the revisions were compacted or have no timestamps", () => {
   const store = storeAt(7);
   for (const value of ["1", "2", "3"]) store.put("old", value);
   applyAt(store, 0, { kind: "upgrade", level: 8 });
@@ -222,7 +222,7 @@ test("history: each page takes bounded work, and a single-key query scans only t
   }
 });
 
-test("history: a compaction between pages shortens a newest-first listing and fails an oldest-first listing", () => {
+test("key history: when a compaction happens between two pages, a newest-first listing ends early and an oldest-first listing fails", () => {
   const store = timedStore();
   for (const [second, key] of ["c", "b", "b", "a", "d", "e"].entries()) {
     applyAt(store, second, put(key));

@@ -122,7 +122,7 @@ test("KvCommand: version 1 commands from old logs still decode", () => {
   });
 });
 
-test("KvCommand: the encoding of the command that enables the etcd API matches its golden bytes", () => {
+test("KvCommand: the command that enables the etcd API is encoded as the expected fixed bytes", () => {
   const head = "030b00" + "0000000000000000";
   assert.equal(hex(encodeCommand({ kind: "markEtcdApi", isServed: true })), `${head}01`);
   assert.equal(hex(encodeCommand({ kind: "markEtcdApi", isServed: false })), `${head}00`);
@@ -190,7 +190,7 @@ test("KvCommand: the version 4 encoding matches its golden bytes", () => {
   });
 });
 
-test("KvCommand: arbitrary bytes decode to a command or an error reason, without throwing (§2)", () => {
+test("KvCommand: decoding arbitrary bytes never throws, and returns either a command or an error reason (§2)", () => {
   const start = fc.constantFrom([2, 1, 3], [2, 1, 1], [2, 2, 0], [2, 3, 0], [2, 4, 0], [1, 1], [2]);
   fc.assert(
     fc.property(start, fc.uint8Array({ maxLength: 60 }), (head, rest) => {

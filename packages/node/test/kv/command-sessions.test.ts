@@ -126,7 +126,7 @@ test("application commands: before store format version 9, retries are not dedup
   );
 });
 
-test("application commands: the context has the entry's index and time, and a bad timestamp affects no later entry", () => {
+test("application commands: apply() is given each entry's index and timestamp, and out-of-range timestamps are clamped", () => {
   const seen: CommandContext[] = [];
   const machine = new KvStateMachine({
     apply: (command, { index, timeMs }) => {

@@ -20,7 +20,7 @@ test("noteDropped: dropped buffers are garbage-collected even in a process that 
   assert.match(printed.toString(), /true.*\n.*true/u);
 });
 
-test("noteDropped: a buffer dropped during incremental GC marking is freed by a further collection", () => {
+test("when a buffer is dropped during incremental GC marking, an additional garbage collection frees it", () => {
   const program = `
     import { constants, PerformanceObserver } from "node:perf_hooks";
     import { setImmediate as turn, setTimeout as pause } from "node:timers/promises";

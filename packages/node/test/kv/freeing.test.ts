@@ -12,20 +12,20 @@ function compacted(): StoreUnderTest {
   return store;
 }
 
-test("KvStateMachine: isFreeing is true until all compacted versions are swept", () => {
+test("KvStateMachine: after a compaction, isFreeing stays true until all compacted key versions have been freed", () => {
   const { machine } = compacted();
   assert.equal(machine.isFreeing, true);
   while (machine.sweep());
   assert.equal(machine.isFreeing, false);
 });
 
-test("KvStateMachine: isFreeing is false while a watch pins the compacted versions, so snapshots do not wait", () => {
+test("KvStateMachine: while a watch keeps compacted key versions in memory, snapshots do not wait for those versions to be freed", () => {
   const { machine } = compacted();
   machine.holdChanges(machine.changes.start);
   assert.equal(machine.isFreeing, false);
 });
 
-test("KvStateMachine: each new write frees the memory of three compacted key versions", () => {
+test("KvStateMachine: after a compaction, each new write frees the memory of three compacted key versions", () => {
   const store = compacted();
   const put = { kind: "put", value: bytes("v"), clusterTimeMs: 0, session: null } as const;
   const changes = Array.from({ length: 334 }, (_, at) => ({ ...put, key: bytes(`new/${at}`) }));

@@ -18,7 +18,7 @@ function putIf(operand: number, lease: string | null = null) {
   return { kind: "txn", transaction: transaction ?? assert.fail() } as const;
 }
 
-test("the compact log encoding of a conditional write has a fixed layout, and a truncated or oversized field is invalid", () => {
+test("conditional writes: the compact log encoding has a fixed byte layout, and decoding rejects truncated or oversized fields", () => {
   const data = Buffer.from(encodeCommand(putIf(7, "100000002"), GUARDED));
   const layout = "030104 0000000000000001 0043 0001 0000000000000007 0000000100000002 6b 76";
   assert.equal(data.toString("hex"), layout.replaceAll(" ", ""));
@@ -30,7 +30,7 @@ test("the compact log encoding of a conditional write has a fixed layout, and a 
   for (const at of [1, 11, 13, 15]) assert.equal(decodeCommand(data.with(at, 8)).kind, "invalid");
 });
 
-test("converting compactly encoded conditional writes to general transactions keeps the entry's time, users and sessions", () => {
+test("when a log entry's compact conditional writes are converted to general transactions, the timestamp, users and sessions are kept", () => {
   const session = { sessionId: 2, serial: 3, ackedBelow: 1 };
   const sent = { session, principal: { kind: "admin" }, proposedAtMs: 2e12 } as const;
   const changes = [

@@ -112,7 +112,7 @@ test("large deletes: a conditional range delete runs in bounded steps, and appea
   assert.equal(restarted.changes.end - restarted.changes.placeOf(revision + 1), KEYS + 2);
 });
 
-test("large range deletes are accepted only in store format version 7 and later, and never with too many prev_kv records", () => {
+test("a very large range delete is rejected if the store format is older than version 7, or if prev_kv would return too many records", () => {
   const store = new Store(6).load(times(20_001, (at) => put(keyAt("k", at))));
   assert.equal(outcomeOf(store.txn(unconditional(remove(ALL)))), "tooLarge");
   const compares = { ...unconditional(), compare: times(5, () => ALL_EXIST) };
@@ -148,7 +148,7 @@ test("retrying a range delete of the maximum size returns the original result, a
   }
 });
 
-test("large deletes: random long transactions match the reference model when applying them is paused after every step", () => {
+test("large deletes: when random long transactions are applied with a pause after every step, the results match the reference model", () => {
   const keys = 400;
   for (let seed = 1; seed <= 4; seed++) {
     const random = new SeededRandom(`long ${seed}`);

@@ -24,7 +24,7 @@ function keepAlive(store: StoreUnderTest, atMs: number): KvResult {
 }
 
 // Rules: 51
-test("a lease expires only when the leader's periodic housekeeping entry is applied, not at other entries with a later timestamp", () => {
+test("an overdue lease expires only when the leader's periodic housekeeping entry is applied, not when any other entry is", () => {
   const store = withLease();
   store.apply({ kind: "put", key: bytes("other"), value: bytes("v") }, { atMs: 2 * TTL_MS });
   assert.notEqual(store.machine.get(bytes("k")), null);

@@ -66,7 +66,7 @@ test("paged ranges: countOnly matches a full scan at any revision, while keys ar
   }
 });
 
-test("paged ranges: the first count of many keys takes several pages, and later counts take one", () => {
+test("range reads: counting many keys takes several paginated requests the first time, but only one request afterwards", () => {
   const store = storeOf(10_000);
   const counts = (): number[] =>
     partsOf(store.machine, { ...ALL, countOnly: true }).map(({ count }) => count);

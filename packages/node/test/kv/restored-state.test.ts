@@ -21,7 +21,7 @@ function restored(state: KvState): KvStateMachine {
   return store;
 }
 
-test("restored state: a lease that was about to expire has its full TTL, and keeps its key", () => {
+test("after a restore from a backup, a lease that was about to expire has its full TTL again and keeps its attached key", () => {
   const state = Object.assign(new KvState(), {
     level: NEWEST_LEVEL,
     revision: 2,
@@ -51,7 +51,7 @@ test("restored state: a lease that was about to expire has its full TTL, and kee
   });
 });
 
-test("after a restore, keys keep the time and user of their last change, but the time-to-revision index starts empty", () => {
+test("after a restore, each key keeps the timestamp and author of its last change, but the time-to-revision index starts empty", () => {
   const firstTimed = { revision: 0, timeMs: 1000 };
   const state = Object.assign(new KvState(), { level: NEWEST_LEVEL, revision: 1, firstTimed });
   state.stampTime(2000);

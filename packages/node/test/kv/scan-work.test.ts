@@ -95,7 +95,7 @@ test("scan cost: an old version of a hot key is found without walking its whole 
   }
 });
 
-test("scan cost: a sort with a limit returns a prefix of the full stable sort", () => {
+test("a sorted range read with a limit returns the same first results as a full stable sort", () => {
   const random = new SeededRandom("sort");
   for (let round = 0; round < 300; round++) {
     const ranks = times(random.below(200), () => random.below(20));
@@ -120,7 +120,7 @@ test("scan cost: a sort with a limit returns a prefix of the full stable sort", 
   }
 });
 
-test("duplicate keys: the transaction check agrees with the etcd model on random transactions", () => {
+test("the check for duplicate keys in a transaction agrees with the etcd reference model on random transactions", () => {
   const random = new SeededRandom("overlaps");
   const key = (): Uint8Array =>
     Uint8Array.from(times(random.between(1, 2), () => random.pick([0, 1, 2, 3, 200, 255])));
@@ -143,7 +143,7 @@ test("duplicate keys: the transaction check agrees with the etcd model on random
   assert.ok(refused > 500 && refused < 4500, `${refused}`);
 });
 
-test("duplicate keys: the transaction check reads each key a constant number of times", () => {
+test("the check for duplicate keys in a transaction reads each key a constant number of times", () => {
   let reads = 0;
   const steps = times(4000, (at) => {
     const step = at % 2 === 0 ? put(keyAt("k", at)) : remove(only(keyAt("k", at)));

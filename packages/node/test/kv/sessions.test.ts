@@ -174,7 +174,7 @@ test("Sessions: opening session 10,001 evicts the least recently used session, e
   assert.equal(restored.machine.stateHash(), store.machine.stateHash());
 });
 
-test("Sessions: eviction is deterministic among sessions whose last activity is at the same log index", () => {
+test("Sessions: when several sessions were last active at the same log index, the choice of which to evict is deterministic", () => {
   const store = new StoreUnderTest();
   for (let count = 0; count < 10_000; count++) open(store);
   const putOf = (sessionId: number) => ({

@@ -106,7 +106,7 @@ function upgraded(): StorePair {
   return twins;
 }
 
-test("incremental apply: random logs give the same results and hashes with a pause at every step", () => {
+test("when random log entries are applied with a pause after every step, the results and hashes are the same as without pauses", () => {
   let pauses = 0;
   for (let seed = 1; seed <= (IS_LONG ? 300 : 10); seed++) {
     const random = new SeededRandom(`split ${seed}`);
@@ -191,7 +191,7 @@ test("incremental apply: a sort by value stays stable while compaction moves the
   assert.ok(!twins.parts.isSweepBehind);
 });
 
-test("incremental apply: a snapshot omits a partly applied transaction, and a restore discards the partial work", () => {
+test("when a transaction is only partly applied, taking a snapshot omits its changes, and loading a snapshot discards them", () => {
   const twins = upgraded();
   const { parts } = twins;
   twins.load(times(100, (at) => put(keyAt("k", at))));

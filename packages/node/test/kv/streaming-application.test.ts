@@ -35,7 +35,7 @@ function snapshotOf(...lines: string[]): Promise<Buffer> {
   return drain(storeOf(new Lines(lines)).machine.view());
 }
 
-test("streaming snapshots: overlapping saves each capture their own point in time and keep chunk boundaries", async () => {
+test("streaming snapshots: when two saves overlap, each captures the state at its own point in time, with chunk boundaries intact", async () => {
   for (let readBytes = 1; readBytes < 60; readBytes++) {
     const lines = Array.from({ length: readBytes % 6 }, (_, at) =>
       `${at}`.repeat(1 + ((at * 13) % 40)),
@@ -66,7 +66,7 @@ test("streaming snapshots: chunks of any size stay intact although the save buff
   assert.ok(copy.lines.join() === lines.join());
 });
 
-test("streaming snapshots: a streaming and a single-buffer application can load each other's snapshots", async () => {
+test("an application that streams its snapshots and one that saves a single buffer can load each other's snapshots", async () => {
   let kept = bytes("");
   const { machine } = storeOf({
     apply: () => kept,
@@ -79,7 +79,7 @@ test("streaming snapshots: a streaming and a single-buffer application can load 
   assert.deepEqual(copy.lines, [`${"a".repeat(50)}b`]);
 });
 
-test("streaming snapshots: an open save() iterator is closed on release, before a load and on shutdown", async () => {
+test("streaming snapshots: an unfinished save() iterator is closed when the snapshot is released, a load starts or the node stops", async () => {
   const application = new Lines(["a", "b"]);
   const { machine } = storeOf(application);
   machine.view().release();
@@ -157,7 +157,7 @@ test("streaming snapshots: slow saves and loads yield to the event loop, and a s
   assert.equal(turns, 10 + 49);
 });
 
-test("concurrent borrowApplication() calls use the application's state machine one at a time, each starting from its initial state", async () => {
+test("concurrent borrowApplication() calls take turns with the application's state machine, and each call sees the initial state", async () => {
   const application = new Lines(["initial"]);
   const work = async (): Promise<void> => {
     application.apply(bytes("own"));

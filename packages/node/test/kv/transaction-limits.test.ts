@@ -81,7 +81,7 @@ const UNDERESTIMATED: Readonly<Record<string, () => readonly [Operation[], Opera
 };
 
 for (const [name, make] of Object.entries(UNDERESTIMATED)) {
-  test(`transaction limits: a reply made too large by ${name} is rejected before any write`, () => {
+  test(`when a transaction's reply would be too large because of ${name}, the transaction is rejected before it writes anything`, () => {
     const [stored, steps] = make();
     const store = new Store(3, stored);
     const hash = store.machine.stateHash();

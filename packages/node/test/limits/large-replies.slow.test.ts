@@ -32,7 +32,7 @@ async function withReleasedClient(
   await check(client);
 }
 
-test("large replies: a lease's keys are paginated, and an old client without pagination gets a 'tooLarge' error", async (t) => {
+test("when a lease has too many keys for one reply, the list is paginated, or fails with 'tooLarge' for an old client", async (t) => {
   const node = await LimitsNode.start(t);
   const lease = await node.newLease();
   const keys = times(2100, (at) => keyAt("k", at, 4096));
@@ -86,7 +86,7 @@ test("large replies: a watch gets all 20,000 deletes of one revision, with their
   }
 });
 
-test("large replies: an application result larger than a frame fails with an error that says the command was applied", async (t) => {
+test("when an application command's result does not fit in a frame, the client gets an error saying that the command was applied", async (t) => {
   const node = await LimitsNode.start(t);
   assert.equal((await node.client.apply(commandFor(8 * MIB - 64))).length, 8 * MIB - 64);
   const { requestsFailed } = node.server.status();
@@ -98,7 +98,7 @@ test("large replies: an application result larger than a frame fails with an err
   );
 });
 
-test("large replies: transactions whose replies together overflow a connection are all answered", async (t) => {
+test("when the replies to several transactions together exceed a connection's capacity, every transaction is still answered", async (t) => {
   const node = await LimitsNode.start(t);
   await node.load(
     times(5, (at) => put(keyAt("b", at), filled(MIB))),
@@ -133,7 +133,7 @@ test("large replies: transactions whose replies together overflow a connection a
   }
 });
 
-test("a paginated range reply truncates a multi-megabyte range end in its next-page cursor instead of echoing it", async (t) => {
+test("when a paginated range request has a multi-megabyte end key, that key is truncated in the reply's next-page cursor", async (t) => {
   const node = await LimitsNode.start(t);
   await node.load(
     times(2, (at) => put(keyAt("b", at), filled(MIB))),

@@ -43,7 +43,7 @@ test("default quota: scales with the memory limit from 8 MiB to 2 GiB, unless st
   assert.equal(quotaMib(512, { "store-max-bytes": 300 * MIB }), 300);
 });
 
-test("default quota: the node logs a lowered quota, and warns if the quota may not fit in memory", () => {
+test("store quota: the node logs when it lowers the default quota, and warns when the quota may not fit in memory", () => {
   const notice = (limitMib: number, more = {}): string => {
     const config = parseNodeConfig({ ...SETTINGS, ...more }, {}, limitMib * MIB);
     return Object.values(memoryNotice(config, limitMib * MIB) ?? {}).join(" ");
@@ -80,7 +80,7 @@ test("default quota: the daemon reads its memory limit from cgroup v1 and v2", (
   }
 });
 
-test("default quota: a store that exceeds the quota still opens and serves reads, and accepts puts after deletes", async (t) => {
+test("when a store already exceeds its quota, it still opens and serves reads, and accepts puts once deletes have freed space", async (t) => {
   const [config] = await localConfigs(t, 1);
   const before = await startOne(t, config);
   const endpoints = [before.listenAddress];
@@ -96,7 +96,7 @@ test("default quota: a store that exceeds the quota still opens and serves reads
   assert.equal(server.status().keyCount, 6);
 });
 
-test("store quota: each key is charged at least a minimum size, and only the leader's quota setting applies", async (t) => {
+test("store quota: each key counts as at least a minimum size against the quota configured on the leader", async (t) => {
   const configs = await localConfigs(t, 2);
   const small = { ...STORE_LIMITS, maxBytes: 100 * 256, keyMinBytes: 256 };
   const [tight, roomy] = await Promise.all(

@@ -110,7 +110,7 @@ test("malformed requests: the node replies with the reason before it closes the 
   }
 });
 
-test("malformed requests: the library reports the reason, and does not send the request again", async (t) => {
+test("when a node rejects a request as malformed, the client library reports the reason and does not retry", async (t) => {
   const node = await LimitsNode.start(t);
   const valid = compare("k", "version", "=", 0);
   const refused = { code: "invalid", outcome: "notApplied" };

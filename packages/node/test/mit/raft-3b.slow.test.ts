@@ -59,7 +59,7 @@ test("TestFollowerFailure3B: two of three servers can commit, but a leader alone
   assert.equal(group.committed(index).count, 0);
 });
 
-test("TestLeaderFailure3B: commits continue after one leader is disconnected, and stop after the second", async (seed) => {
+test("TestLeaderFailure3B: commits continue when the leader is disconnected, and stop when its successor is disconnected too", async (seed) => {
   const group = new RaftGroup(3, { seed });
   await group.one("101", 3, false);
   group.disconnect(await group.checkOneLeader());
@@ -175,7 +175,7 @@ test("TestBackup3B: logs that differ in fifty entries of several terms are repai
   assert.ok(usedInTheEnd <= 40, `${usedInTheEnd} requests to repair the others`);
 });
 
-test("TestCount3B: an election takes at most 30 RPCs, ten commits at most 42, and an idle second at most 60", async (seed) => {
+test("TestCount3B: at most 30 RPCs are sent for an election, 42 for ten commits, and 60 during an idle second", async (seed) => {
   const group = new RaftGroup(3, { seed });
   const { meter } = group;
   const hasLeader = (): boolean => group.cluster.leader() !== null;

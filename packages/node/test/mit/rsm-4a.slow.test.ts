@@ -92,7 +92,7 @@ test("TestLeaderFailure4A: the cluster continues without a disconnected leader, 
   await checkCounter(group, counter, SERVERS);
 });
 
-test("TestLeaderPartition4A: submissions to a minority leader never succeed, and all return after healing", async (seed) => {
+test("TestLeaderPartition4A: commands sent to a leader in a minority never succeed, and the calls return once the partition heals", async (seed) => {
   const group = new RaftGroup(SERVERS, { seed });
   await checkCounter(group, await increment(group), SERVERS);
   const leader = await group.checkOneLeader();
@@ -141,7 +141,7 @@ test("TestShutdown4A: submissions acknowledged before a shutdown survive the res
   assert.ok(counter > promised && counter <= 101, `${counter} after ${promised} promises`);
 });
 
-test("TestRestartSubmit4A: submissions after a restart are not confused with those before it", async (seed) => {
+test("TestRestartSubmit4A: commands submitted after a restart are not confused with commands submitted before the restart", async (seed) => {
   const group = new RaftGroup(SERVERS, { seed });
   await countTo(group, 100);
   group.shutdown(...group.servers);

@@ -70,7 +70,7 @@ test("HttpPort: a flood of idle connections does not end a probe that is being s
   assert.equal((await probe).status, 200);
 });
 
-test("HttpPort: bad requests and failed replies get an error, and the port carries on", async (t) => {
+test("HttpPort: when a request is malformed or producing its reply fails, the client gets an error and the server keeps running", async (t) => {
   const port = await openPort(t);
   const expected = [
     ["POST / HTTP/1.1\r\n\r\n", 405],
@@ -88,7 +88,7 @@ test("HttpPort: bad requests and failed replies get an error, and the port carri
   }
 });
 
-test("http-listen: a port in use fails the start before data is created, and a failed start releases the port", async (t) => {
+test("http-listen: when the port is already in use, the node fails to start before it creates any data", async (t) => {
   const [config] = await localConfigs(t, 1);
   const taken = String((await openPort(t)).port);
   await assert.rejects(startServer({ ...config, httpListen: taken }), { name: "ListenError" });

@@ -98,7 +98,7 @@ test("probes: a node with a full store stays ready", async () => {
   await untilStatus(cluster.nodes[0]?.httpAddress, "/readyz", 200);
 });
 
-test("Probes: loading, diverged and stopping nodes are live but not ready", async () => {
+test("health probes: a node is live but not ready while it is loading or stopping, or if its state has diverged", async () => {
   const run = async (phase: NodePhase, probe: "livez" | "readyz", only?: string): Promise<number> =>
     (await new Probes(new SimClock(), () => phase).run(probe, only, new URLSearchParams())).status;
   const cases: [NodePhase, string][] = [

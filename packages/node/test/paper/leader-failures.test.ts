@@ -117,7 +117,7 @@ test("Leader crash 2: an entry stored only on the leader is overwritten, and the
 });
 
 // Rules: S8c
-test("Leader crash 3: an uncommitted entry on all followers gets committed, and the retry is deduplicated (S8c)", () => {
+test("Leader crash 3: when all followers have the uncommitted entry, it gets committed, and the client's retry is deduplicated (S8c)", () => {
   const written = new WriteScenario(3);
   const index = written.ask("n1");
   written.store("n2", "n3");
@@ -142,7 +142,7 @@ test("Leader crash 4: if an entry is on a majority, only a follower with that en
 });
 
 // Rules: S8e
-test("Leader crash 5: an entry that only the leader knew to be committed survives (S8e)", () => {
+test("Leader crash 5: a committed entry survives even if only the crashed leader knew that it was committed (S8e)", () => {
   const written = new WriteScenario(3);
   const index = written.ask("n1");
   written.store("n2", "n3");

@@ -142,7 +142,7 @@ test("Terms: a higher term clears votedFor, and is persisted before the reply is
   );
 });
 
-test("RPCs: a candidate that gets no replies retries all servers in a new election (§5.1)", () => {
+test("RPCs: when a candidate gets no replies, it starts a new election and asks all servers again (§5.1)", () => {
   const server = new ServerUnderTest();
   server.startElection();
   server.persist();

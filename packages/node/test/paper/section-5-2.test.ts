@@ -187,7 +187,7 @@ test("Vote: is kept across a restart (§5.2, Figure 2)", () => {
 });
 
 // Rules: 4
-test("Vote: is kept when a candidate steps down in its term (§5.2)", () => {
+test("Vote: when a candidate becomes a follower in the same term, its votedFor is kept (§5.2)", () => {
   const server = new ServerUnderTest();
   server.startElection();
   server.persist();

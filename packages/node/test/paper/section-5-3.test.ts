@@ -206,7 +206,7 @@ test("AppendEntries: appends only the entries that are not already in the log (�
 });
 
 // Rules: 17
-test("AppendEntries: keeps entries after a duplicate, shorter request (§5.3)", () => {
+test("AppendEntries: when an earlier, shorter request is delivered again, the follower keeps its later entries (§5.3)", () => {
   const server = new ServerUnderTest({ log: [1, 1, 1, 1] });
   const message = appendReply({ term: 1, prevLogIndex: 1, matchIndex: 2 });
   const request = { term: 1, prevLogIndex: 1, prevLogTerm: 1, entries: [entry(2, 1)] };

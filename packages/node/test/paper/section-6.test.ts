@@ -250,7 +250,7 @@ test("New servers: a learner is promoted to voter only after it has caught up (�
 });
 
 // Rules: 11, S25
-test("Leader outside C_new: manages the cluster without counting itself in majorities (§6)", () => {
+test("Membership change: a leader that is not in C_new keeps leading during the change, but does not count itself in majorities (§6)", () => {
   const server = new ServerUnderTest().lead();
   server.change({ voters: ["n2", "n3"] });
   server.persistAll();

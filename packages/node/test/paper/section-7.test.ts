@@ -49,7 +49,7 @@ test("Snapshot: each server takes snapshots independently, covering only committ
   );
 });
 
-test("Snapshot: its last included index and term are used for the next entry's consistency check (§7)", () => {
+test("Snapshot: the consistency check for the first entry after a snapshot uses the snapshot's last included index and term (§7)", () => {
   const behind = (prevLogTerm: number, term: number): RaftMessage | undefined => {
     const server = new ServerUnderTest({ snapshot: { index: 10, term: 3 } });
     server.receive("n2", appendAfter(term, [10, prevLogTerm], [entry(11, 4)]));
@@ -176,7 +176,7 @@ test("InstallSnapshot step 6: the log is retained if it has the last included in
 });
 
 // Rules: S6
-test("InstallSnapshot step 7: the log is discarded if its term at the last included index differs (Figure 13)", () => {
+test("InstallSnapshot step 7: when the log and the snapshot disagree on the last included entry's term, the log is discarded (Figure 13)", () => {
   const server = new ServerUnderTest({ log: [1, 1, 1, 1], currentTerm: 2 });
   assert.equal(tryInstall(server, installSnapshot({ term: 2, lastIncludedIndex: 3 })), true);
   assert.deepEqual(server.logTerms(), []);

@@ -101,7 +101,7 @@ test("Acknowledgement: a follower acknowledges entries only once they are durabl
   assert.deepEqual(server.persist(), { freed: [held], output: outputOf({}) });
 });
 
-test("Acknowledgement: the reply to a duplicate AppendEntries waits for the original's disk write (§5.3)", () => {
+test("when a follower receives a duplicate AppendEntries, it replies only after the original request's entries are on disk (§5.3)", () => {
   const server = new ServerUnderTest({ log: [1] });
   const request = { term: 1, prevLogIndex: 1, prevLogTerm: 1, entries: [entry(2, 1)] };
   server.receive("n2", appendEntries(request));
@@ -136,7 +136,7 @@ test("Acknowledgement: a new leader's heartbeat is answered only once the new te
   assert.equal(output.messagesAfterPersist.length, 1);
 });
 
-test("Rejection: an AppendEntries from a new term is rejected only once that term is durable (§5.1)", () => {
+test("when a follower rejects an AppendEntries from a new term, it sends the rejection only after persisting that term (§5.1)", () => {
   const server = new ServerUnderTest({ log: [1] });
   const output = server.receive(
     "n2",

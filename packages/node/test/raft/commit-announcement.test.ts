@@ -19,7 +19,7 @@ function commit(server: ServerUnderTest, index?: number): string[] {
     );
 }
 
-test("a mostly idle leader sends a new commit index to its followers immediately, at most once for each tick it spent idle", () => {
+test("a mostly idle leader announces a new commit index immediately, but is limited to one such announcement per idle tick", () => {
   const server = new ServerUnderTest().lead();
   propose(server);
   assert.deepEqual(commit(server), ["n2 2", "n3 2"]);
@@ -31,7 +31,7 @@ test("a mostly idle leader sends a new commit index to its followers immediately
   assert.deepEqual(commit(server), ["n2 4", "n3 4"]);
 });
 
-test("a leader that has an entry in flight at every tick sends no extra messages just to announce its commit index", () => {
+test("when a leader is continuously replicating entries, it sends no extra messages just to announce its commit index", () => {
   const server = new ServerUnderTest().lead();
   propose(server);
   propose(server);
@@ -42,7 +42,7 @@ test("a leader that has an entry in flight at every tick sends no extra messages
   assert.deepEqual(commit(server), []);
 });
 
-test("after being idle, a leader sends its commit index immediately for four consecutive writes, but not for the fifth", () => {
+test("when a burst of writes follows an idle period, the leader announces the commit index immediately only for the first four", () => {
   const server = new ServerUnderTest().lead();
   server.tick(6);
   const recipients = Array.from({ length: 5 }, () => {

@@ -29,7 +29,7 @@ function take(server: ServerUnderTest, index: number): SnapshotPoint | null {
 }
 
 // Rules: 41
-test("Compaction: one disk batch records the snapshot and trims the log, keeping trailingEntries (§7)", () => {
+test("Compaction: a single disk write records the snapshot and trims the log to the configured number of trailing entries (§7)", () => {
   const server = appliedFollower();
   const output = server.step((core) => core.snapshotTaken(9));
   const { snapshot } = output.persist ?? {};
@@ -86,7 +86,7 @@ test("Compaction: entries that are not yet durable locally stay in the log", () 
   assert.deepEqual(output.persist?.snapshot?.beforeFirst, { index: 2, term: 1 });
 });
 
-test("Compaction: of two snapshots taken before the next disk write, only the newer is recorded", () => {
+test("Compaction: when two snapshots are taken before the next disk write, only the newer snapshot is recorded", () => {
   const server = appliedFollower(1);
   server.receive("n2", appendEntries({ term: 2 }));
   take(server, 5);
@@ -114,7 +114,7 @@ test("Compaction: a snapshot records the configuration as of its last included e
 });
 
 // Rules: 28
-test("Compaction: truncating a configuration entry falls back to the snapshot's configuration (§6)", () => {
+test("Compaction: when the log's configuration entry is truncated, the server reverts to the snapshot's configuration (§6)", () => {
   const server = new ServerUnderTest({ currentTerm: 1, config: { trailingEntries: 1 } });
   const settled = configurationEntry(1, 1, { voters: ["n1", "n2"], retired: ["n3"] });
   const later = configurationEntry(3, 1, { voters: ["n1", "n2"], learners: ["n4"] });
@@ -128,7 +128,7 @@ test("Compaction: truncating a configuration entry falls back to the snapshot's 
   assert.deepEqual(server.core.view().configuration.retired, ["n3"]);
 });
 
-test("Compaction: a server that joined later takes no snapshot before its first configuration entry", () => {
+test("Compaction: a newly joined server takes no snapshot at an index before the first configuration entry in its log", () => {
   const server = new ServerUnderTest({ voters: [], currentTerm: 1 });
   const adds = configurationEntry(3, 1, { voters: ["n2"], learners: ["n1"] });
   const entries = [entry(1, 1), entry(2, 1), adds];
@@ -156,7 +156,7 @@ test("Compacted log: an AppendEntries that overlaps compacted entries passes the
   );
 });
 
-test("Compacted log: a voter with an empty log compares candidates with its snapshot's index and term (§5.4.1, §7)", () => {
+test("when a voter's log is fully compacted, it compares a candidate's log with its own snapshot's index and term (§5.4.1, §7)", () => {
   const server = new ServerUnderTest({ snapshot: { index: 10, term: 3 } });
   assert.deepEqual([server.core.view().lastLogIndex, server.core.view().lastLogTerm], [10, 3]);
   server.receive("n2", requestVote("n2", 4, [9, 3]));
@@ -165,7 +165,7 @@ test("Compacted log: a voter with an empty log compares candidates with its snap
   assert.equal(server.core.view().votedFor, "n3");
 });
 
-test("Restart: trailing entries that the snapshot covers are not applied again (§7)", () => {
+test("Restart: when the log still has entries that the snapshot covers, those entries are not applied again (§7)", () => {
   const server = new ServerUnderTest({
     snapshot: { index: 10, term: 1 },
     beforeFirst: { index: 7, term: 1 },
@@ -191,7 +191,7 @@ test("Restart: a log that ends before the snapshot's index is rejected", () => {
   assert.throws(() => new ServerUnderTest(start), InvariantError);
 });
 
-test("Leader: repairs a follower from its trailing entries if possible, and otherwise sends a snapshot (§7)", () => {
+test("Leader: after compaction, sends a lagging follower log entries if it still has them, and a snapshot otherwise (§7)", () => {
   const make = (): ServerUnderTest => {
     const server = new ServerUnderTest({ log: TEN, config: { trailingEntries: 4 } });
     server.win();

@@ -19,7 +19,7 @@ function tickWithAcks(server: ServerUnderTest, count: number): void {
   }
 }
 
-test("Disk stall: a write that takes an election timeout marks the server as stalled (Diss. §10.2.1)", () => {
+test("Disk stall: when a disk write lasts as long as an election timeout, the server is marked as stalled (Diss. §10.2.1)", () => {
   const server = new ServerUnderTest();
   server.tick(3);
   server.receive("n2", appendEntries({ term: 1, entries: [entry(1, 1)] }));
@@ -58,7 +58,7 @@ test("Disk stall: a stalled leader rejects proposals and transfers leadership to
   assert.equal(server.core.propose(command("y")).kind, "transferring");
 });
 
-test("Disk stall: a stalled leader whose transfer fails steps down and does not campaign (Diss. §10.2.1)", () => {
+test("when a leader's disk stalls and the leadership transfer fails, the leader steps down and does not campaign (Diss. §10.2.1)", () => {
   const server = new ServerUnderTest().lead();
   server.step((core) => core.propose(command("x")));
   tickWithAcks(server, 2 * TICKS.electionTicks + 1);
@@ -67,7 +67,7 @@ test("Disk stall: a stalled leader whose transfer fails steps down and does not 
   assert.equal(server.core.view().role, "follower");
 });
 
-test("Disk stall: a leader whose disk recovers during an unsuccessful transfer stays leader", () => {
+test("when a leader's stalled disk recovers during a leadership transfer that then fails, the leader keeps leading", () => {
   const server = new ServerUnderTest().lead();
   server.step((core) => core.propose(command("x")));
   tickWithAcks(server, TICKS.electionTicks);

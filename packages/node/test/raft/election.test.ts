@@ -31,7 +31,7 @@ test("Candidate: counts its own vote only once that vote is durable (Raft §5.2,
 });
 
 // Rules: 3
-test("Candidate: the completion of an earlier disk write does not make its own vote count (Raft §5.2)", () => {
+test("a candidate counts its own vote only when the disk write with that vote completes, not when an earlier write does (Raft §5.2)", () => {
   const server = new ServerUnderTest({ currentTerm: 1 });
   // A batch of term 2 is in flight when the election starts: its end says nothing of the vote.
   server.tick(TICKS.electionTicks - 1);
@@ -60,7 +60,7 @@ test("Votes: a duplicate RequestVoteReply counts only once (Raft §5.2)", () => 
   assert.equal(server.core.view().role, "leader");
 });
 
-test("Single voter: leads only after its vote is durable, without any message (Raft §5.2)", () => {
+test("Single voter: the server becomes leader once its own vote is durable, without sending any message (Raft §5.2)", () => {
   const server = new ServerUnderTest({ voters: ["n1"] });
   const output = server.tick(TICKS.electionTicks);
   assert.deepEqual(output, outputOf({ persist: batchOf([1, "n1"]) }));
@@ -137,7 +137,7 @@ test("PreVote: a pre-candidate grants pre-votes to other servers (Diss. §9.6)",
   assert.deepEqual(messages, [{ to: "n2", message: preVoteReply(true, 1, 0) }]);
 });
 
-test("PreVote: a delayed rejection from an earlier round does not cancel the same voter's grant (Diss. §9.6)", () => {
+test("PreVote: when a voter has granted a pre-vote, its delayed rejection from an earlier round does not undo the grant (Diss. §9.6)", () => {
   const server = new ServerUnderTest({ voters: FIVE, currentTerm: 5 });
   server.startPreVote();
   server.tick(TICKS.electionTicks);
@@ -161,7 +161,7 @@ test("PreVote: a pre-candidate that votes for another candidate abandons its own
 });
 
 // Rules: 9
-test("PreVote: a pre-candidate adopts the higher term of a rejection (Diss. §9.6)", () => {
+test("PreVote: when a rejection carries a higher term, the pre-candidate adopts that term (Diss. §9.6)", () => {
   const server = new ServerUnderTest({ currentTerm: 3 });
   server.startPreVote();
   server.receive("n2", preVoteReply(false, 4, 8));
@@ -170,7 +170,7 @@ test("PreVote: a pre-candidate adopts the higher term of a rejection (Diss. §9.
 });
 
 // Rules: S16
-test("PreVote: a server that was cut off does not disturb the leader when it is back (Diss. §9.6)", () => {
+test("PreVote: when a partitioned server reconnects, it does not disrupt the leader (Diss. §9.6)", () => {
   const cluster = new Cluster({ logs: { n1: [], n2: [], n3: [] } });
   cluster.elect("n1");
   cluster.settle();
@@ -315,7 +315,7 @@ test("when the leader's process exits, the follower with the lowest id sends Pre
   assert.deepEqual(server.tick().messages, []);
 });
 
-test("after the leader's process exits, a voter grants a pre-vote before its timeout only if it saw the exit itself (Diss. §4.2.3)", () => {
+test("when the leader's process exits, only voters that saw the exit grant pre-votes before the election timeout (Diss. §4.2.3)", () => {
   const server = new ServerUnderTest({ currentTerm: 1 });
   server.receive("n2", appendEntries({ term: 1 }));
   const ask = preVote("n3", 2, [0, 0]);

@@ -73,7 +73,7 @@ function failover(seed: number, { size, diskMs, lateMs = 0, revision = 2 }: Cond
 const failovers = (conditions: Conditions) =>
   Array.from({ length: 40 }, (_, seed) => failover(seed, conditions));
 
-test("a failover takes one term, whichever disks are slow", () => {
+test("when the leader fails, a successor is elected within a single term, even if some or all disks are slow", () => {
   for (const size of [3, 5]) {
     for (const diskMs of [[1], [15], [30], [40], [90], [1, 90], [90, 1]]) {
       const terms = new Set(failovers({ size, diskMs }).map((one) => one.terms));
@@ -83,7 +83,7 @@ test("a failover takes one term, whichever disks are slow", () => {
   assert.ok(failovers({ size: 3, diskMs: [40], revision: 1 }).some(({ terms }) => terms > 1));
 });
 
-test("on fast disks no failover is slower than in release 0.3, even after a split vote", () => {
+test("with fast disks, leader failover is at least as fast as in release 0.3, even after a split vote", () => {
   let splits = 0;
   for (const size of [3, 5]) {
     for (const lateMs of [0, 25, 30, 35]) {

@@ -55,7 +55,7 @@ test("InstallSnapshot: a chunk with a stale term is rejected and not stored (Fig
 });
 
 // Rules: 19
-test("InstallSnapshot: the rejection of a chunk from an earlier term does not count for CheckQuorum (Diss. §6.2)", () => {
+test("CheckQuorum: when a follower rejects a snapshot chunk from an earlier term, the reply does not count as contact (Diss. §6.2)", () => {
   const server = new ServerUnderTest({ currentTerm: 4 }).lead();
   const { currentTerm: term } = server.core.view();
   // Sent when n1 led term 4, and long on its way.
@@ -72,7 +72,7 @@ test("InstallSnapshot: the rejection of a chunk from an earlier term does not co
   assert.equal(server.core.view().role, "follower");
 });
 
-test("InstallSnapshot: a chunk is not acknowledged if the term changes while it is being stored", () => {
+test("InstallSnapshot: when the term changes while a chunk is being stored, the chunk is not acknowledged", () => {
   const server = new ServerUnderTest({ currentTerm: 2 });
   const message = installSnapshot({ term: 2, lastIncludedIndex: 5, done: false });
   server.receive("n2", message);
@@ -113,7 +113,7 @@ for (const [name, log] of [
   ["longer and conflicting", [1, 1, 1, 1, 1, 1, 1, 1]],
 ] as const) {
   // Rules: 39, S6
-  test(`Snapshot install: a log that is ${name} is discarded in the same disk write (Figure 13, 7)`, () => {
+  test(`when a follower's log is ${name}, a single disk write installs the snapshot and discards the log (Figure 13, 7)`, () => {
     const server = follower(log, 2);
     const message = installSnapshot({
       term: 2,
@@ -155,7 +155,7 @@ for (const [name, log] of [
 }
 
 // Rules: 39
-test("Snapshot install: a follower with the last included entry skips the transfer and keeps its log (Figure 13, 6)", () => {
+test("when a follower already has a snapshot's last included entry, it skips the transfer and keeps its log (Figure 13, 6)", () => {
   const server = follower([1, 1, 2, 2, 2], 2);
   const output = server.receive("n2", installSnapshot({ term: 2, lastIncludedIndex: 3 }));
   const message = installReply({ term: 2, lastIncludedIndex: 3 });
@@ -181,7 +181,7 @@ test("Snapshot install: a snapshot below the commit index is ignored, but acknow
   assert.equal(server.core.view().commitIndex, 4);
 });
 
-test("Snapshot install: is skipped but acknowledged if the log caught up during the transfer", () => {
+test("when a follower's log catches up during a snapshot transfer, the follower acknowledges the snapshot without installing it", () => {
   const server = new ServerUnderTest({ currentTerm: 1 });
   const message = installSnapshot({ term: 1, lastIncludedIndex: 2 });
   server.receive("n2", message);
@@ -200,7 +200,7 @@ test("Snapshot install: is skipped but acknowledged if the log caught up during 
   assert.equal(server.core.view().commitIndex, 2);
 });
 
-test("Snapshot install: discarded entries that were never written to disk are not acknowledged", () => {
+test("when installing a snapshot discards entries that were not yet on disk, the follower does not acknowledge those entries", () => {
   const server = new ServerUnderTest({ currentTerm: 2 });
   server.receive("n3", appendEntries({ term: 2, leaderId: "n3", entries: [entry(1, 1)] }));
   server.receive("n3", appendAfter(2, [1, 1], [entry(2, 1), entry(3, 1)], { leaderId: "n3" }));
@@ -223,7 +223,7 @@ test("Snapshot install: discarded entries that were never written to disk are no
   );
 });
 
-test("Snapshot install: entries that arrive before the install is durable are persisted in the same write", () => {
+test("when entries arrive before an installed snapshot is persisted, a single disk write records both the snapshot and the entries", () => {
   const server = new ServerUnderTest({ currentTerm: 2, log: [1] });
   server.receive("n2", appendAfter(2, [1, 1], [entry(2, 1)]));
   const message = installSnapshot({ term: 2, lastIncludedIndex: 7 });
@@ -238,7 +238,7 @@ test("Snapshot install: entries that arrive before the install is durable are pe
   assert.equal(server.core.view().durableIndex, 8);
 });
 
-test("Snapshot install: completes after a leader change, without a reply to the old leader", () => {
+test("when the leader changes during a snapshot install, the follower completes the install but does not reply to the old leader", () => {
   const server = new ServerUnderTest({ currentTerm: 2 });
   const message = installSnapshot({ term: 2, lastIncludedIndex: 5 });
   server.receive("n2", message);
@@ -250,7 +250,7 @@ test("Snapshot install: completes after a leader change, without a reply to the 
   assert.equal(server.core.view().leaderId, "n3");
 });
 
-test("Snapshot install: aborts a campaign that was started with the discarded log", () => {
+test("when a server installs a snapshot while it is campaigning, it abandons the campaign and becomes a follower", () => {
   for (const begin of ["startPreVote", "startElection"] as const) {
     const server = new ServerUnderTest({ currentTerm: 2 });
     const message = installSnapshot({ term: 2, lastIncludedIndex: 5, configuration: JOINED });
@@ -289,7 +289,7 @@ test("Snapshot install: later entries are not applied until the state machine ha
   assert.deepEqual(server.step(() => undefined).committedEntries, [entry(6, 2)]);
 });
 
-test("Snapshot install: entries received in the same step are not applied before the snapshot", () => {
+test("when a follower receives a snapshot and later entries together, it does not apply the entries before the snapshot", () => {
   const server = new ServerUnderTest({ currentTerm: 2 });
   const message = installSnapshot({ term: 2, lastIncludedIndex: 5 });
   const append = appendAfter(2, [5, 2], [entry(6, 2)], { leaderCommit: 6 });
@@ -303,7 +303,7 @@ test("Snapshot install: entries received in the same step are not applied before
   assert.deepEqual(output.persist?.entries, [entry(6, 2)]);
 });
 
-test("Snapshot install: later votes compare the candidate's log with the snapshot, not with the discarded log", () => {
+test("after installing a snapshot, a voter compares a candidate's log with the snapshot, not with the discarded log", () => {
   const server = follower([1, 1, 1, 1, 1, 1, 1, 1], 2);
   const message = installSnapshot({ term: 2, lastIncludedIndex: 5 });
   server.receive("n2", message);
@@ -362,7 +362,7 @@ function loseFollowerLog(server: ServerUnderTest): Output {
   return server.receive("n3", appendReply({ term, ...rejection, round }));
 }
 
-test("Leader: heartbeats during a snapshot transfer use prevLogIndex 0, and leave the follower's progress unchanged", () => {
+test("Leader: during a snapshot transfer, heartbeats use prevLogIndex 0, and their replies do not change matchIndex or nextIndex", () => {
   const server = compactedLeader();
   loseFollowerLog(server);
   const seen = (): unknown => server.core.view().peers.map((peer) => ({ ...peer, silentTicks: 0 }));
@@ -415,7 +415,7 @@ test("Leader: resumes replication after the snapshot's index once the follower h
   assert.equal(peer?.matchIndex, 9);
 });
 
-test("Leader: an InstallSnapshot reply counts toward a commit, unless its index is beyond the leader's log", () => {
+test("Leader: an InstallSnapshot reply counts toward the commit quorum, unless it claims an index beyond the leader's log", () => {
   const server = new ServerUnderTest().lead();
   server.step((core) => core.propose(command("x")));
   server.persistAll();
@@ -433,7 +433,7 @@ test("Leader: resends the snapshot to a follower that crashed during the transfe
   assert.deepEqual(output.snapshotsToSend, ["n3"]);
 });
 
-test("Leader: snapshot chunk replies count for CheckQuorum, so a long transfer does not make it step down", () => {
+test("CheckQuorum: replies to snapshot chunks count as contact, so the leader does not step down during a long transfer", () => {
   const server = compactedLeader();
   loseFollowerLog(server);
   const { currentTerm: term } = server.core.view();
@@ -493,7 +493,7 @@ test("Cluster: a follower catches up although the leader changes during its snap
   assert.equal(cluster.applied("n3").length, cluster.view("n2").lastLogIndex);
 });
 
-test("Snapshot install: discarding the log also reverts a configuration entry beyond the snapshot (§6)", () => {
+test("when installing a snapshot discards a later configuration entry, the follower reverts to the snapshot's configuration (§6)", () => {
   const server = new ServerUnderTest({ currentTerm: 1 });
   const undone = configurationEntry(7, 1, { voters: ["n1", "n9"] });
   const entries = [1, 2, 3, 4, 5, 6].map((index) => entry(index, 1));
@@ -520,7 +520,7 @@ test("Leader: sends no snapshot to a removed server", () => {
   assert.deepEqual(output.snapshotsToSend, []);
 });
 
-test("Leader: after a snapshot, a follower's progress state is 'replicate', or 'probe' when replaying a trace from release 0.3", () => {
+test("once a follower installs a snapshot, the leader replicates to it without probing, except when replaying a release 0.3 trace", () => {
   const states = [true, false].map((hasRevision) => {
     const server = compactedLeader();
     loseFollowerLog(server);

@@ -41,7 +41,7 @@ test("Commit: a majority of followers commits an entry before the leader's own d
 });
 
 // Rules: 14, 26
-test("Commit: a single voter commits only after its own sync (Raft §5.3)", () => {
+test("Commit: in a cluster with a single voter, an entry is committed only after it is synced to disk (Raft §5.3)", () => {
   const server = new ServerUnderTest({ voters: ["n1"] });
   server.win();
   server.persistAll();
@@ -54,7 +54,7 @@ test("Commit: a single voter commits only after its own sync (Raft §5.3)", () =
 });
 
 // Rules: 24
-test("Limits: an entry above the message and apply size limits is still sent and applied, on its own", () => {
+test("when one entry exceeds the size limits for messages and for apply batches, it is still sent and applied, in a batch of its own", () => {
   const config = { appendEntriesMaxBytes: 100, applyMaxBytes: 100 };
   const server = new ServerUnderTest({ config }).lead();
   const output = server.step((core) => core.propose(new Uint8Array(500)));
@@ -133,7 +133,7 @@ test("CheckQuorum: in joint consensus, a leader that reaches only one configurat
   assert.equal(server.core.view().role, "follower");
 });
 
-test("CheckQuorum: a leader steps down immediately when a majority's processes have exited (Diss. §6.2)", () => {
+test("CheckQuorum: when the processes of a majority of servers have exited, the leader steps down immediately (Diss. §6.2)", () => {
   const server = new ServerUnderTest({ voters: FIVE }).lead();
   for (const gone of ["n2", "n3"]) server.step((core) => core.peerDown(gone));
   assert.equal(server.core.view().role, "leader", "two of five may go");

@@ -90,7 +90,7 @@ test("Leadership transfer: after a failed attempt, the default target is a diffe
   }
 });
 
-test("Leadership transfer: a voter that lacks committed entries is the last choice as the default target", () => {
+test("Leadership transfer: when no target is specified, a voter that lacks committed entries is chosen only as a last resort", () => {
   const server = new ServerUnderTest().lead();
   server.step((core) => core.propose(command("x")));
   server.persistAll();
@@ -108,7 +108,7 @@ test("Leadership transfer: a voter that lacks committed entries is the last choi
   }
 });
 
-test("Leadership transfer: the leader can choose a default target at any time, as long as its followers respond", () => {
+test("Leadership transfer: when no target is specified, the leader always finds one as long as its followers answer heartbeats", () => {
   for (let ticks = 0; ticks <= 2 * TICKS.electionTicks; ticks += 1) {
     const server = new ServerUnderTest().lead();
     for (let passed = 0; passed < ticks; passed += 1) {
@@ -119,7 +119,7 @@ test("Leadership transfer: the leader can choose a default target at any time, a
   }
 });
 
-test("Leadership transfer: is rejected for the leader itself, a non-member or a learner, and during another transfer", () => {
+test("Leadership transfer: a request is rejected if it targets the leader, a non-member or a learner, or if a transfer is in progress", () => {
   const kinds = ["n1", "n7", "n4"].map((target) => {
     const server = new ServerUnderTest({ learners: ["n4"] }).lead();
     return server.core.transferLeadership(target).kind;

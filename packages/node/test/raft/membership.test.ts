@@ -52,7 +52,7 @@ function cluster(voters: readonly NodeId[], ...others: NodeId[]): Cluster {
 }
 
 // Rules: S22
-test("Membership change: C_old,new takes effect when appended, and C_new follows once it commits (§6)", () => {
+test("Membership change: C_old,new takes effect when appended, and C_new is appended once C_old,new is committed (§6)", () => {
   const server = leadJoint();
   const joint = server.core.view();
   assert.deepEqual(joint.configuration.voters, ["n1", "n2", "n3"]);
@@ -74,7 +74,7 @@ test("Membership change: C_old,new takes effect when appended, and C_new follows
 });
 
 // Rules: 31, S22
-test("Membership change: committing an entry before C_old,new does not end joint consensus (§6)", () => {
+test("Membership change: when an entry that precedes C_old,new is committed, the cluster stays in joint consensus (§6)", () => {
   const server = new ServerUnderTest().lead();
   server.step((core) => core.propose(command("x")));
   server.change({ voters: ["n1", "n2", "n4"] });
@@ -148,7 +148,7 @@ test("Membership change: is rejected until the leader commits an entry of its ow
   assert.equal(requestChange(server, { voters: ["n1", "n2"] }).kind, "accepted");
 });
 
-test("Membership change: is rejected by a follower, and by a leader during a leadership transfer", () => {
+test("a membership change is rejected if it is sent to a follower, or if a leadership transfer is in progress", () => {
   const server = new ServerUnderTest();
   assert.deepEqual(requestChange(server, { voters: ["n1"] }), {
     kind: "notLeader",
@@ -207,7 +207,7 @@ test("Membership change: the id of a removed voter or learner cannot be reused",
   }
 });
 
-test("Membership change: the configuration keeps the addresses of remaining members only", () => {
+test("Membership change: when a member is removed, its address is dropped from the configuration", () => {
   const server = new ServerUnderTest().lead();
   const address = (id: NodeId, port: number) => ({ id, address: `127.0.0.1:${port}` });
   const voters = ["n1", "n2", "n3"];
@@ -301,7 +301,7 @@ test("New leader: completes an unfinished membership change from its log", () =>
 });
 
 // Rules: 31, S23c
-test("New leader: with C_old,new committed, appends C_new as soon as its own no-op commits", () => {
+test("when a new leader finds C_old,new already committed, it appends C_new as soon as its own no-op entry is committed", () => {
   const joint = configurationEntry(1, 1, {
     voters: ["n1", "n2"],
     votersOutgoing: ["n1", "n2", "n3"],
@@ -394,7 +394,7 @@ test("Removed follower: keeps receiving entries until it learns of its removal, 
 });
 
 // Rules: 34
-test("Removed follower: its higher-term reply does not depose the leader, but its AppendEntries does (§6)", () => {
+test("a leader ignores a higher term in a removed server's replies, but steps down for a higher-term AppendEntries from that server (§6)", () => {
   const server = new ServerUnderTest().lead();
   server.change({ voters: ["n1", "n2"] });
   server.persistAll();
@@ -437,7 +437,7 @@ test("Removed server: a server that missed its own removal cannot disrupt the le
 });
 
 // Rules: 12
-test("Removed server: campaigns while its removal is uncommitted, without counting its own vote (Diss. §4.2.2)", () => {
+test("while a server's removal is uncommitted, the server still campaigns, but does not count its own vote (Diss. §4.2.2)", () => {
   const server = new ServerUnderTest({ currentTerm: 1 });
   const entries = [
     configurationEntry(1, 1, { voters: ["n2", "n3"], votersOutgoing: ["n1", "n2", "n3"] }),
@@ -636,7 +636,7 @@ for (const [from, to] of [
 }
 
 // Rules: S21
-test("Joint consensus: when growing from 3 to 5 voters, neither the old nor the new majority can elect alone", () => {
+test("Joint consensus: when growing from 3 to 5 voters, a majority of just one configuration cannot elect a leader", () => {
   const leader = new ServerUnderTest({ voters: ["n1", "n2", "n3"] }).lead();
   leader.change({ voters: FIVE });
   const { voters: incoming, votersOutgoing } = leader.core.view().configuration;

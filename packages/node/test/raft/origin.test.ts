@@ -48,7 +48,7 @@ test("the cluster's unique id can be set only by the leader, and only if every m
   assert.equal(mint(all, "n2", originOf("any")).kind, "notLeader");
 });
 
-test("the cluster's unique id is discarded if its uncommitted log entry is overwritten, and a new leader can set another id", () => {
+test("when the uncommitted entry that sets the cluster's unique id is overwritten, the id is discarded and a new leader can set another", () => {
   const all = cluster();
   all.isolate("n1");
   assert.equal(mint(all, "n1", originOf("lost")).kind, "accepted");
@@ -67,7 +67,7 @@ test("the cluster's unique id is discarded if its uncommitted log entry is overw
 });
 
 // Rules: 38
-test("a restarted server treats the entry that sets the cluster's unique id as committed if a membership change follows it", () => {
+test("after a restart, the cluster's unique id counts as committed if the log has a membership change after the id's entry", () => {
   const all = cluster();
   mint(all, "n1", originOf("first"));
   all.settle();
@@ -81,7 +81,7 @@ test("a restarted server treats the entry that sets the cluster's unique id as c
 });
 
 // Rules: 38
-test("membership changes are rejected while the cluster's unique id is uncommitted, and preserve the id afterwards (§6)", () => {
+test("a membership change is rejected until the cluster's unique id is committed, and later changes preserve that id (§6)", () => {
   const all = cluster();
   mint(all, "n1", originOf("first"));
   const target = { voters: THREE, learners: ["n4"], staging: ["n4"] };

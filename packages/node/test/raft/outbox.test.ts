@@ -18,7 +18,7 @@ function coalesce(...envelopes: readonly DeferredEnvelope[]): DeferredEnvelope[]
   return outbox.takeDeferred(Number.MAX_SAFE_INTEGER);
 }
 
-test("Outbox: acknowledgements that wait for the same disk write are coalesced into the latest (Raft §5.3)", () => {
+test("Outbox: when several acknowledgements wait for the same disk write, only the latest is sent (Raft §5.3)", () => {
   const earlier = acknowledgement({ matchIndex: 4, round: 1 });
   const later = acknowledgement({ prevLogIndex: 4, matchIndex: 6, round: 1 });
   assert.deepEqual(coalesce(earlier, later), [later]);
@@ -59,7 +59,7 @@ test("Outbox: repeated replies to a server are coalesced, so a stalled disk does
   );
 });
 
-test("Outbox: a deferred message is released exactly once, with the disk batch that it waits for", () => {
+test("Outbox: when a message must wait for a disk write, it is sent exactly once, after that write completes", () => {
   const outbox = new Outbox();
   const [first, second] = [
     acknowledgement({ matchIndex: 1 }),

@@ -59,7 +59,7 @@ test("Vote: is persisted before the reply, even if the term is already durable (
   );
 });
 
-test("Vote: an already durable vote is repeated immediately, even while entries are being written", () => {
+test("when a voter's vote is already on disk, it answers a repeated RequestVote immediately, even while it is writing entries", () => {
   const server = new ServerUnderTest({ log: [1], currentTerm: 2, votedFor: "n3" });
   server.receive("n3", { ...append(2, 2, 1), leaderId: "n3" });
   const { messages } = server.receive("n3", requestVote("n3", 2, [2, 2]));
@@ -84,7 +84,7 @@ test("Group commit: entries that arrive during a disk write are batched into the
 });
 
 // Rules: 20
-test("ABA problem: a completed write does not mark entries durable that were replaced in the meantime (Raft §5.3)", () => {
+test("when entries are replaced during their disk write, completing that write does not mark the replacements as durable (Raft §5.3)", () => {
   const server = new ServerUnderTest({ log: [1] });
   // Entry 2 of term 1 is being written when the leader of term 2 replaces it …
   server.receive("n2", append(2, 1, 1));
@@ -127,7 +127,7 @@ test("Truncation: lowers the durable index to the last entry that is kept (Raft 
   assert.equal(server.core.view().durableIndex, 3);
 });
 
-test("Leader: an entry that a new leader overwrites during its disk write is not marked durable (Raft §5.3)", () => {
+test("when a new leader overwrites an entry that the old leader is still writing to disk, the entry is not marked durable (Raft §5.3)", () => {
   const server = new ServerUnderTest().lead();
   server.step((core) => core.propose(command("x")));
   server.receive("n2", append(2, 2, 1));
@@ -146,7 +146,7 @@ test("Disk writes: completing a write that is not in flight throws an InvariantE
 });
 
 // Rules: 56
-test("Commit index: is persisted together with its entries, never ahead of them (Raft §5.3)", () => {
+test("the commit index is persisted together with the log entries, and never points beyond the persisted entries (Raft §5.3)", () => {
   const server = new ServerUnderTest({ log: [1, 1] });
   const committed = { term: 1, prevLogIndex: 2, prevLogTerm: 1, leaderCommit: 2 };
   assert.equal(server.receive("n2", appendEntries(committed)).persist, null);
@@ -155,7 +155,7 @@ test("Commit index: is persisted together with its entries, never ahead of them 
   assert.deepEqual(persist, batchOf([2, null, 3], [entry(3, 1)]));
 });
 
-test("Commit index: gets one disk write of its own if no other write follows within an election timeout", () => {
+test("when the commit index advances and there are no new entries to write, it is still persisted within an election timeout", () => {
   const server = new ServerUnderTest({ log: [1, 1] });
   const committed = { term: 1, prevLogIndex: 2, prevLogTerm: 1, leaderCommit: 2 };
   server.receive("n2", appendEntries(committed));

@@ -41,7 +41,7 @@ test("in basic Raft election mode, a follower votes for an up-to-date candidate 
   }
 });
 
-test("in basic Raft election mode, RequestVote is still ignored if it comes from a non-member or during a leader lease", () => {
+test("in basic Raft election mode, a RequestVote is still ignored if the sender is not a member or a leader lease is active", () => {
   for (const [from, leaseReads] of [
     ["n9", false],
     ["n3", true],
@@ -58,7 +58,7 @@ test("expireTimer() starts the same campaign as a natural election timeout", () 
   }
 });
 
-test("expireTimer() has no effect on a leader, a learner, or a follower during a leader lease", () => {
+test("forcing an election timeout has no effect on a follower bound by a leader lease, on a leader or on a learner", () => {
   const servers = {
     isLeader: new ServerUnderTest().lead(),
     mayNotCampaign: follower({ voters: ["n2", "n3"], learners: ["n1"] }),

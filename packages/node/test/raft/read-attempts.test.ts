@@ -7,7 +7,7 @@ import {
 } from "../harness/hand-driven/server-under-test.ts";
 
 // Rules: 46
-test("Forwarded read: a reply to a request from before a restart does not answer a new read (Diss. §6.4)", () => {
+test("Forwarded read: after a follower restarts, a late reply to its earlier request is not used for a new read (Diss. §6.4)", () => {
   // Two successive processes of one server, which differ only in their random values.
   const [before, after] = [
     [0, 17],

@@ -28,7 +28,7 @@ function echo(server: ServerUnderTest, round: number) {
 }
 
 // Rules: 45
-test("ReadIndex: a read is confirmed only by a majority's replies to heartbeats sent after the read (Diss. §6.4)", () => {
+test("ReadIndex: a read is confirmed only when a majority answers heartbeats that were sent after the read arrived (Diss. §6.4)", () => {
   const server = new ServerUnderTest({ voters: FIVE }).lead();
   // This answer is of a heartbeat that was sent before: it confirms nothing.
   let requestId = 0;
@@ -54,7 +54,7 @@ test("ReadIndex: a read is confirmed only by a majority's replies to heartbeats 
 });
 
 // Rules: 19
-test("ReadIndex: the rejection of a heartbeat from an earlier term does not confirm a read (Diss. §6.4)", () => {
+test("ReadIndex: when a follower rejects a heartbeat from an earlier term, the reply does not confirm a read (Diss. §6.4)", () => {
   const server = new ServerUnderTest({ currentTerm: 4 }).lead();
   const requestId = server.core.readIndex();
   assert.deepEqual(roundsOf(server.step(() => {})), [
@@ -154,7 +154,7 @@ test("ReadIndex: concurrent reads share a heartbeat round, and later reads wait 
   assert.equal(new Set(ids).size, 3);
 });
 
-test("ReadIndex: the next heartbeat retries a confirmation round whose messages were lost (Diss. §6.4)", () => {
+test("ReadIndex: when the messages that confirm leadership are lost, the next heartbeat retries the confirmation (Diss. §6.4)", () => {
   const server = new ServerUnderTest().lead();
   const requestId = server.core.readIndex();
   server.step(() => undefined);
@@ -178,7 +178,7 @@ function afterFirstReads(): ServerUnderTest {
 const readRecipients = (server: ServerUnderTest): string[] =>
   roundsOf(server.step((core) => core.readIndex())).map(([to]) => to);
 
-test("ReadIndex: back-to-back heartbeat rounds go only to the quorum that replied fastest", () => {
+test("ReadIndex: when reads arrive back to back, the leader sends confirmation heartbeats only to the quorum that replied fastest", () => {
   const server = afterFirstReads();
   server.receive("n2", echo(server, 1));
   assert.deepEqual(readRecipients(server), ["n3", "n5"]);
@@ -186,7 +186,7 @@ test("ReadIndex: back-to-back heartbeat rounds go only to the quorum that replie
   assert.equal(server.receive("n5", echo(server, 2)).readStates.length, 1);
 });
 
-test("ReadIndex: a heartbeat round still unconfirmed at the next tick is sent to the remaining followers", () => {
+test("ReadIndex: when the followers contacted first have not confirmed a read by the next tick, the leader contacts the others", () => {
   const server = afterFirstReads();
   readRecipients(server);
   server.receive("n3", echo(server, 2));
@@ -198,7 +198,7 @@ test("ReadIndex: a heartbeat round still unconfirmed at the next tick is sent to
   assert.deepEqual(readRecipients(server), ["n3", "n4"]);
 });
 
-test("ReadIndex: an unconfirmed round is retried with heartbeats, even to followers that were just sent entries", () => {
+test("ReadIndex: when a read stays unconfirmed, the leader resends heartbeats, even to followers that were just sent entries", () => {
   const server = afterFirstReads();
   for (const from of ["n2", "n4"]) server.receive(from, echo(server, 1));
   readRecipients(server);
@@ -209,7 +209,7 @@ test("ReadIndex: an unconfirmed round is retried with heartbeats, even to follow
   ]);
 });
 
-test("ReadIndex: a follower that forwards a read also gets the heartbeat if its commit index is behind", () => {
+test("ReadIndex: when a follower with an outdated commit index forwards a read, the leader includes it in the heartbeat round", () => {
   const server = afterFirstReads();
   // The first two commits use up the announcements to all followers.
   for (const text of ["x", "y", "z"]) {
@@ -317,7 +317,7 @@ test("Forwarded read: the leader replies to the requesting follower after a hear
   );
 });
 
-test("Forwarded read: a non-leader rejects the request, and the follower aborts the read (Diss. §6.4)", () => {
+test("when a follower forwards a read to a server that is not the leader, the request is rejected and the read is aborted (Diss. §6.4)", () => {
   const asked = new ServerUnderTest({ id: "n2", currentTerm: 1 });
   const refusal = asked.receive("n1", { type: "ReadIndex", term: 1, requestId: 5 });
   const message = { type: "ReadIndexReply", term: 1, requestId: 5, readIndex: null } as const;
@@ -331,7 +331,7 @@ test("Forwarded read: a non-leader rejects the request, and the follower aborts 
 });
 
 // Rules: 46
-test("Forwarded read: aborted on a new term, on a campaign, and after three election timeouts", () => {
+test("a follower aborts a forwarded read when the term changes, when it starts a campaign, or after three election timeouts", () => {
   const pending = (): { server: ServerUnderTest; requestId: number } => {
     const server = new ServerUnderTest({ currentTerm: 1 });
     server.receive("n2", appendEntries({ term: 1 }));
@@ -367,7 +367,7 @@ test("ReadIndex: a read is aborted immediately if no leader is known (Diss. §6.
   );
 });
 
-test("ReadIndex: the confirmation round piggybacks on AppendEntries with new entries", () => {
+test("ReadIndex: when the leader has new entries to send, the same AppendEntries messages also confirm its leadership", () => {
   const server = new ServerUnderTest().lead();
   const output = server.step((core) => {
     core.readIndex();

@@ -29,7 +29,7 @@ test("Damaged log: the server starts, with its commit index capped at the last i
 });
 
 // Rules: 58
-test("a server with a damaged log votes only for candidates at least as up to date as it was before the damage (Raft §5.4.1)", () => {
+test("a server with a damaged log votes only if the candidate's log is at least as up to date as its own original log (Raft §5.4.1)", () => {
   const server = damaged();
   for (const last of [
     [2, 1],
@@ -57,7 +57,7 @@ test("Damaged log: the server never campaigns, even on TimeoutNow", () => {
   assert.equal(server.core.view().currentTerm, 3);
 });
 
-test("a server that lost entries to log damage returns to normal voting in the same disk write that restores those entries", () => {
+test("when a server gets back the entries that it lost to log damage, one disk write stores them and lifts its voting restriction", () => {
   const server = damaged();
   const first = server.receive("n2", appendAfter(3, [2, 1], [entry(3, 3), entry(4, 3)]));
   assert.equal(first.persist?.clearsVoteFloor, undefined);
@@ -72,7 +72,7 @@ test("a server that lost entries to log damage returns to normal voting in the s
   assert.equal(third.persist?.clearsVoteFloor, undefined, "it is forgotten once");
 });
 
-test("a server that lost entries to log damage returns to normal voting once it stores an entry from a later term", () => {
+test("after log damage, a server's voting restriction is lifted once the server stores an entry from a later term", () => {
   const server = damaged();
   server.receive("n2", appendAfter(4, [2, 1], [noop(3, 4)]));
   assert.equal(server.core.view().voteFloor, null);
@@ -96,7 +96,7 @@ test("a server whose damaged log was just repaired sends its vote only once the 
   assert.equal(output.persist?.hardState?.votedFor, "n3");
 });
 
-test("a server that lost entries to log damage returns to normal voting after a snapshot only if the snapshot covers those entries", () => {
+test("after log damage, installing a snapshot lifts a server's voting restriction only if the snapshot covers the lost entries", () => {
   for (const [lastIncludedIndex, isLifted] of [
     [4, false],
     [5, true],

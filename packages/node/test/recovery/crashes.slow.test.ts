@@ -93,7 +93,7 @@ for (const size of IS_LONG ? [2, 4] : [2]) {
 }
 
 test(
-  "a daemon rejoins its old cluster when a quorum recovery is cancelled, even if it is killed after every step of the cancellation",
+  "when a quorum recovery is cancelled, a daemon rejoins its old cluster, even if the daemon is killed after every step",
   { skip: !IS_LONG },
   async (t) => {
     const { nodes, client, steps, options } = await loseHalf(t, 2);

@@ -114,7 +114,7 @@ test("a secure embedded node keeps its application state and users when a quorum
   assert.equal((await applyRecovery(options)).copy, null);
 });
 
-test("recovery: a node restarted mid-recovery still requires TLS, and tolerates unrelated files in its directory", async (t) => {
+test("when a node restarts during a recovery from quorum loss, it still requires TLS", async (t) => {
   const folder = temporaryFolder(t);
   const credentials = join(folder, "cluster.key");
   writeFileSync(credentials, serializeClusterKey(await createClusterKey("quorate")), {

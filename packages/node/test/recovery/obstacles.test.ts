@@ -99,7 +99,7 @@ for (const [step, message] of [
   ["verifying", /not every node is reachable/u],
 ] as const) {
   recoveryTest(
-    `a surviving node that crashes in the '${step}' step blocks the quorum recovery until that node restarts`,
+    `when a surviving node crashes in the '${step}' step of a quorum recovery, the recovery is blocked until that node restarts`,
     async ({ apply, host }) => {
       await assert.rejects(apply(during(step, () => host(2).crash())), {
         code: "unreachable",
@@ -163,7 +163,7 @@ recoveryTest(
 );
 
 recoveryTest(
-  "a node that has accepted one recovery plan rejects a new plan that does not list it as a survivor or cannot be stored",
+  "quorum recovery: a node refuses to switch to a new plan if the plan omits that node or cannot be written to disk",
   async ({ seal, plan, target, host }) => {
     const kept = await seal();
     kept.reseal = () => {

@@ -6,7 +6,7 @@ import { simulateRecovery } from "../../../sim/src/recovery/recovery-run.ts";
 const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";
 const LAST_SEED = IS_LONG ? 100 : 2;
 
-test("recovery: simulated runs keep the survivors' data, put each survivor in one new cluster, and end healthy", async () => {
+test("quorum recovery simulation: the surviving nodes keep their data, and each ends up in exactly one healthy new cluster", async () => {
   const reports: RecoveryReport[] = [];
   for (let seed = 1; seed <= LAST_SEED; seed++) {
     const report = await simulateRecovery(seed).catch((cause: unknown) => {

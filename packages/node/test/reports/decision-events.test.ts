@@ -79,7 +79,7 @@ function follower(start: InitialState = {}): DecisionFixture {
   return scene;
 }
 
-test("events: an election reports how long the leader was silent, and which votes won it", () => {
+test("an election event reports how long the old leader was silent, and which servers voted for the winner", () => {
   const scene = follower();
   scene.clock.pass(287);
   scene.receive("n3", appendEntries({ term: 6, leaderId: "n3" }));
@@ -128,7 +128,7 @@ test("events: in basic Raft election mode, each campaign reports why it started 
   ]);
 });
 
-test("events: a deposed leader does not falsely report that it denied the new leader a vote because of an outdated log", () => {
+test("events: when a leader is deposed, it emits no false 'vote denied' event that blames its successor's log", () => {
   const scene = leader();
   scene.receive("n2", preVote("n2", 2, [1, 1]));
   scene.receive("n2", requestVote("n2", 2, [1, 1]));
@@ -156,7 +156,7 @@ test("events: a denied vote reports the reason for the denial (§5.2, §5.4.1)",
   ]);
 });
 
-test("events: a step-down reports its original reason, even if a higher term arrives in the same step", () => {
+test("when a leader steps down just before a higher term arrives, the step-down event still reports the original reason", () => {
   const [silent, withdrawn] = [leader(), leader()];
   silent.timeOut();
   withdrawn.core.withdraw();
@@ -165,7 +165,7 @@ test("events: a step-down reports its original reason, even if a higher term arr
   assert.match(withdrawn.texts()[0] ?? "", /stepped down: its data is out of date/u);
 });
 
-test("events: a truncation names the leader that caused it (§5.3)", () => {
+test("when a follower truncates its log, the emitted event names the leader that caused the truncation (§5.3)", () => {
   const scene = follower();
   scene.receive("n3", appendAfter(8, [1, 7], [entry(2, 8)], { leaderId: "n3" }));
   scene.receive("n2", appendAfter(9, [2, 8], [entry(3, 9)]));

@@ -85,7 +85,7 @@ test("events: a membership change reports its log index and any promoted learner
   ]);
 });
 
-test("events: a node says that it is retired once its removal is committed", () => {
+test("events: when a node's removal from the cluster is committed, the node emits a 'retired' event", () => {
   const scene = new EventFixture();
   const configuration = configurationOf({ voters: ["n2", "n3"], retired: ["n1"] });
   scene.step({ configuration, configurationIndex: 1046 });

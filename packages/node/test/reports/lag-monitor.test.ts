@@ -42,7 +42,7 @@ test("lag: a follower that is many entries but only 300 ms behind is not lagging
   assert.deepEqual(laggingTimes(30_000, busy), []);
 });
 
-test("lag: a follower that lacks one committed entry for a second is lagging until it stores the entry", () => {
+test("lag: when a follower lacks a committed entry for over a second, it is reported as lagging until it catches up", () => {
   const times = laggingTimes(30_000, (nowMs) => ({
     commitIndex: nowMs < 15_000 ? 5 : 6,
     matchIndex: nowMs < 20_000 ? 5 : 6,

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MessageRates } from "../../src/reports/message-rates.ts";
 
-test("message rates: each peer's rate is its count in the last complete second", () => {
+test("message rates: a peer's rate is the number of messages counted in the last complete second", () => {
   let nowMs = 250;
   const rates = new MessageRates({ nowMs: () => nowMs });
   const ratesOfPeers = () => ["n2", "n3", "n4"].map((id) => rates.perSecond(id));
@@ -18,7 +18,7 @@ test("message rates: each peer's rate is its count in the last complete second",
   assert.deepEqual(ratesOfPeers(), [0, 0, 1]);
 });
 
-test("message rates: messages from before a pause of the process do not count after it", () => {
+test("message rates: when a paused process resumes, messages from before the pause are not counted", () => {
   let nowMs = 0;
   const rates = new MessageRates({ nowMs: () => nowMs });
   rates.onMessageReceived("n2");

@@ -78,7 +78,7 @@ test("StartProgress: CPU use and disk reads count as progress, but elapsed time 
   assert.equal(scene.told().moves, moves + 2);
 });
 
-test("StartProgress: a process that fails to lock the directory leaves the lock holder's progress file intact", (context) => {
+test("StartProgress: when another process has locked the data directory, that process's progress file is left intact", (context) => {
   const scene = new StartFixture(context);
   writeFileSync(scene.path, "the holder's");
   scene.progress.end(false);

@@ -73,7 +73,7 @@ test("access: if one change in a batch is refused, none of the batch is applied"
   );
 });
 
-test("access: a grant replaces the permission on the same range, and deleting a role revokes it from its users", () => {
+test("access: a new permission replaces the old one on the same key range; a deleted role is revoked from all users", () => {
   const store = new SecuredStore();
   const ann = store.addUser("ann", ["readwrite", "b"], ["read", "a"]);
   store.change(grant("ann", "read", "b"));
@@ -108,7 +108,7 @@ test("enabling authentication requires TLS and store format version 5, and enabl
   assert.equal(secured.machine.access, access);
 });
 
-test("access: user root keeps its role root while authentication is enabled", () => {
+test("access: while authentication is enabled, the 'root' role cannot be revoked from the 'root' user", () => {
   const store = new SecuredStore();
   store.change(addUser("root"), { kind: "grantRole", user: "root", role: "root" });
   const revoke = { kind: "revokeRole", user: "root", role: "root" } as const;
@@ -142,7 +142,7 @@ test("access: a credential is invalidated only by revocation, a password change 
   assert.deepEqual(valid(), [false, false, false, true, false, false]);
 });
 
-test("access: adding a certificate removes the expired certificate records of that user only", () => {
+test("access: when a certificate is added for a user, only that user's expired certificates are removed", () => {
   const store = new SecuredStore();
   store.addUser("bob");
   store.addUser("ann");
@@ -155,7 +155,7 @@ test("access: adding a certificate removes the expired certificate records of th
   assert.equal(store.tryChange(...many), "tooLarge");
 });
 
-test("access: a user sees only itself and its roles, and nobody sees a password's hash", () => {
+test("access: a non-admin user can list only their own account and roles, and password hashes are never shown", () => {
   const store = new SecuredStore();
   store.addUser("bob");
   const ann = store.addUser("ann");
@@ -177,7 +177,7 @@ test("access: a user sees only itself and its roles, and nobody sees a password'
   assert.doesNotMatch(shown, /SECRET/u);
 });
 
-test("access: users and roles at their limits fit in one reply and one snapshot, and additions are refused", () => {
+test("access: the maximum number of users and roles fits in one reply and one snapshot, and adding more is refused", () => {
   const { users, roles, grants, permissions, permissionBytes, certificates, revoked } =
     ACCESS_LIMITS;
   const long = (at: number): string => `1${String(at).padStart(63, "0")}`;

@@ -55,7 +55,7 @@ test("the per-user memory limit applies both to direct logins and to connections
   );
 
   await t.test(
-    "a follower can still forward a user's requests when that user's connections have reached their memory limit at the leader",
+    "when a user's connections to the leader reach the per-user memory limit, a follower can still forward that user's requests",
     async () => {
       const client = await cluster.connect(ann, follower);
       client.send({ type: "EnableForwarding" });

@@ -122,11 +122,11 @@ async function endsWithMembership(cluster: UsersCluster): Promise<void> {
 test("followers: a request is authorized as its original caller, whichever node serves it", async (t: TestContext) => {
   const cluster = await UsersCluster.start(t, 3, { allowFaults: true });
   await t.test(
-    "a follower forwards requests as the connection's user, even after a login changes that user (security rule 9)",
+    "when a connection logs in as another user, the follower forwards later requests as the new user (security rule 9)",
     () => forwardsForItsCaller(cluster),
   );
   await t.test(
-    "a node certificate grants no user rights, and forwarded callers get no node rights (security rule 9)",
+    "a node certificate grants no user permissions, and a forwarded client request gains no node permissions (security rule 9)",
     () => keepsNodeAndUserRightsApart(cluster),
   );
   await t.test(
@@ -134,7 +134,7 @@ test("followers: a request is authorized as its original caller, whichever node 
     () => catchesUpInOrder(cluster),
   );
   await t.test(
-    "a linearizable read is authorized against the permissions in effect once its read index is applied (security rule 5)",
+    "a linearizable read is authorized after the node has applied the log up to the read index (security rule 5)",
     () => authorizesReadsAfterBarrier(cluster),
   );
   await t.test(

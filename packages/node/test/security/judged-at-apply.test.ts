@@ -82,7 +82,7 @@ test("compaction, application commands and changes to users or roles each requir
   assert.equal(applied.length, 2);
 });
 
-test("a retried command gets its original result despite role changes, but only for the same user (security rule 7)", () => {
+test("when a user retries a command, the original result is returned even if the user's roles have changed (security rule 7)", () => {
   let count = 0;
   const apply = (): Uint8Array => Uint8Array.of(++count);
   const store = new SecuredStore(
@@ -156,7 +156,7 @@ test("only a session's owner can use, renew or close the session, or get its cac
   assert.equal(store.apply(user("ann", "2"), put("a"), session).kind, "sessionExpired");
 });
 
-test("enabling authentication keeps a user's sessions, and ends anonymous ones (security rule 7)", () => {
+test("when authentication is enabled, anonymous sessions end, but sessions owned by a user continue (security rule 7)", () => {
   const store = new SecuredStore();
   const ann = store.addUser("ann", ["write", "a"]);
   store.change({ kind: "disableAuth" });
@@ -166,7 +166,7 @@ test("enabling authentication keeps a user's sessions, and ends anonymous ones (
   assert.deepEqual(results, ["put", "sessionExpired"]);
 });
 
-test("a write that was applied before its user lost access is never reported as not applied when retried (security rule 7)", () => {
+test("when a user loses access and then retries an already applied write, the reply never says 'not applied' (security rule 7)", () => {
   const revocations: readonly (readonly [AccessChange, string, string])[] = [
     [{ kind: "revokePermission", role: "ann", range: rangeOf("a") }, "put", "unknown"],
     [{ kind: "revokeCertificate", user: "ann", serial: "1" }, "unknown", "unknown"],
@@ -228,7 +228,7 @@ test("the state hash covers users, roles, passwords, and the owners of sessions 
   assert.equal(new Set(hashes).size, last.length);
 });
 
-test("a snapshot holds the users and session owners as of its start, despite later entries (security rule 7)", () => {
+test("a snapshot records users and session owners as they were when the snapshot began (security rule 7)", () => {
   const store = new SecuredStore();
   const ann = store.addUser("ann", ["write", "a"]);
   const session = store.openSession(ann);
@@ -241,7 +241,7 @@ test("a snapshot holds the users and session owners as of its start, despite lat
   assert.equal(store.apply(ann, put("a"), session).kind, "put");
 });
 
-test("before store format version 5, log entries omit the caller, since older members would skip such entries (security rule 7)", () => {
+test("before store format version 5, log entries omit the caller's identity, for compatibility with older members (security rule 7)", () => {
   const versions = ([4, 5] as const).map((level) => {
     const entries: Uint8Array[] = [];
     const driver = {

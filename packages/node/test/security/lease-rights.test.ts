@@ -40,7 +40,7 @@ function renews(store: SecuredStore, principal: Principal): boolean {
   return isRenewed;
 }
 
-test("only root can renew, revoke or attach keys to another user's lease that has no keys (security rule 4)", () => {
+test("when a lease has no keys, only its owner and root can renew it, revoke it or attach keys (security rule 4)", () => {
   const store = withLease();
   store.reload();
   assert.equal(renews(store, BOB), false);
@@ -114,7 +114,7 @@ test("access to a large lease is re-evaluated when its keys or the user's permis
   assert.equal(attach(store, ANN, "ann/1"), "permissionDenied");
 });
 
-test("leases: each attached key gets one permission check, and a repeated refusal needs no rescan", () => {
+test("leases: when access to a lease is checked repeatedly, keys that already passed the permission check are not checked again", () => {
   const keys = new Set<number>();
   const checks = new KeyChecks(keys);
   let count = 0;
@@ -149,7 +149,7 @@ test("leases: a request is refused up front if its leases have too many keys to 
   assert.ok(!state.leases.hasMoreKeysThan(120_000));
 });
 
-test("leases: while a write is only partly applied, each visible key of a lease gets only one permission check", () => {
+test("leases: permission checks on a lease's keys are cached, even while a write is only partly applied", () => {
   const { leases } = new KvState();
   leases.add({ id: "1", owner: NO_OWNER, ttlMs: 5000, endsAtMs: 5000 });
   leases.shownKeys = new Map([["1", new Set(Array(100).keys())]]);

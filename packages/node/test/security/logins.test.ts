@@ -159,7 +159,7 @@ test("passwords are refused without TLS, and TLS cannot be made mandatory while 
   }
 });
 
-test("settings: a node restarted with the `secure` setting refuses to disable authentication and still rejects a deleted user", async (t) => {
+test("settings: when a node is restarted with the `secure` setting, authentication cannot be disabled and deleted users stay locked out", async (t) => {
   const cluster = await UsersCluster.start(t, 1);
   const shop = await cluster.addUser("shop", { prefixes: ["a/"] });
   await cluster.change({ kind: "deleteUser", user: "shop" });

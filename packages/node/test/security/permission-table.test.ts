@@ -127,7 +127,7 @@ test("leases: every keep-alive is checked against its sender's permissions, and 
   assert.equal(await finalReplyCode(mail, withoutKeys), "LeaseTimeToLiveReply");
 });
 
-test("while a restarted node replays its log, it accepts the admin but no user or anonymous caller (security rule 1)", () => {
+test("while a restarted node replays its log, only the admin's requests are accepted (security rule 1)", () => {
   const { recovered } = testNode().directory;
   const { policy } = testNode({
     // It has not applied `enableAuth` again yet.

@@ -175,7 +175,7 @@ for (const isCompacted of [false, true]) {
   });
 }
 
-test("quorum-loss recovery: partly received snapshots are ignored when determining the time of a node's latest snapshot", async (t) => {
+test("quorum-loss recovery: the reported time of a node's latest snapshot comes from a complete snapshot file, not a partial one", async (t) => {
   const directory = temporaryFolder(t);
   mkdirSync(join(directory, "snapshots"));
   for (const [at, name] of ["1-1.snap", "2-1.snap.0a.part"].entries()) {
@@ -200,7 +200,7 @@ function callerOf(store: { access: AccessState }, facts: Pick<Identity, "serial"
   return certificateCaller(connection, { ...identity, ...facts }, store);
 }
 
-test("restore: a release 0.2 certificate that is not in the backup works only if clearly issued between backup and restore", () => {
+test("restore: when a certificate from release 0.2 is missing from the backup, it is valid only if issued between backup and restore", () => {
   const access = stateAfter(new AccessState(), addUser("shop")).restored(PERIOD);
   const isValid = (issuedAtMs: number): boolean => {
     const facts = { serial: "4".padEnd(32, "a"), validFromMs: issuedAtMs - BACKDATED_MS };
@@ -210,7 +210,7 @@ test("restore: a release 0.2 certificate that is not in the backup works only if
   assert.deepEqual(times.map(isValid), [false, true, false]);
 });
 
-test("restore: a connection opened before the restore gains its user's permissions, and loses them when the user is deleted", () => {
+test("restore: when a restore brings back a user, that user's already open connection is authorized until the user is deleted", () => {
   const store = { access: new AccessState() };
   const caller = callerOf(store, { serial: timedSerial(PERIOD.fromMs, "a".repeat(20)) });
   assert.equal(store.access.rightsOf(caller.principal), null);
@@ -220,7 +220,7 @@ test("restore: a connection opened before the restore gains its user's permissio
   assert.equal(stateAfter(store.access, again).rightsOf(caller.principal), null);
 });
 
-test("restore: a new leader accepts certificates issued after the backup only once it has applied an entry of its own term", () => {
+test("restore: until a new leader applies an entry from its own term, a certificate newer than the backup gets a 'notReady' error", () => {
   const access = stateAfter(new AccessState(), addUser("shop")).restored(PERIOD);
   const store = { access, refuseAction: () => null };
   const caller = callerOf(store, { serial: timedSerial(PERIOD.fromMs, "a".repeat(20)) });
@@ -235,7 +235,7 @@ test("restore: a new leader accepts certificates issued after the backup only on
   assert.deepEqual(codes, ["notReady", undefined]);
 });
 
-test("restore: revoking the certificates issued after the backup also blocks writes forwarded by a lagging follower", async (t) => {
+test("restore: when certificates newer than the backup are revoked, their holders cannot write, even through a lagging follower", async (t) => {
   const cluster = await UsersCluster.start(t, 3, { hasKey: true, allowFaults: true });
   const certificate = recordOfPeriod({ fromMs: 0, untilMs: 2 ** 47 });
   await cluster.change(...addUser("shop"), { kind: "addCertificate", user: "shop", certificate });
@@ -249,7 +249,7 @@ test("restore: revoking the certificates issued after the backup also blocks wri
   assert.equal(await finalReplyCode(client, putOf("key")), "unauthenticated");
 });
 
-test("restore: the certificate list of a user who already has the maximum number of certificates is left unchanged", () => {
+test("restore: when a user already has the maximum number of certificates, restoring a backup adds no certificate record", () => {
   const certificates = Array.from(
     { length: LIMITS.userCertificates.value },
     (_, at): AccessChange => {

@@ -141,7 +141,7 @@ test("peers: an impostor's handshake is not recorded, so the real member can sti
   await leaderOf(servers);
 });
 
-test("key rotation: connections stay open when a new CA is added, and close when the CA of their certificate is retired", async (t) => {
+test("key rotation: adding a new CA closes no connections, but retiring a CA closes the connections that use its certificates", async (t) => {
   const [config] = await localConfigs(t, 1);
   const server = await startOne(t, withKey(config));
   const old = await connectWith(server, adminOf(KEY));

@@ -58,7 +58,7 @@ test("addresses: the leader updates a member's address only if the old one keeps
   assert.deepEqual(proposed, [MOVE]);
 });
 
-test("addresses: if a member's new address is configured before it moves, the leader does not revert it until the member restarts", async () => {
+test("addresses: when a member is assigned an address that it does not use yet, the leader keeps that address until the member restarts", async () => {
   const { keeper, state, proposed, runForAMinute } = leaderWith(
     "future:1",
     (address) => address !== "future:1",

@@ -123,7 +123,7 @@ test("forwarding: every leader-only request gets the same reply type from a foll
   assert.deepEqual(await outcomes("follower"), await outcomes("leader"));
 });
 
-test("forwarding: the client receives the ids that identify the cluster's history before its first forwarded reply", async (t) => {
+test("forwarding: a follower sends the cluster's history ids to the client before relaying the first reply from the leader", async (t) => {
   const { follower } = await startCluster(t);
   const received: WireMessage["type"][] = [];
   const connection = await dial({
@@ -177,7 +177,7 @@ test("forwarding: a client behind a load balancer keeps writing and holds its lo
   assert.equal(lock.signal.aborted, false);
 });
 
-test("forwarding: a client retries a read through the load balancer when the node behind it stops", async (t) => {
+test("forwarding: when a node behind a load balancer stops, the client retries its read through the load balancer", async (t) => {
   const { leader, follower, other } = await startCluster(t);
   const choices = [follower];
   const client = await balancedClient(t, () => choices.shift() ?? other);
@@ -189,7 +189,7 @@ test("forwarding: a client retries a read through the load balancer when the nod
   assert.equal((await read).found?.version, 1);
 });
 
-test("forwarding: a client reconnects through the load balancer when its node is partitioned", async (t) => {
+test("forwarding: when a node behind a load balancer is partitioned, that node's client reconnects through the load balancer", async (t) => {
   const { leader, follower, other } = await startCluster(t);
   const choices = [follower];
   const client = await balancedClient(t, () => choices.shift() ?? other);

@@ -100,7 +100,7 @@ test("handshakes: a node with an empty log adopts the cluster identity of the fi
   assert.equal(handshakes.hello("n2", false).origin, "ours", "once and for all");
 });
 
-test("handshakes: a node whose damaged log was truncated admits a peer that is not in its configuration", async () => {
+test("handshakes: after truncating a damaged log, a node accepts a peer that is missing from its member list", async () => {
   const { origin: _, ...stranger } = { ...helloOfN2("n2-data", ""), configurationIndex: 9 };
   const answerWith = async (voteFloor: RaftView["voteFloor"]): Promise<string> => {
     const configuration = configurationOf({ voters: ["n1"] });
@@ -162,7 +162,7 @@ test("handshakes: a peer whose cluster history has diverged is refused, but not 
   assert.equal(participation.exclusion, null);
 });
 
-test("handshakes: a node whose history has diverged from a peer's stops only if it has no quorum and the peer has a leader", async () => {
+test("handshakes: when two nodes' histories have diverged, a node shuts down only if it lacks a quorum and the other node has a leader", async () => {
   const stopsAt = async (hello: Partial<Hello>, options: NodeSetup = {}) => {
     const clock = new SimClock();
     const { forks, replyTo } = nodeThatKnowsN2({ clock, ...options });
@@ -200,7 +200,7 @@ test("handshakes: a node disconnects a peer when catching up reveals that their 
   assert.deepEqual(forks, [], "only a new hello shows whether n2 still has a leader");
 });
 
-test("handshakes: a clone of a member that runs an older release is still refused after the clone restarts", async () => {
+test("handshakes: when a member on an older release is cloned, the clone is refused, even after restarting", async () => {
   const { rows, replyTo } = nodeThatKnowsN2();
   for (const bootNumber of [3, 4, 5]) {
     assert.equal(await replyTo({ bootNumber, bootId: `copy-${bootNumber}` }), "wrongIncarnation");
@@ -210,7 +210,7 @@ test("handshakes: a clone of a member that runs an older release is still refuse
   assert.equal(await replyTo({ bootNumber: 5, bootId: "downgraded" }), "admitted");
 });
 
-test("handshakes: a member that runs an older release can reconnect after a restart, even though its clone was refused", async () => {
+test("handshakes: when a member on an older release is cloned and the clone is refused, the original can still restart and reconnect", async () => {
   const remoteHello = { ...helloOfN2("n2-data", "o"), bootId: "original" };
   const inbound = [{ remoteHello, confirmAlive: () => Promise.resolve(true) }];
   const { replyTo } = nodeThatKnowsN2({ inboundOf: () => inbound });

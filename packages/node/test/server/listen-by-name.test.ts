@@ -115,7 +115,7 @@ test(
 );
 
 test(
-  "listen by hostname: the node also listens on an address that its name resolves to later",
+  "listen by hostname: when the name later resolves to a new address, the node starts listening there too",
   { skip },
   async (t) => {
     const scene = new ListenFixture(t);

@@ -43,7 +43,7 @@ test("cluster identity: the leader generates a unique id for the cluster only on
   );
 });
 
-test("cluster identity: the leader reuses the cluster's unique id if one member kept it while the others were downgraded", () => {
+test("cluster identity: when only one member still knows the cluster's unique id after a downgrade, the leader reuses that id", () => {
   const [origin] = mintedWith({
     n2: SUPPORTS_ORIGIN,
     n3: { ...SUPPORTS_ORIGIN, origin: "of old" },

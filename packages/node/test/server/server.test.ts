@@ -416,7 +416,7 @@ test("server: writes in flight when the leader stops are reported with the corre
   for (let tries = 1; !(await stopLeaderUnderWrites(t)); tries += 1) assert.ok(tries < 5);
 });
 
-test("server: a read reply delayed by backpressure has a matching value and version, even if the key is overwritten meanwhile", async (t) => {
+test("server: when a key is overwritten while a read reply is waiting to be sent, the reply's value and version still match", async (t) => {
   const [server] = await startServers(t, 1);
   const writer = await RawClient.connect(server.listenAddress);
   const put = async (fill: number): Promise<void> => {
@@ -452,7 +452,7 @@ test("server: configuration fields inherited from a prototype take effect", asyn
   assert.deepEqual([storeMaxBytes, faultsAllowed], [1_000_000, true]);
 });
 
-test("server: security settings inherited from the config object's prototype also apply to an unnamed node that auto-joins", async (t) => {
+test("server: when a node auto-joins without a node id, security settings on the config object's prototype still apply", async (t) => {
   const [parsed] = await localConfigs(t, 1);
   const source = { kind: "clusterKey", path: `${parsed.dataDirectory}.missing`, names: [] };
   const config = { ...parsed, nodeId: "", autoJoin: true, bootstrap: false };

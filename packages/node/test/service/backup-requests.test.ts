@@ -98,7 +98,7 @@ class Node {
   }
 }
 
-test("two concurrent backups and a Raft snapshot each capture the state as of their own start", () => {
+test("when two backups and a Raft snapshot overlap, each captures the state from the moment it began", () => {
   const node = new Node();
   const { store } = node;
   const sessions = Array.from({ length: 3 }, () => {
@@ -147,7 +147,7 @@ test("a slowly read backup is aborted when the old revisions kept for it reach t
   assert.ok(node.frees());
 });
 
-test("old revisions kept for a stalled backup count towards the node's memory limit, and exceeding it aborts the backup", () => {
+test("when a stalled backup retains enough old revisions to exceed the node's memory limit, the backup is aborted", () => {
   const node = new Node();
   const handle = node.open();
   const openedBytes = node.budget.usedBytes;
@@ -158,7 +158,7 @@ test("old revisions kept for a stalled backup count towards the node's memory li
   assert.ok(node.frees());
 });
 
-test("at the node's memory limit, a running backup is aborted in favor of other users, and new backups are refused", async () => {
+test("when a node reaches its memory limit, it aborts a running backup to free memory and refuses new backups", async () => {
   const node = new Node();
   const handle = node.open();
   node.churn(300);
@@ -172,7 +172,7 @@ test("at the node's memory limit, a running backup is aborted in favor of other 
   assert.ok(node.frees());
 });
 
-test("old revisions kept for a running backup may exceed the storage quota without aborting the backup or delaying writes", () => {
+test("when a running backup retains more old revisions than the storage quota allows, both the backup and writes continue", () => {
   const limits = { ...STORE_LIMITS, maxBytes: 2048 * KIB };
   const node = new Node(limits);
   const quota = new StoreQuota(node.store.machine, limits, node.backups);

@@ -177,7 +177,7 @@ test("batched transactions: a batch is split across log entries to limit the num
   assert.deepEqual(leader.sizes, [2, 2, 1]);
 });
 
-test("batched transactions: their writes appear in log entry descriptions and are found by the check for unapplied writes", () => {
+test("batched transactions: describeEntry and describeMissingWrite both see the writes of a transaction inside a batch", () => {
   const leader = new Leader();
   leader.write([plainPut("a"), txn(create("b"))]);
   const data = leader.entries[0] ?? new Uint8Array(0);

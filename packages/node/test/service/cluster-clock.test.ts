@@ -64,7 +64,7 @@ class Member {
 }
 
 // Rules: 49
-test("ClusterClock: a new leader continues from the newest command's timestamp, even if it is not yet applied", () => {
+test("ClusterClock: a new leader resumes the clock from the newest timestamp in its log, even if that entry is not yet applied", () => {
   const member = new Member();
   member.time.pass(900);
   member.heartbeat();
@@ -89,7 +89,7 @@ test("ClusterClock: after the log's tail is overwritten, elapsed time is measure
 });
 
 // Rules: 49
-test("ClusterClock: a leader's new timestamps are never behind the last applied time by more than the maximum lease grace period", () => {
+test("ClusterClock: a new timestamp lags the last applied timestamp by at most the maximum lease grace period", () => {
   const member = new Member();
   member.lead();
   member.store.clusterTimeMs = 90_000;
@@ -141,7 +141,7 @@ test("ClusterClock: an outage is measured from the old leader's last message, no
   assert.equal(member.lead(), 50_000 - 2 * 1500);
 });
 
-test("ClusterClock: a leader change or restart does not reset the limit on how much extra time leases get after outages", () => {
+test("ClusterClock: the total grace time that leases get for outages stays capped across leader changes and restarts", () => {
   for (const [isRestarted, failovers, stampMs] of [
     [false, 2, 48_000],
     [false, 3, 50_750],
@@ -155,7 +155,7 @@ test("ClusterClock: a leader change or restart does not reset the limit on how m
   }
 });
 
-test("ClusterClock: once leases have had their maximum grace time, each further leader stall advances the clock by 750 ms", () => {
+test("ClusterClock: when repeated leader stalls have used up the lease grace period, each further stall advances the clock by 750 ms", () => {
   const member = new Member();
   member.lead();
   const stamps = Array.from({ length: 5 }, () => {

@@ -43,7 +43,7 @@ test("DiskSpace: takes one snapshot to free space as the disk runs low, unless t
   }
 });
 
-test("DiskSpace: deleted values count towards the required space until the delete is compacted", () => {
+test("DiskSpace: when disk space is low, deleting a large value helps only after compaction", () => {
   const { leader, space } = spaceOf(16.5);
   const { revision } = leader.do({ kind: "delete", key: bytes("large") });
   leader.clock.pass(1000);
@@ -53,7 +53,7 @@ test("DiskSpace: deleted values count towards the required space until the delet
   assert.equal(space.isShort, false);
 });
 
-test("DiskSpace: reserved space is released only after another program has stopped filling the disk", () => {
+test("DiskSpace: while another program is filling the disk, the node holds on to its reserved space, and releases it afterwards", () => {
   const { leader, seen, disk } = spaceOf(100);
   for (const freeMib of [15, 10, 5, 0]) {
     disk.freeMib = freeMib;
@@ -64,7 +64,7 @@ test("DiskSpace: reserved space is released only after another program has stopp
   assert.equal(seen.isReserveHeld, false);
 });
 
-test("DiskSpace: writes accepted between two free-space checks cannot exceed the last measured free space", () => {
+test("DiskSpace: between two free-space checks, the node accepts no more data than the first check found room for", () => {
   const { space } = spaceOf(30);
   const admitted = Array.from({ length: 64 }, () => space.admit(MIB)).filter(Boolean);
   assert.equal(admitted.length, 11);

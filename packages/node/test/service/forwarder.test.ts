@@ -94,7 +94,7 @@ test("forwarder: a write that could not be sent to the leader is reported as not
   assert.deepEqual(results, ["noLeader notApplied"]);
 });
 
-test("forwarder: nothing is forwarded to a different process at the leader's address", async () => {
+test("forwarder: when the process at the leader's address is not the known leader, no request is forwarded", async () => {
   const { network, received, results, forward } = await setUp({ bootId: "restored" });
   forward(put());
   await network.run(50);
@@ -113,7 +113,7 @@ test("forwarder: a request that the leader does not support fails without affect
   );
 });
 
-test("forwarder: keep-alives overtake large writes, and a connection's memory is released when it closes", async () => {
+test("forwarder: a lease keep-alive overtakes large writes that are queued for the leader", async () => {
   const { network, budget, cluster, received, forward } = await setUp();
   forward(put());
   await network.run(50);

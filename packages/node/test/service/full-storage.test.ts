@@ -83,7 +83,7 @@ test("RequestRouter: a leader with a full disk refuses writes and answers reads 
   assert.equal(read?.type, "GetReply");
 });
 
-test("RequestRouter: a leader with a stalled disk returns an 'overloaded' error, and a follower with a full disk redirects clients", () => {
+test("RequestRouter: a write gets 'overloaded' from a leader with a stalled disk, but 'notLeader' from a follower with a full disk", () => {
   const [stalled] = answersOf("leader", "stalled")(PUT);
   assert.ok(stalled?.type === "ErrorReply");
   assert.deepEqual([stalled.code, stalled.outcome], ["overloaded", "notApplied"]);
@@ -164,7 +164,7 @@ test("RequestRouter: during a snapshot, many bulk writers cannot use up the log 
   assert.equal(passed.at(-1), "light 100");
 });
 
-test("RequestRouter: a snapshot does not delay writes at a follower or writes whose client has disconnected", () => {
+test("RequestRouter: during a snapshot, a write is not throttled if the node is a follower or the client has disconnected", () => {
   const follower = duringSnapshot("follower");
   follower.put("a", 100_000);
   assert.deepEqual(follower.passed, ["a 100000"]);

@@ -24,7 +24,7 @@ test("Housekeeper: upgrades the store to the newest format that all members supp
   assert.equal(new Leader(viewOf({ role: "leader", origin: null })).store.level, 1);
 });
 
-test("Housekeeper: after a format upgrade, the id that identifies the store's history is assigned before the next write", () => {
+test("Housekeeper: after a format upgrade, the store is assigned a history id before the next write is applied", () => {
   const leader = new Leader();
   leader.do({ kind: "upgrade", level: 3 });
   leader.proposer.propose(
@@ -45,7 +45,7 @@ test("Housekeeper: upgrades the store one format version at a time, and each upg
   }
 });
 
-test("Housekeeper: while format upgrades are paused, a new leader upgrades an empty store only after applying its whole log", () => {
+test("Housekeeper: when format upgrades are paused, an empty store is still upgraded, but only after the leader applies its whole log", () => {
   const leader = new Leader();
   leader.hold.heldLevel = leader.supportedLevel = 7;
   leader.step("leader", 0, 2);
@@ -98,7 +98,7 @@ function leaderForEtcd(anyServesEtcd: boolean): Leader {
   return leader;
 }
 
-test("Housekeeper: records whether any member serves etcd's API, and leaves the record unchanged while it cannot tell", () => {
+test("Housekeeper: the store records whether any member serves the etcd API, and keeps the last value while the answer is unknown", () => {
   assert.equal(leaderForEtcd(true).store.revision, 1, "without waiting for a check");
   const leader = leaderForEtcd(false);
   const after = (anyServesEtcd: boolean | null): [number, boolean] => {
@@ -205,7 +205,7 @@ test("Housekeeper: an idle follower frees the memory of compacted revisions once
   assert.equal(member.store.historyBytes, 100, "only what the newest change has replaced");
 });
 
-test("Housekeeper: a new leader compacts history just to its size limit, even while a snapshot keeps old revisions in memory", () => {
+test("Housekeeper: when a node becomes leader during a snapshot, it compacts no more history than the size limit requires", () => {
   const leader = new Leader();
   leader.overwrite(90);
   leader.step("follower");
@@ -286,7 +286,7 @@ test("StoreMonitor: a member whose state differs from the leader's reports the d
   assert.match(told[0] ?? "", /has diverged from n1: their states differ at entry/u);
 });
 
-test("StoreMonitor: the divergence alarm names the latest leader, and only a matching state hash clears it", () => {
+test("StoreMonitor: when a member's state hash differs from the leader's, an alarm names that leader until the hashes match again", () => {
   const member = new Leader();
   const told: string[] = [];
   let leaderId = "n1";
@@ -416,7 +416,7 @@ test("StoreQuota: deleting a few keys of a full store makes room at once", () =>
   assert.equal(isFull(leader), false);
 });
 
-test("Housekeeper: a slow-to-compute state hash is checked once after the last write, and the idle leader then appends nothing", () => {
+test("Housekeeper: when state hashing is slow, the leader checks the hash once after the last write, then stops appending entries", () => {
   const empty = new Uint8Array(0);
   let hashes = 0;
   const application = {

@@ -42,7 +42,7 @@ test("a transaction may put a key with ignoreValue if its delete comes later, co
   }
 });
 
-test("a log entry from release 0.2 that deletes a key and then puts it with ignoreValue replays with its original result", () => {
+test("log replay: a transaction from release 0.2 that deletes a key and then puts it with ignoreValue keeps its original result", () => {
   const store = storeAt(6);
   store.put("m", "old");
   const result = store.apply({

@@ -152,7 +152,7 @@ test("WatchHub: history scans with few matches are spread over event loop iterat
   );
 });
 
-test("WatchHub: a change of many keys reaches thousands of watches without being queued for each watch", () => {
+test("WatchHub: when many keys change under thousands of watches, every watch gets all events and the queues stay bounded", () => {
   const store = newStore(0);
   const watches = new Watches(store);
   const all = times(5000, () => watches.open({ ...first("k", 1000), startRevision: 0 }));

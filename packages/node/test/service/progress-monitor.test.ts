@@ -65,7 +65,7 @@ function follower(slow = false) {
   };
 }
 
-test("a lagging follower that receives only heartbeats rejects reads that need newer data, until replication resumes", () => {
+test("when a lagging follower receives heartbeats but no entries, reads that need newer data fail until replication resumes", () => {
   const { commit, sendEntry, sendHeartbeats, read, results } = follower();
   sendHeartbeats(200);
   commit(1);

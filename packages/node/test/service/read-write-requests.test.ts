@@ -146,7 +146,7 @@ test("writes: a failed condition reports the key's current revision, and changes
   assert.equal(codeOf(node.put(null, 1)), "PutReply");
 });
 
-test("writes: a write in a session is refused if its sequence number is 0 or one that it declares already acknowledged", () => {
+test("writes: a write in a session is refused if its sequence number is 0 or is marked as already acknowledged in the same request", () => {
   const node = new Node();
   assert.equal(codeOf(node.put({ sessionId: 1, serial: 0, ackedBelow: 0 })), "invalid");
   assert.equal(codeOf(node.put({ sessionId: 1, serial: 1, ackedBelow: 2 })), "invalid");
@@ -305,7 +305,7 @@ test("ReadFreshness: a leader's estimate of its staleness includes the time that
   assert.equal(freshness.ageMs(leader, 5), 5300);
 });
 
-test("ReadFreshness: a follower measures its staleness from the last heartbeat whose leaderCommit it has applied", () => {
+test("ReadFreshness: a heartbeat refreshes a follower's staleness estimate only once the follower has applied up to leaderCommit", () => {
   const clock = new SimClock();
   const freshness = createFreshness(clock);
   const follower = viewOf({ currentTerm: 2, leaderId: "n2" });

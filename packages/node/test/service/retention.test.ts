@@ -44,7 +44,7 @@ function massDelete(leader: Leader): number {
   return before;
 }
 
-test("retention: deleted values that fill 60 % of the quota are kept for the retention period, and then compacted", () => {
+test("retention: when deleted values fill 60 % of the quota, they are still kept for the whole retention period before compaction", () => {
   const leader = upgraded(LIMITS);
   const before = massDelete(leader);
   for (let second = 0; second < 620; second += 5) {
@@ -133,7 +133,7 @@ test("retention: a small amount of history is not compacted even when the store 
   assert.deepEqual([leader.store.compactRevision, refusalOf(leader, LIMITS)], [-1, "storageFull"]);
 });
 
-test("retention: after all keys of a store far over its quota are deleted, new puts cause the deleted values to be compacted", () => {
+test("retention: when a store is far over quota and all keys are deleted, new puts trigger compaction of the deleted values", () => {
   const leader = upgraded(LIMITS);
   write(leader, "a", 12, MIB - 1000);
   deletePrefix(leader, "a");
@@ -183,7 +183,7 @@ test("retention: after every key is overwritten once, the previous values stay i
   }
 });
 
-test("retention: writes fail with an 'overloaded' error only until the memory of compacted history has been freed", () => {
+test("retention: when a snapshot keeps too much compacted history in memory, writes fail as 'overloaded' until the snapshot ends", () => {
   const leader = upgraded(LIMITS);
   const snapshot = leader.store.snapshot();
   for (let round = 0; round < 10; round++) write(leader, "a", 10, 100_000);
@@ -194,7 +194,7 @@ test("retention: writes fail with an 'overloaded' error only until the memory of
   assert.equal(refusalOf(leader, LIMITS), null);
 });
 
-test("retention: revisions older than the retention period use at most a quarter of the quota, despite the history-revisions setting", () => {
+test("retention: even with a high history-revisions setting, history past the retention period is limited to a quarter of the quota", () => {
   const leader = upgraded({ ...LIMITS, historyRevisions: 10_000 });
   write(leader, "a", 80, 10_000);
   write(leader, "a", 80, 0);

@@ -60,7 +60,7 @@ test("the default storage quota is large enough for the maximum number of leases
   assert.ok(extraReplies >= LIMITS.sessions.value * WINDOW);
 });
 
-test("the error for a lease that can hold no more keys contains the word 'lease', which older clients rely on", () => {
+test("when a lease can hold no more keys, the error message contains the word 'lease', which older clients rely on", () => {
   assert.match(LEASE_IS_FULL.message ?? "", /\blease/u);
 });
 

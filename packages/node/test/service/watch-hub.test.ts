@@ -193,7 +193,7 @@ test("WatchHub: a progress notification never overtakes earlier events (etcd #15
   assert.ok(notices > 0);
 });
 
-test("WatchHub: an idle watch survives a snapshot install unless revisions that it missed are compacted", () => {
+test("WatchHub: when a snapshot is installed, an idle watch continues unless it has missed revisions that are now compacted", () => {
   const watch = new WatchUnderTest();
   watch.watch({ key: bytes("quiet"), rangeEnd: new Uint8Array(0) });
   const leader = storeAt(2);
@@ -296,7 +296,7 @@ for (const startRevision of [0, 1]) {
   });
 }
 
-test("WatchHub: an event message cut short by the size limit is not reused for a watcher that needs further revisions", () => {
+test("WatchHub: when the size limit cuts an event message short, the message is not shared with a watcher that needs later revisions", () => {
   const watch = new WatchUnderTest();
   const whole = opened(watch, { key: bytes("a"), rangeEnd: bytes("") });
   const torn = opened(watch);

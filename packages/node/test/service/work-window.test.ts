@@ -86,7 +86,7 @@ class Leader {
   }
 }
 
-test("write throttling: expensive writes are admitted round-robin by user, and cheap writes on other connections overtake them", () => {
+test("write throttling: users take turns for expensive writes, while cheap writes on other connections skip the queue", () => {
   const leader = new Leader().load();
   for (const name of ["a1", "a2"]) leader.send(name, "10.0.0.1:1", pastReads(30));
   leader.send("a3, cheap", "10.0.0.1:1", PUT);
@@ -173,7 +173,7 @@ test("write throttling: a retry is never reported as not applied if the original
   );
 });
 
-test("write throttling: a large range delete is exempt from the transaction cost limit with one compare, but not with many", () => {
+test("write throttling: a transaction with one compare and a large range delete passes the cost limit, but one with 128 compares fails", () => {
   const { store } = new Leader().load().node;
   const limitedWork = (compares: number): number => {
     const estimate = store.workEstimate();
@@ -216,7 +216,7 @@ test("max-txn-ops: a refusal suggests raising the setting only if that would hel
   assert.match(messageFor(10_001, 10_000), /split it; no setting allows more than 10000"/u);
 });
 
-test("max-txn-ops: leaders with different settings agree on whether a write in a session took effect", () => {
+test("max-txn-ops: when successive leaders have different limits, a retried write is reported as not applied only if it never applies", () => {
   const strict = new Leader();
   const commitFromLenientLeader = (session: SessionOperation): void => {
     const { node } = strict;

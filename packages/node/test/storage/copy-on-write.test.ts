@@ -22,7 +22,7 @@ function appendEntries(count: number): StorageWrite[] {
   ];
 }
 
-test("copy-on-write disk: after a rollback hits ENOSPC, commits fail until all stale WAL frames are erased", async (t) => {
+test("copy-on-write disk: when erasing rolled-back WAL frames fails with ENOSPC, commits fail until all those frames are erased", async (t) => {
   const directory = bootstrapped(t);
   const walPath = join(directory, "raft.db-wal");
   const { database } = openLogDatabase(

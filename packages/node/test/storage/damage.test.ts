@@ -72,7 +72,7 @@ async function assertRepaired(
 }
 
 // Rules: 58
-test("openStorage: truncates the log at a corrupt entry, and remembers the former last index and term to restrict voting", async (t) => {
+test("openStorage: when the log is truncated at a corrupt entry, the former last index and term are kept for deciding votes", async (t) => {
   const directory = await withLog(t);
   flipEntry(directory, 7);
   await assertRepaired(
@@ -83,7 +83,7 @@ test("openStorage: truncates the log at a corrupt entry, and remembers the forme
   );
 });
 
-test("openStorage: if the last log entry is corrupt, later voting decisions assume that it was from currentTerm", async (t) => {
+test("openStorage: when the last log entry is corrupt, the node votes as if its log still ended with an entry from currentTerm", async (t) => {
   const directory = await withLog(t);
   flipEntry(directory, 8);
   await assertRepaired(directory, [3, 7], { index: 8, term: 4 }, /entry 8 does not match/u);
@@ -95,7 +95,7 @@ test("openStorage: truncates a corrupt entry even if it is committed", async (t)
   await assertRepaired(directory, [3, 5], { index: 8, term: 2 }, /entry 6 does not match/u);
 });
 
-test("openStorage: drops corrupt entries that the snapshot covers, without restricting votes", async (t) => {
+test("openStorage: when corrupt entries are covered by the snapshot, they are dropped and the node can vote normally", async (t) => {
   for (const index of [4, 5]) {
     const directory = await withLog(t);
     flipEntry(directory, index);
@@ -103,7 +103,7 @@ test("openStorage: drops corrupt entries that the snapshot covers, without restr
   }
 });
 
-test("openStorage: starts with an empty log if the corrupt last entry is covered by the snapshot", async (t) => {
+test("openStorage: when the last log entry is corrupt but covered by the snapshot, the node starts with an empty log", async (t) => {
   const directory = await withLog(t, 6);
   const storage = await open(directory);
   const point = pointAt(6, 2);
@@ -269,7 +269,7 @@ function logPages(path: string): LogPages {
   return { root, leaves: children.map((place) => (file.readUInt32BE(place) - 1) * PAGE_BYTES) };
 }
 
-test("openStorage: deletes no file in a directory that it refuses (rule 58)", async (t) => {
+test("openStorage: when a data directory is refused, none of its files are deleted (rule 58)", async (t) => {
   const directory = await withLog(t);
   const folder = join(directory, "snapshots");
   fs.copyFileSync(join(folder, "5-2.snap"), join(folder, "9-2.snap"));

@@ -214,7 +214,7 @@ test("openStorage: refuses the database of another program", async (t) => {
   await assert.rejects(open(directory), storageError("damaged", /not a Quorate database/u));
 });
 
-test("openStorage: says which node has the directory open", async (t) => {
+test("openStorage: when another node has the data directory open, the error names that node", async (t) => {
   const directory = bootstrapped(t);
   const storage = await open(directory);
   const message = new RegExp(`by node n1 of cluster c1, process ${process.pid}\\. Stop that`, "u");
@@ -249,7 +249,7 @@ test("openStorage: retries and succeeds once a competing open releases the datab
   await storage.close();
 });
 
-test("openStorage: says that a SQLite tool has the database open", async (t) => {
+test("openStorage: when an external SQLite tool has the database open, the error says so", async (t) => {
   const directory = bootstrapped(t);
   const tool = new SqliteDatabase(join(directory, "raft.db"));
   tool.prepare("SELECT * FROM meta").all();
@@ -288,7 +288,7 @@ test("openStorage: can lock a directory even if its path is too long for the Uni
   await storage.close();
 });
 
-test("openStorage: the socket that locks the data directory still reports the lock's holder after receiving garbage", async (t) => {
+test("openStorage: after receiving garbage, the data directory's lock socket still reports who holds the lock", async (t) => {
   const directory = bootstrapped(t);
   const storage = await open(directory);
   const socket = connect({ path: join(directory, "lock") });
@@ -469,7 +469,7 @@ test("readLock: a data directory counts as locked even if the process holding th
   }
 });
 
-test("bootstrapDirectory: does not replace the database of a bootstrap that finished first", (t) => {
+test("bootstrapDirectory: when two bootstraps race, the slower one does not overwrite the faster one's database", (t) => {
   const directory = temporaryFolder(t);
   const path = join(directory, "raft.db");
   const link = fs.linkSync;

@@ -42,7 +42,7 @@ async function deleteAndRecover(cluster: DaemonCluster): Promise<void> {
   await cluster.converged();
 }
 
-test("full disk: if old revisions filled the disk, running the compaction that the error message suggests frees space", async (t) => {
+test("full disk: when old revisions fill the disk, the error suggests a compaction, and that compaction frees space", async (t) => {
   const { cluster } = (await smallCluster(t, [64])) ?? {};
   if (cluster === undefined) return;
   await cluster.client.compact(await fill(cluster, 4));

@@ -109,7 +109,7 @@ test("lost files: a snapshot file with only a changed timestamp is not reported 
   await storage.close();
 });
 
-test("lost files: to reclaim disk space, storage closes its open snapshot file only if that file has been deleted", async (t) => {
+test("lost files: when storage reclaims disk space, it closes the snapshot file only if that file has been deleted", async (t) => {
   const { directory, storage, point } = await change(t, "true");
   const isOpen = (): boolean => {
     storage.volume.reclaim();
@@ -127,7 +127,7 @@ test("lost files: to reclaim disk space, storage closes its open snapshot file o
   await storage.close();
 });
 
-test("lost files: if the snapshot folder is a dangling symlink, a lost snapshot is rewritten only once the target exists", async (t) => {
+test("lost files: when the snapshot folder is a dangling symlink, re-creating a lost snapshot waits until the link's target exists", async (t) => {
   const { directory, storage, point } = await change(t, "rm -r snapshots; ln -s target snapshots");
   storage.whenLost((loss) => assert.fail(loss));
   const reported = new Promise((done) => storage.whenSnapshotLost(done));

@@ -76,7 +76,7 @@ function assertSyncedAround(calls: readonly string[], expected: RegExp): void {
 }
 
 // Rules: 57
-test("bootstrapDirectory: syncs the database before linking it into place, and the folder after (rule 57)", (t) => {
+test("bootstrapDirectory: syncs the database file, links it into place, and then syncs the folder (rule 57)", (t) => {
   const directory = join(temporaryFolder(t), "data");
   const calls = recordCalls(t);
   bootstrapDirectory(bootstrapOptions(directory));
@@ -85,7 +85,7 @@ test("bootstrapDirectory: syncs the database before linking it into place, and t
 });
 
 // Rules: 57
-test("FileSnapshotStore: syncs a snapshot before renaming it, and the folder after (rule 57)", async (t) => {
+test("FileSnapshotStore: syncs a snapshot file, renames it, and then syncs the folder (rule 57)", async (t) => {
   const directory = bootstrapped(t);
   const calls = recordCalls(t);
   const storage = await open(directory);

@@ -40,7 +40,7 @@ async function createFile(t: TestContext) {
   };
 }
 
-test("an obsolete snapshot file is gradually truncated only once no other process has it open", async (t) => {
+test("gradual truncation of an obsolete snapshot file waits until no other process has the file open", async (t) => {
   const { path, shrink, steps } = await createFile(t);
   const reader = spawn("sh", ["-c", 'exec 3<"$0"; echo; read line', path]);
   t.after(() => reader.kill());

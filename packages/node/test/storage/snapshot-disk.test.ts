@@ -6,7 +6,7 @@ import { SnapshotDisk } from "../../src/storage/snapshot/snapshot-disk.ts";
 
 const MEBIBYTE = 1024 * 1024;
 
-test("snapshot disk: a reader that has a removed file open can still read all of it", async (t) => {
+test("snapshot disk: when a file is removed while a reader has it open, the reader can still read the whole file", async (t) => {
   const disk = new SnapshotDisk(temporaryFolder(t), (error) => assert.fail(error));
   const path = disk.path("1-1.snap");
   const content = Buffer.alloc(9 * MEBIBYTE, "snapshot");

@@ -62,7 +62,7 @@ test("snapshot files: a partial snapshot is deleted to free space only if its tr
   }
 });
 
-test("snapshot files: a large incoming snapshot is synced as it arrives, and survives a stop during verification", async (t) => {
+test("snapshot files: when storage closes while verifying a large received snapshot, the received bytes stay on disk", async (t) => {
   const { disk, store, receive } = openStore(t);
   const syncs = t.mock.method(await fileHandles(), "datasync");
   const content = Buffer.alloc(2 * 1024 * 1024);

@@ -173,7 +173,7 @@ test("WalFile: detects any corrupt header byte before the last transaction (rule
 });
 
 // Rules: 58
-test("WalFile: a last transaction with any one sector missing counts as a torn write, not as damage", (t) => {
+test("WalFile: when any one sector of the last transaction is missing, this counts as a torn write, not as damage", (t) => {
   const place = new TestDatabase(t);
   const { database } = place.open();
   let term = voteOften(database, 60);
@@ -357,7 +357,7 @@ test("WalFile.eraseAfter: tolerates a failed preallocation, but throws on a fail
 });
 
 // Rules: 58
-test("LogDatabase: if the WAL cannot be checked at one start, the next start detects its damage (rule 58)", (t) => {
+test("LogDatabase: when an I/O error interrupts the startup check of a damaged WAL, the next startup still detects the damage (rule 58)", (t) => {
   const place = new TestDatabase(t);
   crashAfterVotes(place);
   flipByte(place.walPath, LOG_HEADER_BYTES - 1);
@@ -451,7 +451,7 @@ test("LogDatabase: a sync that fails with ENOSPC at startup is not retried", (t)
   assert.equal(syncs, 1);
 });
 
-test("WalFile: a WAL truncated inside a commit frame that spans sectors loses only its last transaction", (t) => {
+test("WalFile: when the WAL is cut off inside a commit frame that spans sectors, only the last transaction is lost", (t) => {
   const place = new TestDatabase(t);
   const { database } = place.open();
   const term = voteOften(database, SPLIT_FRAME);

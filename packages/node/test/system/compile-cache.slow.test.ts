@@ -29,7 +29,7 @@ function filesIn(folder: string): string[] {
     .map(({ parentPath, name }) => join(parentPath, name));
 }
 
-test("compile cache: a program's second start hits the cache, which only its owner can access", (t) => {
+test("compile cache: a program's first start creates a cache with owner-only permissions, and the second start uses it", (t) => {
   for (const program of ["bin/quorate.js", "bin/quorated.js", "dist/quorated.js"]) {
     const home = temporaryFolder(t);
     assert.deepEqual([start(home, program), start(home, program)], ["miss", "hit"], program);

@@ -115,7 +115,7 @@ function readKept(folder: string): Run {
 }
 
 test(
-  "power cut: no acknowledged write is lost, whichever disk write the power fails after (Raft §5.1)",
+  "power cut: no acknowledged write is lost, wherever in the sequence of disk writes the power fails (Raft §5.1)",
   { skip },
   async (t) => {
     const run = KEPT === undefined ? await scriptedRun(t, {}) : readKept(KEPT);

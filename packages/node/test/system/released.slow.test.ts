@@ -126,7 +126,7 @@ test("members can be added and removed during a rolling upgrade", { skip }, asyn
 
 // Rules: 38
 test(
-  "a leader running the first release cannot add a server that runs the current version and has another cluster's data",
+  "when the leader runs the first release, a current-version server with another cluster's data cannot be added",
   { skip },
   async (t) => {
     const two = await TwoLineages.prepare(t);
@@ -150,7 +150,7 @@ test(
 );
 
 test(
-  "a leader running the current version refuses to add a server that runs the first release and has another cluster's data",
+  "when the leader runs the current version, a first-release server with another cluster's data cannot be added",
   { skip },
   async (t) => {
     const two = await TwoLineages.prepare(t);

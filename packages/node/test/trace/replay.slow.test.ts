@@ -51,7 +51,7 @@ async function tracesOf(seed: number): Promise<SavedTrace[]> {
   return traces;
 }
 
-test("replaying a node's recorded trace from any checkpoint reproduces its outputs, in simulations with faults", async () => {
+test("in simulations with faults, replaying a node's trace from any checkpoint reproduces the node's outputs", async () => {
   const kinds = new Set<unknown>();
   for (let seed = 1; seed <= scaled(4, 60); seed += 1) {
     for (const bytes of (await tracesOf(seed)).flatMap((trace) => [
@@ -98,7 +98,7 @@ test("a node's recorded trace is bounded in size, and replaying it detects an al
   assert.match(verdictOf(changed).differs ?? "", /recorded .*"n9"/u);
 });
 
-test("a node's trace is not sent to new readers if it begins with too many log entries, but existing readers can continue", () => {
+test("node trace: when the log at the start of the trace is too long, new readers are refused, but existing readers can continue", () => {
   const options = { nodeId: "n1", bootId: "b", wallMs: () => 0, sentEntriesMax: 2 };
   const traceOf = (entries: number): NodeTrace => {
     const trace = new NodeTrace(options);

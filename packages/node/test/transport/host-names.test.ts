@@ -112,7 +112,7 @@ test("DNS: new connections use an updated DNS record, or cached addresses while 
   assert.match(await scene.dial(1000), /^unresolved: db.test:1: .*ENOTFOUND/u);
 });
 
-test("DNS: addresses that are dead or lead to another node are skipped, and not tried first again", async () => {
+test("DNS: when a name has several addresses, a dial skips dead or wrong ones, and the next dial starts with the one that worked", async () => {
   const scene = new DnsNetwork();
   scene.record = [A, B, C];
   scene.streams.down(A, false);
@@ -153,7 +153,7 @@ test("DNS: a request that times out during the lookup reports that the name is s
   await failed;
 });
 
-test("DNS: a peer is connected once its name resolves, and each earlier failure reason is reported once", async () => {
+test("DNS: while a peer's name does not resolve, each distinct error is reported once, and the dial succeeds when the name resolves", async () => {
   const scene = new DnsNetwork();
   scene.record = "ENOTFOUND";
   const reasons: string[] = [];

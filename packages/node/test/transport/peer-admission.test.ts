@@ -120,7 +120,7 @@ test("admission: a peer is not admitted until its identity is stored durably", a
   await Promise.all(answers);
 });
 
-test("admission: a peer running an older release that has no restart counter is admitted again after a restart", async () => {
+test("admission: when a peer's release is too old to have a restart counter, the peer is still admitted after it restarts", async () => {
   const memory = new AdmittingNode();
   assert.equal(await memory.codeOf({ bootNumber: null, bootId: "a" }), null);
   assert.equal(await memory.codeOf({ bootNumber: null, bootId: "b" }), null);
@@ -175,7 +175,7 @@ test("admission: once an empty node has joined a cluster, it refuses peers from 
   assert.equal(await again.codeOf(shows("ours")), null);
 });
 
-test("admission: during bootstrap, a peer is refused if it disagrees about which node a member name belongs to", async () => {
+test("admission: during bootstrap, a peer is refused if it knows a different node under the same member name", async () => {
   const memory = new AdmittingNode();
   let news = 0;
   memory.bootstrapPeers = new BootstrapPeers({ id: "n1", incarnation: "i1" }, () => {
@@ -207,7 +207,7 @@ test("admission: if a node at another address uses a member's name, the error do
   assert.match(await remedyAt("staging:7001"), /^check whether .* another cluster/u);
 });
 
-test("admission: during bootstrap, `member replace` is suggested only for a wiped node at the member's address", async () => {
+test("admission: when a wiped member is refused during bootstrap, the error suggests `member replace` only if the address is unchanged", async () => {
   const memory = new AdmittingNode();
   memory.bootstrapPeers = new BootstrapPeers({ id: "n1", incarnation: "i1" }, () => undefined);
   const remedyOf = async (incarnation: string, advertiseAddress: string) => {

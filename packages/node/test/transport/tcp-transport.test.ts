@@ -220,7 +220,7 @@ test("TcpTransport: a newer connection of a peer replaces the older one", async 
   newer.close();
 });
 
-test("TcpTransport: inbound and outbound connections to a peer are closed if it turns out to have another cluster's history", async (t) => {
+test("TcpTransport: when a peer turns out to have another cluster's history, both connections to that peer are closed", async (t) => {
   const { n1, n2 } = await connectedPair(t);
   const address = `127.0.0.1:${n1.listener?.port ?? 0}`;
   const stranger = await RawClient.connect(address, helloOf("n3", "n1"));
@@ -232,7 +232,7 @@ test("TcpTransport: inbound and outbound connections to a peer are closed if it 
   await Promise.all([n1.until("n2 down"), n2.until("n1 down")]);
 });
 
-test("TcpTransport: messages for a peer that does not read are dropped, not kept", async (t) => {
+test("TcpTransport: when a peer stops reading, further messages to it are dropped instead of queued", async (t) => {
   const { n1, n2 } = await connectedPair(t);
   const data = new Uint8Array(60 * 1024);
   const entry = { index: 1, term: 1, kind: "command", data } as const;
@@ -366,7 +366,7 @@ test("TcpTransport: a peer that connects but cannot be dialed is reported once p
   caller.close();
 });
 
-test("TcpTransport: a connection moves to a new configured address once the peer listens there", async (t) => {
+test("TcpTransport: when a peer's configured address changes, the transport switches to the new address once the peer listens there", async (t) => {
   const { n1, n2 } = await connectedPair(t);
   const [port] = await freePorts(1);
   n1.transport.setPeers([{ id: "n2", address: `127.0.0.1:${port}` }], []);

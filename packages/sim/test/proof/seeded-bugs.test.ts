@@ -262,7 +262,7 @@ test("seeded bug: a node that compacts its log before the snapshot is on disk is
   );
 });
 
-test("seeded bug: the simulator catches a follower that keeps a log that conflicts with an installed snapshot (§7)", async () => {
+test("seeded bug: the simulator catches a follower that keeps a conflicting log after installing a snapshot (§7)", async () => {
   class KeepingStorage extends SimStorage {
     override persist(batch: PersistBatch, done: () => void): void {
       const { snapshot } = batch;
@@ -368,7 +368,7 @@ test("seeded bug: the simulator catches a snapshot that differs from the result 
   await assertCaughtAs({ createStateMachine: () => new StrayMachine() }, "Snapshot Equals Replay");
 });
 
-test("seeded bug: the simulator catches read leases that use a clock that stops while the process is paused (Diss. §6.4.1)", async () => {
+test("seeded bug: the simulator catches a read lease whose clock stops while the process is paused (Diss. §6.4.1)", async () => {
   const createClock: NonNullable<NodeParts["createClock"]> = (process) => {
     let lastMs = 0;
     let lostMs = 0;

@@ -22,7 +22,7 @@ test("configuration: decodes to what was encoded", () => {
   );
 });
 
-test("configuration: when the old encoding is decoded, the lists that it lacks (such as addresses and removed ids) are empty", () => {
+test("configuration: when the old format is decoded, lists added since then (such as addresses and removed ids) default to empty", () => {
   const members = decodeConfiguration(packr.pack([["n1", "n2"], [], ["n3"]]));
   assert.deepEqual(members, configurationOf({ voters: ["n1", "n2"], learners: ["n3"] }));
 });

@@ -80,7 +80,7 @@ test("conditional write: encoding preserves every field of every compare and ope
   }
 });
 
-test("conditional write: the compact encoding is used only up to a maximum key and value size, so its expanded size is bounded", () => {
+test("conditional write: when the key or value exceeds a size limit, the compact encoding is not used", () => {
   const [key, value] = [new Uint8Array(256), new Uint8Array(65_536)];
   const largest = expand({ key, value, operand: Number.MAX_SAFE_INTEGER, lease: "f".repeat(16) });
   assert.notEqual(toGuardedWrite(largest), null);

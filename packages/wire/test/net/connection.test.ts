@@ -431,7 +431,7 @@ test("Connection: reading resumes after a send backlog, even if sending never st
   isOver = true;
 });
 
-test("Connection: reading continues after a large frame is written without a drain event", async (t) => {
+test("Connection: when writing a large frame triggers no 'drain' event, the connection still keeps reading", async (t) => {
   const server = await startHost(t);
   const { connection, recorder } = await connectTo(t, server.address);
   const { connection: answering, recorder: asked } = server.first();

@@ -49,7 +49,7 @@ test("FairQueue: random operations match a round-robin reference model", () => {
   fc.assert(property, RUNS);
 });
 
-test("FairQueue: when jobs are always requeued, each job owner gets one turn per round-robin cycle", () => {
+test("FairQueue: when every job is requeued after running, each job owner gets exactly one turn per round", () => {
   const property = fc.property(fc.array(anyJob, { minLength: 1 }), (jobs) => {
     const queue = unscheduled();
     for (const job of jobs) queue.add(job, job.owner);

@@ -51,7 +51,7 @@ test("KeepAlive: a peer that sends but never reads times out, but a slow reader 
   assert.ok(scene.keepAlive.silentMs < 1000);
 });
 
-test("KeepAlive: a peer that keeps reading is not timed out, and the timeout starts afresh for each new send backlog", () => {
+test("KeepAlive: while sends are backed up, the timeout restarts whenever the peer reads data or a new backlog begins", () => {
   const scene = new KeepAliveFixture();
   scene.isBlocked = true;
   scene.pass(3000, () => scene.keepAlive.drained());

@@ -50,7 +50,7 @@ test("OutgoingFrames: take() returns the queued bytes in order, for any sequence
   );
 });
 
-test("OutgoingFrames: frames that are adjacent in memory are merged without copying, and bytes between other frames are not sent", () => {
+test("OutgoingFrames: frames in the same buffer are merged without copying only if there is no gap between them", () => {
   const block = Uint8Array.from({ length: 10 }, (_, at) => at);
   const outgoing = new OutgoingFrames();
   outgoing.add(block, 1, 3);

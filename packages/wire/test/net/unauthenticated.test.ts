@@ -135,7 +135,7 @@ test("unauthenticated sockets: once a client logs in, it no longer counts toward
   assert.equal(user.connection.isOpen, true);
 });
 
-test("unauthenticated sockets: a socket with a login in progress is evicted last, and only to make room for another host", () => {
+test("unauthenticated sockets: at the socket limit, a client that is logging in is evicted last, and only in favor of another host", () => {
   const time = new ManualTime();
   const sockets = new UnauthenticatedSockets({
     limits: { totalMax: 3, perAddressMax: 2 },

@@ -58,7 +58,7 @@ test("cluster key: a file that is cut short anywhere is refused", () => {
   }
 });
 
-test("cluster key: a CA cannot be added to the file, or swapped, without the old CA's signature", async () => {
+test("cluster key: adding or replacing a CA in the key file requires the old CA's signature", async () => {
   const other = await pki.createClusterKey("prod");
   const text = pki.serializeClusterKey(rotated);
   assertRefused(other.signer.certificate + pki.serializeClusterKey(first), /do not fit/u);

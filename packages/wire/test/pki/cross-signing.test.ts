@@ -99,7 +99,7 @@ test("certificates: a certificate signed with a user's or a node's key is refuse
   }
 });
 
-test("certificates: a user certificate is refused for a server, and an expired certificate is refused", async () => {
+test("certificates: verification fails if a server presents a user certificate, or if a certificate has expired", async () => {
   const user = await pki.issueUserCertificate(old, { name: "shop" });
   assert.equal(await refusal(old.ca, user, "server"), "INVALID_PURPOSE");
   const expiresAtMs = TODAY_MS - DAY_MS;
@@ -107,7 +107,7 @@ test("certificates: a user certificate is refused for a server, and an expired c
   assert.equal(await refusal(old.ca, expired, "client"), "CERT_HAS_EXPIRED");
 });
 
-test("certificates: a certificate from a different cluster key with the same cluster id is refused", async () => {
+test("certificates: a certificate issued with a different cluster key is refused, even if the cluster id matches", async () => {
   const other = await pki.createClusterKey("prod");
   assert.notEqual(await refusal(both.ca, other, "client"), null);
   const node = await pki.issueNodeCertificate(other, { name: "n1" });

@@ -67,12 +67,12 @@ test("recovery plan: with equal last terms the longer log is chosen, even if its
   assert.deepEqual(choice(node("n1", [1, 1, 1], 3), node("n2", [1, 1, 1, 1], 1)), ["n2", 0, 0]);
 });
 
-test("recovery plan: a later last term is preferred to a longer log, and discarded entries that may be committed are reported", () => {
+test("recovery plan: the log with the higher last term wins over a longer log, and possibly committed entries that are lost are reported", () => {
   assert.deepEqual(choice(node("n1", [1, 1, 1, 1], 1), node("n2", [1, 1, 2], 1)), ["n2", 2, 0]);
   assert.deepEqual(choice(node("n1", [1, 1, 1, 1], 1), node("n2", [1, 1, 2], 3)), ["n2", 0, 0]);
 });
 
-test("recovery plan: a log with a later last term is not chosen if it lacks an entry known to be committed (Figure 8)", () => {
+test("recovery plan: a log that lacks a known committed entry is not chosen, even if its last term is higher (Figure 8)", () => {
   assert.deepEqual(choice(node("n1", [1, 2], 2), node("n2", [1, 3], 1)), ["n1", 0, 1]);
 });
 
@@ -111,7 +111,7 @@ test("recovery plan: removed nodes and nodes from before an earlier recovery do 
   assert.deepEqual([plan.lost, ignored], [VOTERS.slice(1), ["n2", "n3"]]);
 });
 
-test("recovery plan: the plan id depends on the surviving nodes, their logs and disks, but not on recovery progress or commitIndex", () => {
+test("recovery plan: the plan id changes with the survivors, their logs or their disks, but not with commitIndex or recovery progress", () => {
   const idOf = (...nodes: ReachedNode[]): string => planned(...nodes).plan.id;
   const id = idOf(node("n1", [1, 1], 1));
   assert.equal(idOf({ ...node("n1", [1, 1], 2), phase: "sealed" }), id);
@@ -124,7 +124,7 @@ test("recovery plan: the plan id depends on the surviving nodes, their logs and 
   assert.equal(new Set([id, ...others]).size, 5);
 });
 
-test("recovery plan: nodes banned by their peers do not count towards a quorum, and must be stopped first if other nodes survive", () => {
+test("recovery plan: when some but not all surviving nodes are banned from the cluster, the banned nodes must be stopped first", () => {
   const copies = ["n2", "n3"].map((id) => ({ ...node(id, [1], 1), isExcluded: true as const }));
   const outcome = assess({ nodes: [node("n1", [1, 1], 2), ...copies], failures: new Map() });
   assert.ok(outcome instanceof RecoveryError);

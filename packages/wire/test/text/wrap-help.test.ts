@@ -29,7 +29,7 @@ test("a command in help text is never line-wrapped inside single quotes", () => 
   assert.equal(wrapHelp(`${start} 'cat > a.json'`), `${start} \\\n    'cat > a.json'`);
 });
 
-test("wrapHelp puts an example's description on the next line, and an option's description on the same line", () => {
+test("wrapHelp: a description goes below an example command, but beside an option", () => {
   const options = "Options:\n  -a   all\n\n";
   assert.equal(
     wrapHelp(`${options}Examples:\n  quorate ls   every key`),

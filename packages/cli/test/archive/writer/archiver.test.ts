@@ -126,7 +126,7 @@ test("archiver: a second archiver on the same archive is refused, even if both s
   await assertCatchesUp(world);
 });
 
-test("archiver: a second archiver takes over after the first is paused for 15 s, and the first exits when it resumes", async () => {
+test("archiver: when one archiver is paused for 15 s, a second takes over, and the first exits on resuming", async () => {
   const [world, old] = await startArchiver();
   old.pause(25_000);
   const next = world.start("b");
@@ -170,7 +170,7 @@ test("archiver: starts a new archive folder after a cluster restore or a rollbac
   assert.deepEqual(folders(world), ["o0", "o1", "o1.1"]);
 });
 
-test("archiver: a full backup taken after a rollback of all disks is not stored in the old archive folder", async () => {
+test("archiver: when all nodes' disks are rolled back, the next full backup is kept out of the pre-rollback archive folder", async () => {
   for (let seed = 1; seed <= sampled(8); seed++) {
     const [world, old] = await startArchiver();
     const { cluster } = world;
@@ -236,7 +236,7 @@ test("archiver: writes within the retention period stay restorable while older w
   }
 });
 
-test("archiver: after a restore, the original cluster's archive does not expire while it is still being written to", async () => {
+test("archiver: when the original cluster is still being archived after a restore, retention keeps the original's archive", async () => {
   const [world] = await startArchiver(20_000);
   const { header } = decodeSegment(world.objects.get("c/o0/head") ?? assert.fail());
   world.cluster.restore();
@@ -295,7 +295,7 @@ for (const isRolledBack of [false, true]) {
   const result = isRolledBack
     ? "does not hide a rollback of all disks"
     : "is not mistaken for a rollback";
-  test(`archiver: a delayed upload that overwrites the writer's lock with an older version ${result}`, async () => {
+  test(`archiver: a stale lock file, written by a delayed upload, ${result}`, async () => {
     const [world, archiver] = await startArchiver();
     await world.write(6000);
     const delayed = [...world.objects].filter(([name]) => name.includes("/writer/"));

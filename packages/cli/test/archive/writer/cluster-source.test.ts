@@ -27,7 +27,7 @@ async function createSource(t: TestContext, next: () => Partial<ReadEntriesReply
   return clusterSource(client, GENEROUS_MS);
 }
 
-test("archive source: entries that one node has compacted are read from another member of the same cluster", async (t) => {
+test("archiver: when one node has compacted the needed log entries, they are read from another member of the same cluster", async (t) => {
   let replies: (Partial<ReadEntriesReply> | null)[] = [];
   const source = await createSource(t, () => replies.shift() ?? null);
   // The source gives up on a member after a second, which a busy machine may need.

@@ -53,7 +53,7 @@ test("archiver: detects at its next heartbeat that the archive storage was empti
   }
 });
 
-test("archiver: after a storage outage, reports a new revision only once the revision is restorable", async () => {
+test("archiver: after a storage outage, a revision is reported as archived only once it can be restored", async () => {
   const [world, archiver] = await startArchiver();
   const { revision } = archiver.progress;
   world.isTargetUp = false;
@@ -102,7 +102,7 @@ test("archiver: on a full disk, a restart with a shorter retention frees space",
   await assertRecovers(world, world.start());
 });
 
-test("archiver: after missing log entries, deletes expired data to fit a new full backup, but keeps the last restorable state", async () => {
+test("archiver: when a required full backup does not fit, expired data is deleted, but the last restorable state is kept", async () => {
   const [world, old] = await startArchiver(30_000);
   await world.write(40_000, 500);
   old.isKilled = true;

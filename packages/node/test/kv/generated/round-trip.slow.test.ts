@@ -51,7 +51,7 @@ for (const level of LEVELS) {
   });
 }
 
-test("snapshot round trip: preserves the state after a restore from a backup, in every store format version", async () => {
+test("when a store has been restored from a backup, saving and loading a snapshot preserves its state in every store format version", async () => {
   for (const level of LEVELS) {
     await checkSeeds(2, { requests: 120, level }, (cuts, random) =>
       someCuts(3)(cuts.slice(1), random).map(({ prefix }) => ({
@@ -63,13 +63,13 @@ test("snapshot round trip: preserves the state after a restore from a backup, in
   }
 });
 
-test("snapshot round trip: preserves the state with maximum-size values, in an old and the newest store format version", async () => {
+test("saving and loading a snapshot preserves maximum-size values, in both an old store format version and the newest", async () => {
   for (const level of [5, NEWEST_LEVEL] as const) {
     await checkSeeds(3, { requests: 150, level, valueBytes: VALUE_MAX_BYTES }, someCuts(2));
   }
 });
 
-test("snapshot round trip: the generated runs cover every reply type and the state-dependent errors", () => {
+test("the random workloads of the snapshot round-trip tests produce every reply type and the state-dependent errors", () => {
   const seen = new Set<string>();
   for (let seed = 1; seed <= 12; seed++) {
     const options = { requests: 250, level: NEWEST_LEVEL };

@@ -36,7 +36,7 @@ function change(
   };
 }
 
-test("configuration safety: joint quorums overlap both the old and the new quorums, even if those two are disjoint (§6)", () => {
+test("configuration safety: a joint quorum overlaps every old and every new quorum, even if old and new voters are disjoint (§6)", () => {
   assert.equal(quorumsOverlap(three, joint), true);
   assert.equal(quorumsOverlap(joint, others), true);
   assert.equal(quorumsOverlap(three, others), false);

@@ -45,7 +45,7 @@ for (const mark of [
   });
 }
 
-test("Coverage: a rare event is reported as missing only after enough opportunities to occur", () => {
+test("Coverage: a rare event is reported as missing only if the simulations gave it enough chances to occur", () => {
   for (const [mark, { of, atLeast }] of Object.entries(RARE_MARKS)) {
     const vacuous = (chances: number): readonly string[] => {
       const happened = of === "seeds" ? EVERYTHING : { ...EVERYTHING, [of]: chances };

@@ -125,7 +125,7 @@ test("history checker: catches a reply to a conditional write that contradicts t
   });
 });
 
-test("history checker: catches a write in a session that the client knew had expired (Diss. §6.3)", () => {
+test("history checker: catches a client that writes in a session that it knows has expired (Diss. §6.3)", () => {
   const history = new History();
   const commit = (index: number, value: string, clusterTimeMs: number): void => {
     const command = { kind: "put", key, value: Buffer.from(value) } as const;
@@ -149,7 +149,7 @@ test("history checker: catches a write in a session that the client knew had exp
   assertViolates("Exactly Once", () => commit(4, "c", 2000));
 });
 
-test("history checker: a lease that expires exactly at a batch's timestamp cannot be used by the batch's first write", () => {
+test("history checker: when a lease expires exactly at a batch's timestamp, a put with that lease in the batch must be refused", () => {
   const options = { lease: "1", ignoreValue: false, ignoreLease: false, prevKv: false };
   const success = [{ kind: "put", key, value: key, ...options }] as const;
   const transaction = { compare: [], success, failure: [] };

@@ -35,7 +35,7 @@ function pausedFor(pauseMs: number): LeaseMonitor {
   return watch;
 }
 
-test("LeaseMonitor: catches a read lease based on a heartbeat round from before a stall (Diss. §6.4.1)", () => {
+test("LeaseMonitor: catches a leader that stalls and then bases its read lease on heartbeats from before the stall (Diss. §6.4.1)", () => {
   const watch = pausedFor(STALL_MS + 1);
   watch.check(viewOf({ currentTerm: 2, confirmedRound: 6 }));
   watch.check(viewOf({ currentTerm: 3, confirmedRound: 1 }));
@@ -63,7 +63,7 @@ test("read lease checker: during a lease, a majority of both the old and the new
   check([members, configurationOf({ voters: ["n1", "n2", "n3"] })], ["n1", "n2"]);
 });
 
-test("read lease checker: catches a read index that is not yet applied, or older than clients have seen (Diss. §6.4.1)", () => {
+test("read lease checker: catches a read index that is not yet applied, or is older than data that clients have seen (Diss. §6.4.1)", () => {
   checkLeaseRead("n1", { readIndex: 7, lastApplied: 7 }, 7);
   assertViolates("Fresh Reads", () => checkLeaseRead("n1", { readIndex: 7, lastApplied: 6 }, 5));
   assertViolates("Fresh Reads", () => checkLeaseRead("n1", { readIndex: 7, lastApplied: 7 }, 8));
@@ -84,7 +84,7 @@ class RacingStore extends KvStateMachine {
   }
 }
 
-test("seeded bug: a new timestamp that lags the last applied one by more than the lease grace period is caught (Diss. §6.3)", async () => {
+test("seeded bug: the simulator catches timestamps that go backwards by more than the lease grace period (Diss. §6.3)", async () => {
   const parts = { createStateMachine: () => new RacingStore() };
   const { failure } = await simulate(1, { parts, overrides: { fabric: "messages" } });
   assert.equal(failure?.invariant, "Monotone Progress");

@@ -73,7 +73,7 @@ test("volatile state checker: currentTerm, vote, commitIndex and lastApplied nev
   }
 });
 
-test("commit quorum: an entry on a minority's disks is not committed (§5.4.2)", () => {
+test("commit quorum: an entry stored on only a minority of nodes does not count as committed (§5.4.2)", () => {
   const { configuration } = viewOf({});
   const disks = new Map([
     ["n1", 77],

@@ -24,7 +24,7 @@ const VOTE = { type: "RequestVoteReply", term: 2, voteGranted: true } as const;
 const WRITES = { persist: { sequence: 1, hardState: null, entries: [] } };
 const SNAPSHOT = installSnapshot();
 
-test("reply checker: if the same reply is expected twice, as optional and as required, sending it once is enough (Figure 2)", () => {
+test("reply checker: when an optional reply and a required reply are identical, sending one message is enough (Figure 2)", () => {
   const answers = new ExpectedReplies("n1", 0);
   answers.expect({ ...VOTE, to: "n2", isRequired: false });
   answers.expect({ ...VOTE, to: "n2", isRequired: true });
@@ -60,7 +60,7 @@ test("reply checker: catches an unexpected, wrong or missing reply (Figure 2)", 
   assertViolates("Rules Of A Step", () => answers.outputTaken(outputOf(WRITES)));
 });
 
-test("reply checker: detects a vote reply that the Raft core outputs in a later step than the corresponding disk write", () => {
+test("reply checker: reports a violation if the Raft core emits a vote's disk write in one step and the reply in a later step", () => {
   const answers = new ExpectedReplies("n1", 0);
   answers.expect({ ...VOTE, to: "n2", isRequired: false });
   answers.outputTaken(outputOf(WRITES));
@@ -69,7 +69,7 @@ test("reply checker: detects a vote reply that the Raft core outputs in a later 
   });
 });
 
-test("reply checker: a follower may acknowledge entries that it later truncated only if their disk write had begun (Figure 2)", () => {
+test("reply checker: when a follower truncates entries, it may still acknowledge them only if it had begun to persist them (Figure 2)", () => {
   const stored = (matchIndex: number) => appendReply({ term: 1, matchIndex });
   const holding = (...indexes: readonly number[]): ExpectedReplies => {
     // Entries 1 and 2 were there at the start, 3 is on its way to the disk.
@@ -281,7 +281,7 @@ test("snapshot checker: detects a follower that stores an unexpected chunk or di
   assertViolates("Rules Of A Step", () => checkReceivedStep(stepOf(before, drops, 1), SNAPSHOT));
 });
 
-test("snapshot checker: a follower may reply to a chunk at once only if its term is stale or it is not needed (Figure 13, step 1)", () => {
+test("snapshot checker: an immediate reply is expected only for a chunk with a stale term or of an unneeded snapshot (Figure 13, step 1)", () => {
   const answer = { type: "InstallSnapshotReply", to: "n2", snapshotId: "s", isRequired: true };
   const refused = { ...answer, lastIncludedIndex: 0, nextOffset: 0, installed: false };
   for (const role of ["follower", "candidate", "leader"] as const) {
@@ -297,7 +297,7 @@ test("snapshot checker: a follower may reply to a chunk at once only if its term
   }
 });
 
-test("snapshot checker: the reply to a stored chunk gives the next offset or confirms the install (Figure 13, steps 3 to 8)", () => {
+test("snapshot checker: after storing a chunk, a follower must request the next offset or confirm the install (Figure 13, steps 3 to 8)", () => {
   const answer = { type: "InstallSnapshotReply", to: "n2", term: 1, isRequired: true } as const;
   const of = { ...answer, lastIncludedIndex: 5, snapshotId: "s" };
   const followed = stepOf({ leaderId: "n2" });

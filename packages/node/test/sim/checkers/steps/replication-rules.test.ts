@@ -136,7 +136,7 @@ test("replication checker: catches a leader that does not commit entries stored 
   }
 });
 
-test("replication checker: catches a leader that omits its own durable entries from the quorum (Diss. §10.2.1)", () => {
+test("replication checker: catches a leader that does not count itself towards the quorum for entries on its own disk (Diss. §10.2.1)", () => {
   const before = { ...LEADER, peers: [peerOf({ matchIndex: 7, nextIndex: 8 })] };
   checkPersistedStep(stepOf(before, { durableIndex: 8, commitIndex: 7 }), () => 1);
   checkPersistedStep(stepOf({ ...before, role: "follower" }, { durableIndex: 8 }), () => 1);

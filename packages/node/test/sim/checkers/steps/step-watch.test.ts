@@ -374,7 +374,7 @@ test("StepMonitor: a rejected AppendEntries does not count as a log truncation (
   assert.equal(message.type === "AppendEntriesReply" && message.matchIndex, 2);
 });
 
-test("StepMonitor: catches a follower that stores a snapshot that its log already covers (Figure 13)", () => {
+test("StepMonitor: catches a follower that stores a snapshot although it already has the entries that the snapshot covers (Figure 13)", () => {
   const server = applied();
   const message = installSnapshot({ term: 1, lastIncludedIndex: 6 });
   const takeOutput = server.core.takeOutput.bind(server.core);
